@@ -11,10 +11,10 @@ import (
 // WithDialRecorder returns options whose server calls record before it connects to a webhook. The
 // server connects only to loopback addresses.
 func WithDialRecorder(options Options, record func(address string, isLoopback bool)) Options {
-	if options.dialWebhook != nil { // see WithWebhookListener
+	if options.DialWebhook != nil { // see WithWebhookListener
 		return options
 	}
-	options.dialWebhook = func(ctx context.Context, network, address string) (net.Conn, error) {
+	options.DialWebhook = func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(address)
 		isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
 		record(address, isLoopback)
@@ -28,6 +28,6 @@ func WithDialRecorder(options Options, record func(address string, isLoopback bo
 
 // WithWebhookListener returns options whose server finds all webhooks at a listener in memory.
 func WithWebhookListener(options Options, listener *memconn.Listener) Options {
-	options.dialWebhook = func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.Dial(ctx) }
+	options.DialWebhook = func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.Dial(ctx) }
 	return options
 }

@@ -94,7 +94,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	if err != nil {
 		return nil, nil, fmt.Errorf("options: Audit.Policy: %w", err)
 	}
-	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.dialWebhook}
+	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.DialWebhook}
 	resolver.OnlyAddresses = s.options.Admission.OnlyServiceAddresses
 	registryOptions := registry.Options{
 		OnlyAPIServer: s.options.API.WithoutControllerManager,

@@ -1,14 +1,15 @@
 package fakeapi
 
 import (
+	"context"
 	"crypto"
 	"fmt"
 	"io"
+	"net"
 	"time"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime"
-	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
@@ -68,6 +69,9 @@ type Options struct {
 	// TLS, as on a port. The server can run in a testing/synctest bubble, together with its clients.
 	InMemory bool
 
+	// DialWebhook, if not nil, opens the connections to webhooks, such as those that listen in memory.
+	DialWebhook func(ctx context.Context, network, address string) (net.Conn, error)
+
 	// Logger receives messages about errors inside the server. The zero Logger discards them. The
 	// Kubernetes libraries that the server uses also write a few messages to klog, which has settings
 	// for the whole process. This package leaves them alone: to drop the messages, call klog.SetLogger in TestMain.
@@ -80,9 +84,6 @@ type Options struct {
 	Audit     Audit
 	API       API
 	Storage   Storage
-
-	// dialWebhook lets tests replace the connections to webhooks.
-	dialWebhook utilnet.DialFunc
 }
 
 // withDefaults returns the options with default values for Address and History. It returns an error if

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -152,12 +153,22 @@ func TestGinkgoOnCluster(t *testing.T) {
 }
 
 func TestGinkgoReportsAnOutage(t *testing.T) {
-	for name, begins := range map[string]func(*http.Request) bool{
-		"in a case":                      nth(3, isCreateOfConfigMap),
-		"while the second process joins": nth(3, requestFor("GET /(readyz|version)")), // the first one asks for both
+	isAboutReadiness := func(r *http.Request) bool { return r.URL.Path == "/readyz" || r.URL.Path == "/version" }
+	for name, isCounted := range map[string]func(*http.Request) bool{
+		"in a case":                      isCreateOfConfigMap,
+		"while the second process joins": isAboutReadiness, // the first one sends two such requests
 	} {
 		t.Run(name, func(t *testing.T) {
-			cluster := startCluster(t, fakeapi.Options{}, outage(6*time.Second, abort, begins))
+			var count, end atomic.Int64
+			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				if isCounted(r) && count.Add(1) == 3 {
+					end.Store(time.Now().Add(6 * time.Second).UnixNano())
+				}
+				if time.Now().UnixNano() < end.Load() {
+					panic(http.ErrAbortHandler)
+				}
+				next.ServeHTTP(w, r)
+			})
 			startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2",
 				"FLAGS=--yes --builtin "+writeFixtures(t, rightRows(7))).
 				expect(t, reports.VerdictConformant, "waiting up to a minute", "NOTE server.outage")
@@ -195,7 +206,8 @@ func TestGinkgoEndsEarly(t *testing.T) {
 				close(hasBegun)
 			}
 			if isCreateOfConfigMap(r) && creates.Load() >= 5 {
-				peekBody(t, r)
+				body, _ := io.ReadAll(r.Body) // only then does the server notice that the client is gone
+				r.Body = io.NopCloser(bytes.NewReader(body))
 				select { // until the signal has arrived
 				case <-r.Context().Done():
 				case <-time.After(3 * time.Second):
@@ -284,8 +296,12 @@ func TestGinkgoOutput(t *testing.T) {
 func TestGinkgoFlakeAttemptsHideNothing(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	var hasFailed atomic.Bool
-	once := func(r *http.Request) bool { return isCreateOfConfigMap(r) && !hasFailed.Swap(true) }
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(400, once))
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if isCreateOfConfigMap(r) && !hasFailed.Swap(true) {
+			next = http.NotFoundHandler()
+		}
+		next.ServeHTTP(w, r)
+	})
 	startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "GINKGO_FLAGS=--flake-attempts=2",
 		"FLAGS=--yes --long-waits --builtin "+writeFixtures(t, rightRow)).
 		expect(t, reports.VerdictNotConformant, "1 Flaked")

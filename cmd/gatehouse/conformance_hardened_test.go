@@ -1,22 +1,13 @@
 package main
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/json"
-	"encoding/pem"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
@@ -35,6 +26,24 @@ plugins:
   configuration: {apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration,
     defaults: {enforce: restricted, warn: restricted}}`
 
+const annotatingPolicy = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: annotate}
+spec:
+  reinvocationPolicy: Never
+  failurePolicy: Ignore
+  matchConstraints: {resourceRules: [{operations: [CREATE, UPDATE], apiGroups: ["*"], apiVersions: ["*"], resources: ["*"]}]}
+  mutations:
+  - patchType: ApplyConfiguration
+    applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"example.org/team": "shop"}}}'}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: annotate}
+spec: {policyName: annotate}
+`
+
 // ownerPolicy returns a policy of the cluster's owner, with its binding.
 func ownerPolicy(resource, action, expression string) string {
 	return fmt.Sprintf(`---
@@ -50,70 +59,6 @@ kind: ValidatingAdmissionPolicyBinding
 metadata: {name: owner}
 spec: {policyName: owner, validationActions: [%s]}
 `, resource, expression, action)
-}
-
-// mutatingPolicy returns a policy of the cluster's owner that applies a configuration, with its binding.
-func mutatingPolicy(name, operations, resource, configuration string) string {
-	return fmt.Sprintf(`---
-apiVersion: admissionregistration.k8s.io/v1
-kind: MutatingAdmissionPolicy
-metadata: {name: %[1]s}
-spec:
-  reinvocationPolicy: Never
-  failurePolicy: Ignore
-  matchConstraints: {resourceRules: [{operations: [%s], apiGroups: ["*"], apiVersions: ["*"], resources: [%q]}]}
-  mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: %q}}]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: MutatingAdmissionPolicyBinding
-metadata: {name: %[1]s}
-spec: {policyName: %[1]s}
-`, name, operations, resource, configuration)
-}
-
-func annotatingPolicy() string {
-	return mutatingPolicy("annotate", "CREATE, UPDATE", "*",
-		`Object{metadata: Object.metadata{annotations: {"example.org/team": "shop"}}}`)
-}
-
-func labelingPolicy() string {
-	return mutatingPolicy("label", "CREATE", "*",
-		`Object{metadata: Object.metadata{labels: {"example.org/cost-center": "7"}}}`)
-}
-
-func sidecarPolicy() string {
-	return mutatingPolicy("sidecar", "CREATE", "pods",
-		`Object{spec: Object.spec{containers: [Object.spec.containers{name: "mesh", image: "mesh"}]}}`)
-}
-
-// warningWebhook starts a webhook of the cluster's owner that warns about each write, and returns its configuration.
-func warningWebhook(t *testing.T, warning string) string {
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var review admissionv1.AdmissionReview
-		if json.NewDecoder(r.Body).Decode(&review) != nil {
-			return // the API server has given up
-		}
-		review.Response = &admissionv1.AdmissionResponse{
-			UID: review.Request.UID, Allowed: true, Warnings: []string{warning},
-		}
-		review.Request = nil
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(review)
-	}))
-	t.Cleanup(server.Close)
-	bundle := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	return fmt.Sprintf(`---
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingWebhookConfiguration
-metadata: {name: warn}
-webhooks:
-- name: warn.example.org
-  clientConfig: {url: %q, caBundle: %s}
-  rules: [{operations: [CREATE, UPDATE], apiGroups: ["*"], apiVersions: ["*"], resources: ["*"]}]
-  sideEffects: None
-  failurePolicy: Ignore
-  admissionReviewVersions: [v1]
-`, server.URL, base64.StdEncoding.EncodeToString(bundle))
 }
 
 func loadRules(t *testing.T, config *rest.Config, text string) {
@@ -199,7 +144,7 @@ func TestHardenedClusters(t *testing.T) {
 			"--focus " + podCases + "|" + deniedCase, reports.VerdictPartial, "for 2 cases, the cluster denies pods",
 		},
 		"denied and changed objects": {
-			"", annotatingPolicy() + ownerPolicy("secrets", "Deny", "false"),
+			"", annotatingPolicy + ownerPolicy("secrets", "Deny", "false"),
 			"--focus owner-references/distinct$|subresources/status$|" + deniedCase,
 			reports.VerdictPartial, "for 1 case, the cluster's policy owner denies a request",
 		},
@@ -213,64 +158,6 @@ func TestHardenedClusters(t *testing.T) {
 			cluster.expect(t, "--procs 2 "+test.args, test.verdict, test.want)
 		})
 	}
-}
-
-// rewriting returns a middleware that replaces the matches of a pattern in the bodies of POST, PUT and PATCH.
-func rewriting(pattern, replacement string) middleware {
-	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		body, _ := io.ReadAll(r.Body) // the server rejects an incomplete one
-		body = regexp.MustCompile(pattern).ReplaceAll(body, []byte(replacement))
-		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-		next.ServeHTTP(w, r)
-	}
-}
-
-// TestRulesOfOwnerHideNoFault has a server that ignores rules for ConfigMaps, and an owner whose policies change each
-// object and warn about it.
-func TestRulesOfOwnerHideNoFault(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rewriting(`"resources":\["configmaps"`, `"resources":["others"`))
-	loadRules(t, cluster.RESTConfig(), annotatingPolicy()+ownerPolicy("*", "Warn", "false"))
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus",
-		deniedCase+"|owner-references/distinct$|^map-mutation/patches/operations$")...)
-	if got.status != exitNotConformant || got.report.Conformance.Total.CaseCounts.Fail != 3 {
-		t.Errorf("exit status %d, want 3 failures:\n%s", got.status, got.stdout)
-	}
-}
-
-// TestFaultsLikeRulesOfOwner has servers whose faults look like the effect of a rule.
-func TestFaultsLikeRulesOfOwner(t *testing.T) {
-	t.Parallel()
-	for focus, fault := range map[string]middleware{
-		"operations/exec-mutating$": rewriting(`"containers":`, `"lost":`),
-		"^map-mutation/patches/operations$": rewriting(`op: 'remove', path: '/metadata/annotations/note'`,
-			`op: 'add', path: '/kind', value: 'ConfigMap'`),
-	} {
-		cluster := startCluster(t, fakeapi.Options{}, fault)
-		loadRules(t, cluster.RESTConfig(), annotatingPolicy())
-		got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus", focus)...)
-		if got.status != exitNotConformant || strings.Contains(got.stderr, "objects of other runs") {
-			t.Errorf("%s: exit status %d, want only a failure:\n%s%s", focus, got.status, got.stderr, got.stdout)
-		}
-	}
-}
-
-func TestDeniedLeases(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, nil)
-	loadRules(t, cluster.RESTConfig(), ownerPolicy("leases", "Deny", "false"))
-	cluster.expect(t, "--focus "+deniedCase, reports.VerdictPassed, "WARN server.probe", "Lease", "'owner'")
-}
-
-func TestUnreachableWebhooks(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rewriting(`(https://127.0.0.1:|"port":)\d+`, "${1}1"))
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--focus", webhookCase)...)
-	if left := cluster.leftovers(t); got.status != exitEnvironment || got.stdout != "" || len(left) > 0 {
-		t.Errorf("exit status %d with the objects %q and the output %q, want only an error", got.status, left,
-			got.stdout)
-	}
-	expectTexts(t, "the error", got.stderr, "cannot reach 127.0.0.1", "connection refused", "change --webhook-address")
 }
 
 func TestMissingKindOfAdmissionIsShownOnce(t *testing.T) {

@@ -15,23 +15,11 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // paramCases selects a case with the suite's params, and one with params of a built-in kind.
 const paramCases = "^vap-params/contents/identity"
-
-func TestBuiltInParamsStayOffClusters(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, nil)
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", paramCases)...)
-	if counts := got.report.Conformance.Total.CaseCounts; got.status != 0 || counts.Pass != 1 {
-		t.Errorf("exit status %d and %+v, want 0 and one case that passes", got.status, counts)
-	}
-	expectTexts(t, "the output", got.stdout, "disposable: the target cannot run a case that may harm it")
-	cluster.expectNoLeftovers(t)
-}
 
 // TestParamsOfTheOwnerOnEnvtest checks that a kube-apiserver still watches ConfigMaps for policies after a run.
 func TestParamsOfTheOwnerOnEnvtest(t *testing.T) {

@@ -2,17 +2,13 @@ package main
 
 import (
 	"bytes"
-	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -131,27 +127,6 @@ Kubernetes 1.35
 		status := run(t.Context(), []string{"behaviors", "--changed", value}, &out, &out)
 		if status != exitUsage || !strings.Contains(out.String(), `--changed is "`+value+`": want `) {
 			t.Errorf("--changed %s: exit status %d, want %d; output: %s", value, status, exitUsage, &out)
-		}
-	}
-}
-
-func TestServerNewerThanTheSuite(t *testing.T) {
-	t.Parallel()
-	listed, err := format.BuiltinBehaviors()
-	check(t, err)
-	newest := listed.Newest()
-	for _, release := range []*version.Version{newest.WithPatch(99), newest.AddMinor(1).WithPatch(0)} {
-		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			if r.URL.Path != "/version" {
-				next.ServeHTTP(w, r)
-				return
-			}
-			fmt.Fprintf(w, `{"major": "1", "minor": "%d", "gitVersion": "v%s"}`, release.Minor(), release)
-		})
-		got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
-		isNoted := strings.Contains(got.stdout, "is newer than the suite")
-		if got.status != 0 || isNoted != (release.Minor() > newest.Minor()) {
-			t.Errorf("v%s: want a run that passes, with a note only for a newer minor version:\n%s", release, got.stdout)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,12 +24,14 @@ type job struct {
 	Options
 	set      *format.Set
 	selected []*format.LoadedCase
+	// listen opens the ports of the webhook servers.
+	listen func(network, address string) (net.Listener, error)
 }
 
 // newJob reads the files that the options name. The error is a *reports.InputError.
 func newJob(o Options) (*job, error) {
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
-	j := &job{Options: o}
+	j := &job{Options: o, listen: net.Listen}
 	if err := j.read(); err != nil {
 		return nil, &reports.InputError{Err: err}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -47,6 +48,7 @@ type servers struct {
 	target  target.Target
 	runners map[*format.LoadedCase]*runner.Runner
 	stops   []func() error
+	listen  func(network, address string) (net.Listener, error)
 
 	conditions conditions
 	// confirmed counts the cases that have failed in two runs.
@@ -60,7 +62,7 @@ type servers struct {
 // openServers starts the servers for the selected cases, or connects to them. The caller must call close.
 // announce gets a line when the run begins to wait for a cluster.
 func (j *job) openServers(ctx context.Context, announce func(string)) (*servers, error) {
-	s, o := &servers{runners: map[*format.LoadedCase]*runner.Runner{}}, j.Options
+	s, o := &servers{runners: map[*format.LoadedCase]*runner.Runner{}, listen: j.listen}, j.Options
 	o.Target.OnIncident = func(incident reports.Incident) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -131,6 +133,7 @@ func (s *servers) openPool(o target.Options) (*webhookserver.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
+	pool.Listen = s.listen
 	s.stops = append(s.stops, pool.Close)
 	return pool, nil
 }

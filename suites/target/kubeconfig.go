@@ -50,6 +50,9 @@ type Cluster struct {
 // LoadKubeconfig returns the cluster for the kubeconfig file and context in the options. It does not
 // connect to it.
 func LoadKubeconfig(options Options) (Cluster, error) {
+	if options.Config != nil {
+		return Cluster{Config: forSuite(options.Config)}, nil
+	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = options.Kubeconfig
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: options.Context}
@@ -61,9 +64,14 @@ func LoadKubeconfig(options Options) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, err
 	}
-	config.ContentType = runtime.ContentTypeJSON // not every server reads protobuf
 	file, err := loader.RawConfig()
-	return Cluster{Context: cmp.Or(options.Context, file.CurrentContext), Config: unthrottled(config)}, err
+	return Cluster{Context: cmp.Or(options.Context, file.CurrentContext), Config: forSuite(config)}, err
+}
+
+func forSuite(config *rest.Config) *rest.Config {
+	config = unthrottled(rest.CopyConfig(config))
+	config.ContentType = runtime.ContentTypeJSON // not every server reads protobuf
+	return config
 }
 
 func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) {

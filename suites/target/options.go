@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
@@ -62,6 +63,8 @@ type Options struct {
 	Kubeconfig string
 	// Context is a context in the kubeconfig file; empty means its current context.
 	Context string
+	// Config, if not nil, replaces Kubeconfig and Context.
+	Config *rest.Config
 	// WebhookAddress is the address at which the cluster's API server can call webhook servers on
 	// this machine: HOST, HOST:PORT or HOST:FIRST-LAST. If it is empty for a Kubeconfig target, the
 	// cluster cannot call them.

@@ -21,7 +21,9 @@ type Replicated interface {
 // OnNewConnection returns a configuration whose clients share no connection with others.
 func OnNewConnection(config *rest.Config) *rest.Config {
 	config = rest.CopyConfig(config)
-	config.Dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext // client-go caches transports by their dialers
+	if config.Dial == nil { // with a dialer, client-go creates a transport for each client
+		config.Dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
+	}
 	return config
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -245,11 +246,13 @@ func (s *Runner) missingNeeds(needs []format.Need) string {
 
 // cached returns a function that calls f until it succeeds, and then returns that result.
 func cached[T any](f func(context.Context) (T, error)) func(context.Context) (T, error) {
-	var mu sync.Mutex
+	calling := semaphore.NewWeighted(1)
 	var kept *T
-	return func(ctx context.Context) (T, error) {
-		mu.Lock()
-		defer mu.Unlock()
+	return func(ctx context.Context) (zero T, _ error) {
+		if err := calling.Acquire(ctx, 1); err != nil {
+			return zero, err
+		}
+		defer calling.Release(1)
 		if kept != nil {
 			return *kept, nil
 		}

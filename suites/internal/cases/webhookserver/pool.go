@@ -2,6 +2,7 @@ package webhookserver
 
 import (
 	"cmp"
+	"context"
 	"crypto"
 	"crypto/rand"
 	"crypto/tls"
@@ -11,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math"
 	"net"
 	"net/http"
 	"regexp"
@@ -20,6 +22,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -36,12 +39,16 @@ import (
 // If the address has ports, the pool uses only the first one that is free. A case with one of these
 // kinds then has that port alone.
 type Pool struct {
+	// Listen opens the ports. It is net.Listen, unless the caller replaces it before the first use.
+	Listen func(network, address string) (net.Listener, error)
+
 	address        address
 	authority      *certs.Authority
 	otherAuthority *certs.Authority // signs nothing; for format.TLSUnknownCA and format.TLSChain
 
-	// port is held by each case while its servers are open, if the pool has only one port.
-	port       sync.RWMutex
+	// port is held by each case while its servers are open, if the pool has only one port. A case that
+	// needs it alone has the weight wholePort.
+	port       *semaphore.Weighted
 	hasOnePort bool
 
 	mu        sync.Mutex
@@ -49,6 +56,8 @@ type Pool struct {
 	cases     map[string]*Servers // by the first segment of their URLs' paths
 	closed    bool
 }
+
+const wholePort = math.MaxInt32
 
 // portKind says what is special about a port.
 type portKind string
@@ -85,6 +94,7 @@ func NewPool(address string) (*Pool, error) {
 		return nil, err
 	}
 	return &Pool{
+		Listen: net.Listen, port: semaphore.NewWeighted(wholePort),
 		address: parsed, authority: ours, otherAuthority: other, hasOnePort: parsed.hasPorts(),
 		listeners: map[portKind]*listener{}, cases: map[string]*Servers{},
 	}, nil
@@ -136,11 +146,14 @@ func (p *Pool) acquirePort(webhooks map[string]format.Webhook) (release func(), 
 		return nil, errors.New("the servers differ in tls, refuse or http2, so they cannot share a port: " +
 			"leave the ports out of --webhook-address")
 	case kinds.Has(normalPort):
-		p.port.RLock()
-		return p.port.RUnlock, nil
+		return p.holdPort(1), nil
 	}
-	p.port.Lock()
-	return p.port.Unlock, nil
+	return p.holdPort(wholePort), nil
+}
+
+func (p *Pool) holdPort(weight int64) (release func()) {
+	_ = p.port.Acquire(context.Background(), weight) // only a context can end it early
+	return func() { p.port.Release(weight) }
 }
 
 func kindOf(webhook format.Webhook) portKind {
@@ -159,8 +172,8 @@ func kindOf(webhook format.Webhook) portKind {
 func (p *Pool) Ports() (host string, ports []int, _ error) {
 	kinds := []portKind{normalPort, wrongNamePort, expiredPort, chainPort, rejectingPort, http2Port}
 	if p.hasOnePort {
-		p.port.RLock()
-		defer p.port.RUnlock()
+		release := p.holdPort(1)
+		defer release()
 		kinds = kinds[:1]
 	}
 	p.mu.Lock()
@@ -272,7 +285,7 @@ func (p *Pool) listen(kind portKind, hostPort string) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", hostPort)
+	l, err := p.Listen("tcp", hostPort)
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,8 @@
-package main
+package admission
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"io"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -13,50 +11,15 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // These tests run the suite on servers that lack a feature.
-
-const (
-	mutatingCase  = "^reinvocation/if-needed/never$"
-	withParamCase = "^vap-matching/both-kinds/rules-mutating$"
-)
-
-// peekBody returns the body of a request, and leaves it for the next handler.
-func peekBody(t *testing.T, r *http.Request) string {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Log("read a request:", err)
-	}
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	return string(body)
-}
-
-// rejecting answers some requests with a Status.
-func rejecting(code int, matches func(*http.Request) bool) middleware {
-	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if !matches(r) {
-			next.ServeHTTP(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(code)
-		fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": %d, "message": "no"}`, code)
-	}
-}
-
-// runTogether runs subtests that mostly wait at the same time, whatever the flag -parallel says.
-func runTogether[T any](t *testing.T, tests map[string]T, run func(*testing.T, T)) {
-	var group sync.WaitGroup
-	for name, test := range tests {
-		group.Go(func() { t.Run(name, func(t *testing.T) { run(t, test) }) })
-	}
-	group.Wait()
-}
 
 func TestMechanismWithoutEffect(t *testing.T) {
 	t.Parallel()
@@ -69,7 +32,7 @@ func TestMechanismWithoutEffect(t *testing.T) {
 		webhookCase, mutatingCase, deniedCase, withParamCase, validCase, "^reinvocation/policies/",
 		"^match-policy-conversion/conversion-failure/", "^self-protection/policies/",
 	}, "|")
-	runTogether(t, map[string]server{
+	runEach(t, map[string]server{
 		"validating webhooks": {missing: model.ValidatingWebhooks, plugins: []string{"ValidatingAdmissionWebhook"}},
 		"mutating webhooks":   {missing: model.MutatingWebhooks, plugins: []string{"MutatingAdmissionWebhook"}},
 		"validating policies": {missing: model.ValidatingPolicies, plugins: []string{"ValidatingAdmissionPolicy"}},
@@ -117,7 +80,7 @@ func TestPlainProbe(t *testing.T) {
 	isUpdate := func(r *http.Request) bool {
 		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "admissionregistration")
 	}
-	runTogether(t, map[string]middleware{
+	runEach(t, map[string]middleware{
 		"no admission for Leases": rewriting(`"leases"`, `"others"`),
 		"no dry runs":             rejecting(400, func(r *http.Request) bool { return r.URL.Query().Has("dryRun") }),
 		"no updates":              rejecting(405, isUpdate),
@@ -136,46 +99,50 @@ func TestPlainProbe(t *testing.T) {
 }
 
 func TestBriefErrorsDisableNoMechanism(t *testing.T) {
-	t.Parallel()
-	var writes atomic.Int32
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool {
-		return r.Method == http.MethodPost && strings.Contains(r.URL.Path, "mutatingwebhook") && writes.Add(1) <= 2
-	}))
-	cluster.expect(t, "--strict --focus "+mutatingCase, reports.VerdictPassed)
+	inBubble(t, func(t *testing.T) {
+		var writes atomic.Int32
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool {
+			return r.Method == http.MethodPost && strings.Contains(r.URL.Path, "mutatingwebhook") && writes.Add(1) <= 2
+		}))
+		cluster.expect(t, "--strict --focus "+mutatingCase, reports.VerdictPassed)
+	})
 }
 
 func TestSuiteNeedsOnlyPlainRequests(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(404, func(r *http.Request) bool {
-		types := r.Header.Get("Content-Type") + r.Header.Get("Accept")
-		if strings.Contains(types, "apply") || strings.Contains(types, "protobuf") {
-			t.Errorf("got %s %s with the types %s", r.Method, r.URL, types)
-		}
-		return strings.HasSuffix(r.URL.Path, "reviews")
-	}))
-	cluster.expect(t, "--strict --focus "+mutatingCase+"|"+withParamCase, reports.VerdictPassed)
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(404, func(r *http.Request) bool {
+			types := r.Header.Get("Content-Type") + r.Header.Get("Accept")
+			if strings.Contains(types, "apply") || strings.Contains(types, "protobuf") {
+				t.Errorf("got %s %s with the types %s", r.Method, r.URL, types)
+			}
+			return strings.HasSuffix(r.URL.Path, "reviews")
+		}))
+		cluster.expect(t, "--strict --focus "+mutatingCase+"|"+withParamCase, reports.VerdictPassed)
+	})
 }
 
 func TestNecessaryRequestIsNamed(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(405, func(r *http.Request) bool {
-		return r.Method == http.MethodPost && r.URL.Path == "/api/v1/namespaces"
-	}))
-	got := cluster.expect(t, "--focus "+mutatingCase, reports.VerdictError, "create namespaces")
-	if strings.Contains(got.stderr, "--namespace-label") {
-		t.Errorf("no label can help, but got: %s", got.stderr)
-	}
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(405, func(r *http.Request) bool {
+			return r.Method == http.MethodPost && r.URL.Path == "/api/v1/namespaces"
+		}))
+		got := cluster.expect(t, "--focus "+mutatingCase, reports.VerdictError, "create namespaces")
+		if strings.Contains(got.stderr, "--namespace-label") {
+			t.Errorf("no label can help, but got: %s", got.stderr)
+		}
+	})
 }
 
 func TestKindsOfTheSetupAreAGap(t *testing.T) {
-	t.Parallel()
-	for group, focus := range map[string]string{
-		"apiextensions.k8s.io": withParamCase, "rbac.authorization.k8s.io": "^review-request/user",
-	} {
-		off := fakeapi.API{RuntimeConfig: map[string]string{group + "/v1": "false"}}
-		cluster := startCluster(t, fakeapi.Options{API: off}, nil)
-		cluster.expect(t, "--focus "+mutatingCase+"|"+focus, reports.VerdictPartial, group+"/v1", "is not served")
-	}
+	inBubble(t, func(t *testing.T) {
+		for group, focus := range map[string]string{
+			"apiextensions.k8s.io": withParamCase, "rbac.authorization.k8s.io": "^review-request/user",
+		} {
+			off := fakeapi.API{RuntimeConfig: map[string]string{group + "/v1": "false"}}
+			cluster := startCluster(t, fakeapi.Options{API: off}, nil)
+			cluster.expect(t, "--focus "+mutatingCase+"|"+focus, reports.VerdictPartial, group+"/v1", "is not served")
+		}
+	})
 }
 
 func TestStatus503(t *testing.T) {
@@ -201,31 +168,33 @@ func TestStatus503(t *testing.T) {
 		"also for other requests": {rejecting(503, alsoReads), reports.VerdictError},
 		"of a proxy":              {ofProxy, reports.VerdictError},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runInBubble(t, name, func(t *testing.T) {
 			startCluster(t, fakeapi.Options{}, test.handle).expect(t, "--focus "+mutatingCase, test.want)
 		})
 	}
 }
 
 func TestUnwrittenBaselineNamesCases(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(429, isCreateOfConfigMap))
-	cluster.expect(t, "--write-baseline --baseline "+filepath.Join(t.TempDir(), "b.yaml")+" --focus "+mutatingCase,
-		reports.VerdictError, "a baseline cannot accept errors, and 1 case ended in one (reinvocation/if-needed/never)")
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(429, isCreateOfConfigMap))
+		cluster.expect(t, "--write-baseline --baseline "+filepath.Join(t.TempDir(), "b.yaml")+" --focus "+mutatingCase,
+			reports.VerdictError, "a baseline cannot accept errors, and 1 case ended in one (reinvocation/if-needed/never)")
+	})
 }
 
 // TestUnusableReviewIsAFailure has a server that loses the data that the answer of a webhook depends on.
 func TestUnusableReviewIsAFailure(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if isCreateOfConfigMap(r) {
-			rewriting(`"data"`, `"ignored"`)(w, r, next)
-			return
-		}
-		next.ServeHTTP(w, r)
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if isCreateOfConfigMap(r) {
+				rewriting(`"data"`, `"ignored"`)(w, r, next)
+				return
+			}
+			next.ServeHTTP(w, r)
+		})
+		cluster.expect(t, "--focus ^patching/denied/", reports.VerdictNotConformant,
+			"a review that it cannot answer")
 	})
-	cluster.expect(t, "--focus ^patching/denied/", reports.VerdictNotConformant,
-		"a review that it cannot answer")
 }
 
 // TestLostUpdates has servers that lose the first update of some webhook configurations. The probe repeats its own
@@ -236,7 +205,7 @@ func TestLostUpdates(t *testing.T) {
 		prefix string // of the names of these configurations
 		want   reports.Verdict
 	}
-	runTogether(t, map[string]server{
+	runEach(t, map[string]server{
 		"of the probe": {prefix: "0-gatehouse-settle-", want: reports.VerdictPassed},
 		"of all":       {want: reports.VerdictNotConformant},
 	}, func(t *testing.T, s server) {
@@ -255,6 +224,56 @@ func TestLostUpdates(t *testing.T) {
 		c := got.report.Case("matching-rules/taking-effect/mutating")
 		if (c.Outcome == reports.Fail) != (s.want == reports.VerdictNotConformant) {
 			t.Errorf("the case has the outcome %s", c.Outcome)
+		}
+	})
+}
+
+func TestServerWithoutWorkloads(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		options := fakeapi.Options{API: fakeapi.API{RuntimeConfig: map[string]string{"apps/v1": "false"}}}
+		cluster := startCluster(t, options, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			// Reject only the probes. Discovery still has pods and nodes, so the cleanup lists them.
+			if (r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pods")) || r.RequestURI == "/api/v1/nodes" {
+				http.NotFound(w, r)
+				return
+			}
+			next.ServeHTTP(w, r)
+		})
+		got := cluster.run(t, "--focus "+deniedCase+"|^patching/subresources/deployment-status$")
+		if got.report.ExitStatus != 0 {
+			t.Errorf("exit status %d, want 0: %s%s", got.report.ExitStatus, got.stdout, got.stderr)
+		}
+		expectTexts(t, "the output", got.stdout, "the target does not serve deployments.apps", "partial: 1 gap; checked 1 of 2 behaviors")
+	})
+}
+
+func TestUnreachableWebhooks(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, rewriting(`(https://127.0.0.1:|"port":)\d+`, "${1}1"))
+		cluster.expect(t, "--focus "+webhookCase, reports.VerdictError,
+			"cannot reach 127.0.0.1", "connection refused", "change --webhook-address")
+		cluster.expectNoLeftovers(t)
+	})
+}
+
+func TestServerNewerThanTheSuite(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		listed, err := format.BuiltinBehaviors()
+		check(t, err)
+		newest := listed.Newest()
+		for _, release := range []*version.Version{newest.WithPatch(99), newest.AddMinor(1).WithPatch(0)} {
+			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				if r.URL.Path != "/version" {
+					next.ServeHTTP(w, r)
+					return
+				}
+				fmt.Fprintf(w, `{"major": "1", "minor": "%d", "gitVersion": "v%s"}`, release.Minor(), release)
+			})
+			got := cluster.run(t, "--focus "+deniedCase)
+			isNoted := strings.Contains(got.stdout, "is newer than the suite")
+			if got.report.ExitStatus != 0 || isNoted != (release.Minor() > newest.Minor()) {
+				t.Errorf("v%s: want a run that passes, with a note only for a newer minor version:\n%s", release, got.stdout)
+			}
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package main
+package admission
 
 import (
 	"encoding/json"
@@ -20,25 +20,27 @@ import (
 )
 
 func TestOneWebhookPort(t *testing.T) {
-	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	check(t, l.Close())
-	const focus = " --focus ^client-config/(certificates|protocols)/|^timeouts-failure-policy/connections/"
-	got := startCluster(t, fakeapi.Options{}, nil).expect(t, "--webhook-address="+l.Addr().String()+focus,
-		reports.VerdictPassed)
-	if strings.Contains(got.stdout, "case.retried") {
-		t.Errorf("the cases disturb each other:\n%s", got.stdout)
-	}
+	inBubble(t, func(t *testing.T) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		check(t, err)
+		check(t, l.Close())
+		const focus = " --focus ^client-config/(certificates|protocols)/|^timeouts-failure-policy/connections/"
+		got := startCluster(t, fakeapi.Options{}, nil).expect(t, "--webhook-address="+l.Addr().String()+focus,
+			reports.VerdictPassed)
+		if strings.Contains(got.stdout, "case.retried") {
+			t.Errorf("the cases disturb each other:\n%s", got.stdout)
+		}
+	})
 }
 
 func TestCasesRunWithoutAudit(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, nil)
-	got := cluster.expect(t, "--focus ^vap-params/several/|outcome/error-with-audit$", reports.VerdictPartial, "left out")
-	if counts := got.report.Conformance.Total.CaseCounts; counts.Pass != 5 || counts.NotRun != 1 {
-		t.Errorf("got %+v, want that only the case about the audit log does not run", counts)
-	}
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, nil)
+		got := cluster.expect(t, "--focus ^vap-params/several/|outcome/error-with-audit$", reports.VerdictPartial, "left out")
+		if counts := got.report.Conformance.Total.CaseCounts; counts.Pass != 5 || counts.NotRun != 1 {
+			t.Errorf("got %+v, want that only the case about the audit log does not run", counts)
+		}
+	})
 }
 
 // TestLaggingServer has a server that ignores the policy of a case in some of its runs.
@@ -55,8 +57,7 @@ func TestLaggingServer(t *testing.T) {
 		"twice":           {[]int{1, 4}, "", reports.VerdictNotConformant, 4},
 		"with long waits": {[]int{1}, "--long-waits", reports.VerdictNotConformant, 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInBubble(t, name, func(t *testing.T) {
 			var mu sync.Mutex
 			var connections []string
 			cluster := startCluster(t, fakeapi.Options{},
@@ -77,7 +78,7 @@ func TestLaggingServer(t *testing.T) {
 			}
 			if test.verdict != reports.VerdictNotConformant {
 				expectTexts(t, "the output", got.stdout, "only with long waits", "add --long-waits", "succeeded with code 200")
-				expectTexts(t, "junit.xml", got.junit, "<flakyFailure", "succeeded with code 200")
+				expectTexts(t, "junit.xml", readFile(t, got.out, "junit.xml"), "<flakyFailure", "succeeded with code 200")
 			}
 		})
 	}
@@ -132,11 +133,9 @@ cases: [{name: a}]`
 			[3]string{"PATCH", "/resourcequotas/owner/status",
 				`[{"op": "add", "path": "/status", "value": {"hard": {"pods": "0"}, "used": {"pods": "0"}}}]`})},
 	} {
-		t.Run(text, func(t *testing.T) {
-			t.Parallel()
-			cluster, dir := startCluster(t, fakeapi.Options{}, test.addition), writeFixtures(t, "")
+		runInBubble(t, text, func(t *testing.T) {
+			cluster, dir := startCluster(t, fakeapi.Options{}, test.addition), writeTable(t, table)
 			loadRules(t, cluster.RESTConfig(), test.rules)
-			writeFile(t, dir, "demo-objects/read.yaml", table)
 			cluster.expect(t, "--builtin "+dir, test.verdict, text)
 		})
 	}
@@ -144,9 +143,10 @@ cases: [{name: a}]`
 
 // TestControllerOfOwner has a controller that edits each new webhook.
 func TestControllerOfOwner(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, after("webhookconfigurations",
-		[3]string{"PATCH", "", `[{"op": "add", "path": "/webhooks/0/timeoutSeconds", "value": 5}]`}))
-	cluster.expect(t, "--focus ^webhook-config-defaulting/generation/|^object-metadata/configurations/resource",
-		reports.VerdictPassed)
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, after("webhookconfigurations",
+			[3]string{"PATCH", "", `[{"op": "add", "path": "/webhooks/0/timeoutSeconds", "value": 5}]`}))
+		cluster.expect(t, "--focus ^webhook-config-defaulting/generation/|^object-metadata/configurations/resource",
+			reports.VerdictPassed)
+	})
 }

@@ -1,10 +1,9 @@
-package main
+package admission
 
 import (
 	"bytes"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -16,29 +15,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// changingAnswers returns a middleware that can change each response to a request for ConfigMaps.
-func changingAnswers(change func(*http.Request, *httptest.ResponseRecorder), inner middleware) middleware {
-	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		answer := httptest.NewRecorder()
-		if inner == nil {
-			next.ServeHTTP(answer, r)
-		} else {
-			inner(answer, r, next)
-		}
-		if strings.Contains(r.URL.Path, "/configmaps") {
-			change(r, answer)
-		}
-		maps.Copy(w.Header(), answer.Header())
-		w.Header().Del("Content-Length")
-		w.WriteHeader(answer.Code)
-		_, _ = answer.Body.WriteTo(w)
-	}
-}
-
-func replaceIn(answer *httptest.ResponseRecorder, from, to string) {
-	answer.Body = bytes.NewBufferString(strings.Replace(answer.Body.String(), from, to, 1))
-}
-
 // ignoringIgnore is a server that treats the failurePolicy Ignore as Fail, and then names the webhook in its own way.
 func ignoringIgnore() middleware {
 	return changingAnswers(func(_ *http.Request, answer *httptest.ResponseRecorder) {
@@ -49,65 +25,68 @@ func ignoringIgnore() middleware {
 const ignoreCase = "^timeouts-failure-policy/connections/refused$"
 
 func TestUnknownNameIsNotOfOwner(t *testing.T) {
-	t.Parallel()
-	startCluster(t, fakeapi.Options{}, ignoringIgnore()).expect(t, "--focus "+ignoreCase, reports.VerdictNotConformant)
+	inBubble(t, func(t *testing.T) {
+		startCluster(t, fakeapi.Options{}, ignoringIgnore()).expect(t, "--focus "+ignoreCase, reports.VerdictNotConformant)
+	})
 }
 
 // TestUnlistedRules has a server with rules that the API does not list, such as those in its files.
 func TestUnlistedRules(t *testing.T) {
-	t.Parallel()
-	for text, change := range map[string]func(*http.Request, *httptest.ResponseRecorder){
-		"denies a request even without": func(r *http.Request, answer *httptest.ResponseRecorder) {
-			if isCreateOfConfigMap(r) {
-				answer.Code = http.StatusForbidden
-				answer.Body = bytes.NewBufferString(`{"kind": "Status", "apiVersion": "v1", "code": 403,
+	inBubble(t, func(t *testing.T) {
+		for text, change := range map[string]func(*http.Request, *httptest.ResponseRecorder){
+			"denies a request even without": func(r *http.Request, answer *httptest.ResponseRecorder) {
+				if isCreateOfConfigMap(r) {
+					answer.Code = http.StatusForbidden
+					answer.Body = bytes.NewBufferString(`{"kind": "Status", "apiVersion": "v1", "code": 403,
 					"message": "admission webhook \"static.example.org\" denied the request: no"}`)
-			}
-		},
-		"warns even without": func(_ *http.Request, answer *httptest.ResponseRecorder) {
-			answer.Header().Add("Warning", `299 - "please name the team"`)
-		},
-	} {
-		cluster := startCluster(t, fakeapi.Options{}, changingAnswers(change, nil))
-		cluster.expect(t, "--focus ^warnings/texts/empty$|"+validCase, reports.VerdictPartial, text)
-	}
+				}
+			},
+			"warns even without": func(_ *http.Request, answer *httptest.ResponseRecorder) {
+				answer.Header().Add("Warning", `299 - "please name the team"`)
+			},
+		} {
+			cluster := startCluster(t, fakeapi.Options{}, changingAnswers(change, nil))
+			cluster.expect(t, "--focus ^warnings/texts/empty$|"+validCase, reports.VerdictPartial, text)
+		}
+	})
 }
 
 func TestBaselineAcceptsNoLaterExcuse(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, nil)
-	loadRules(t, cluster.RESTConfig(), ownerPolicy("configmaps", "Deny", "false"))
-	baseline := filepath.Join(t.TempDir(), "baseline.yaml")
-	args := "--strict --baseline " + baseline + " --focus " + validCase + "|" + webhookCase
-	cluster.expect(t, "--write-baseline "+args, reports.VerdictPassed)
-	cluster.expect(t, args, reports.VerdictPassed)
-	cluster.expect(t, args+"|"+ignoreCase, reports.VerdictFailed, "1 gap, 1 accepted by the baseline")
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, nil)
+		loadRules(t, cluster.RESTConfig(), ownerPolicy("configmaps", "Deny", "false"))
+		baseline := filepath.Join(t.TempDir(), "baseline.yaml")
+		args := "--strict --baseline " + baseline + " --focus " + validCase + "|" + webhookCase
+		cluster.expect(t, "--write-baseline "+args, reports.VerdictPassed)
+		cluster.expect(t, args, reports.VerdictPassed)
+		cluster.expect(t, args+"|"+ignoreCase, reports.VerdictFailed, "1 gap, 1 accepted by the baseline")
+	})
 }
 
 // TestOwnFixturesTestOwnRules has cases about the rules of the cluster. These excuse nothing.
 func TestOwnFixturesTestOwnRules(t *testing.T) {
-	t.Parallel()
-	for _, test := range []struct {
-		action, expect string
-		verdict        reports.Verdict
-	}{
-		{"Deny", "{denied: ''}", reports.VerdictPassed},
-		{"Deny", "{code: 201}", reports.VerdictNotConformant},
-		{"Warn", "{warnings: ['.*owner.*']}", reports.VerdictPassed},
-		{"Warn", "{warnings: []}", reports.VerdictNotConformant},
-	} {
-		cluster, dir := startCluster(t, fakeapi.Options{}, nil), writeFixtures(t, "")
-		loadRules(t, cluster.RESTConfig(), ownerPolicy("configmaps", test.action, "false"))
-		writeFile(t, dir, "demo-objects/read.yaml", `{title: t, behaviors: [demo.read], cases: [{name: a}],
+	inBubble(t, func(t *testing.T) {
+		for _, test := range []struct {
+			action, expect string
+			verdict        reports.Verdict
+		}{
+			{"Deny", "{denied: ''}", reports.VerdictPassed},
+			{"Deny", "{code: 201}", reports.VerdictNotConformant},
+			{"Warn", "{warnings: ['.*owner.*']}", reports.VerdictPassed},
+			{"Warn", "{warnings: []}", reports.VerdictNotConformant},
+		} {
+			cluster := startCluster(t, fakeapi.Options{}, nil)
+			loadRules(t, cluster.RESTConfig(), ownerPolicy("configmaps", test.action, "false"))
+			dir := writeTable(t, `{title: t, behaviors: [demo.read], cases: [{name: a}],
 steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: `+test.expect+`}]}`)
-		cluster.expect(t, "--focus ^demo- --fixtures "+dir, test.verdict)
-	}
+			cluster.expect(t, "--focus ^demo- --fixtures "+dir, test.verdict)
+		}
+	})
 }
 
 func TestExpectedDenialIsAnAnswer(t *testing.T) {
-	t.Parallel()
-	dir := writeFixtures(t, "")
-	writeFile(t, dir, "demo-objects/read.yaml", `
+	inBubble(t, func(t *testing.T) {
+		dir := writeTable(t, `
 title: t
 behaviors: [demo.read]
 webhooks: {hook: {answer: [{allowed: false, status: {code: "${code}", message: not now}}]}}
@@ -124,45 +103,47 @@ setup:
     rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
 steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: {denied: not now, calls: [hook]}}]
 cases: [{name: a, set: {code: 429}}, {name: b, set: {code: 500}}, {name: c, set: {code: 503}}]`)
-	if got := runConformance(t, t.Context(), "--strict", "--focus", "^demo-", "--fixtures", dir); got.status != 0 {
-		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)
-	}
+		startCluster(t, fakeapi.Options{}, nil).expect(t, "--strict --focus ^demo- --fixtures "+dir, reports.VerdictPassed)
+	})
 }
 
 // TestUnavailableServerIsOnlyANote has cases whose errors have no code, or that can show a known fault.
 func TestUnavailableServerIsOnlyANote(t *testing.T) {
-	t.Parallel()
-	for _, id := range []string{"map-mutation/one-of-several-params/fails-closed", "patching/patch-types/object"} {
-		var hasFailed atomic.Bool
+	inBubble(t, func(t *testing.T) {
+		for _, id := range []string{"map-mutation/one-of-several-params/fails-closed", "patching/patch-types/object"} {
+			var hasFailed atomic.Bool
+			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				isOfStep := isCreateOfConfigMap(r) || (r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/secrets"))
+				if isOfStep && !hasFailed.Swap(true) {
+					http.Error(w, "no backend", http.StatusServiceUnavailable)
+					return
+				}
+				next.ServeHTTP(w, r)
+			})
+			cluster.expect(t, "--strict --focus ^"+id+"$", reports.VerdictPassed, "case.retried")
+		}
+	})
+}
+
+func TestOldServerIsAnError(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			isOfStep := isCreateOfConfigMap(r) || (r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/secrets"))
-			if isOfStep && !hasFailed.Swap(true) {
-				http.Error(w, "no backend", http.StatusServiceUnavailable)
+			if r.URL.Path == "/version" {
+				_, _ = io.WriteString(w, `{"major": "1", "minor": "29", "gitVersion": "v1.29.14"}`)
 				return
 			}
 			next.ServeHTTP(w, r)
 		})
-		cluster.expect(t, "--strict --focus ^"+id+"$", reports.VerdictPassed, "case.retried")
-	}
-}
-
-func TestOldServerIsAnError(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if r.URL.Path == "/version" {
-			_, _ = io.WriteString(w, `{"major": "1", "minor": "29", "gitVersion": "v1.29.14"}`)
-			return
-		}
-		next.ServeHTTP(w, r)
+		cluster.expect(t, "", reports.VerdictError, "v1.29.14, but the suite is written for Kubernetes 1.30 and later")
 	})
-	cluster.expect(t, "", reports.VerdictError, "v1.29.14, but the suite is written for Kubernetes 1.30 and later")
 }
 
 func TestKnownFaultExcusesNoSetup(t *testing.T) {
-	t.Parallel()
-	off := map[string]string{"admissionregistration.k8s.io/v1/mutatingadmissionpolicies": "false"}
-	cluster := startCluster(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: off}}, nil)
-	cluster.expect(t, "--focus ^map-mutation/two-versions/other-version$", reports.VerdictNotConformant)
+	inBubble(t, func(t *testing.T) {
+		off := map[string]string{"admissionregistration.k8s.io/v1/mutatingadmissionpolicies": "false"}
+		cluster := startCluster(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: off}}, nil)
+		cluster.expect(t, "--focus ^map-mutation/two-versions/other-version$", reports.VerdictNotConformant)
+	})
 }
 
 // TestAdditionsOfOwnerHideNothing has an owner who adds a label and a warning, and a server that adds what only
@@ -204,8 +185,7 @@ cases: [{name: a}]`
 		{warning: "a webhook (hook.example.com) says no"},
 		{label: "example.com/size"},
 	} {
-		t.Run(test.warning+test.label, func(t *testing.T) {
-			t.Parallel()
+		runInBubble(t, test.warning+test.label, func(t *testing.T) {
 			add := func(_ *http.Request, a *httptest.ResponseRecorder) {
 				if test.warning != "" && strings.Contains(fmt.Sprint(a.Header()), "the size") {
 					a.Header().Add("Warning", fmt.Sprintf("299 - %q", test.warning))
@@ -214,9 +194,8 @@ cases: [{name: a}]`
 				}
 			}
 			cluster := startCluster(t, fakeapi.Options{}, changingAnswers(add, nil))
-			loadRules(t, cluster.RESTConfig(), labelingPolicy()+warningWebhook(t, "please name the team"))
-			dir, want := writeFixtures(t, ""), reports.VerdictNotConformant
-			writeFile(t, dir, "demo-objects/read.yaml", table)
+			loadRules(t, cluster.RESTConfig(), labelingPolicy()+cluster.warningWebhook(t, "please name the team"))
+			dir, want := writeTable(t, table), reports.VerdictNotConformant
 			if test.warning+test.label == "" {
 				want = reports.VerdictConformant
 			}
@@ -234,8 +213,7 @@ func TestOneWrongAnswerNeverPasses(t *testing.T) {
 		"403":   func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
 		"empty": func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInBubble(t, name, func(t *testing.T) {
 			var count, position atomic.Int32
 			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 				isOfStep := (r.Method == http.MethodPatch && r.URL.RawQuery == "") ||
@@ -246,8 +224,8 @@ func TestOneWrongAnswerNeverPasses(t *testing.T) {
 				}
 				next.ServeHTTP(w, r)
 			}
-			cluster, dir := startCluster(t, fakeapi.Options{}, handle), writeFixtures(t, "")
-			writeFile(t, dir, "demo-objects/read.yaml", `
+			cluster := startCluster(t, fakeapi.Options{}, handle)
+			dir := writeTable(t, `
 title: t
 behaviors: [demo.read]
 steps:
@@ -257,9 +235,9 @@ cases: [{name: a}, {name: b}]`)
 			for n := range int32(4) {
 				count.Store(0)
 				position.Store(n + 1)
-				got := runConformance(t, t.Context(), cluster.flags("--yes", "--strict", "--builtin", dir)...)
-				if got.status == 0 || !strings.Contains(got.stdout, "is unstable") {
-					t.Errorf("request %d: exit status %d, want an unstable case:\n%s", n+1, got.status, got.stdout)
+				got := cluster.run(t, "--strict --builtin "+dir)
+				if got.report.ExitStatus == 0 || !strings.Contains(got.stdout, "is unstable") {
+					t.Errorf("request %d: exit status %d, want an unstable case:\n%s", n+1, got.report.ExitStatus, got.stdout)
 				}
 			}
 		})

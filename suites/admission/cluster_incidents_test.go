@@ -1,11 +1,10 @@
-package main
+package admission
 
 import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/onsi/gomega"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -20,46 +20,9 @@ import (
 
 // These tests have clusters to which something happens during a run.
 
-// outage answers all requests in place of the server for some time, after each request that begins one.
-func outage(length time.Duration, answer http.HandlerFunc, begins func(*http.Request) bool) middleware {
-	var end atomic.Int64
-	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if time.Now().UnixNano() > end.Load() && begins(r) {
-			end.Store(time.Now().Add(length).UnixNano())
-		}
-		if time.Now().UnixNano() < end.Load() {
-			next = answer
-		}
-		next.ServeHTTP(w, r)
-	}
-}
-
-// nth matches only one of the matching requests, counted from 1.
-func nth(n int32, matches func(*http.Request) bool) func(*http.Request) bool {
-	var count atomic.Int32
-	return func(r *http.Request) bool { return matches(r) && count.Add(1) == n }
-}
-
-// requestFor matches the requests whose method and path match a regular expression.
-func requestFor(pattern string) func(*http.Request) bool {
-	expression := regexp.MustCompile(pattern)
-	return func(r *http.Request) bool { return expression.MatchString(r.Method + " " + r.URL.Path) }
-}
-
-func abort(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
-
-func unauthorized(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }
-
-func (c testCluster) expectNoLeftovers(t *testing.T) {
-	t.Helper()
-	if left := c.leftovers(t); len(left) > 0 {
-		t.Errorf("the run did not delete %v", left)
-	}
-}
-
 func TestOutages(t *testing.T) {
 	t.Parallel()
-	runTogether(t, map[string]string{
+	runEach(t, map[string]string{
 		"in the tryout":  "PUT .*/validatingadmissionpolicies/",
 		"in a step":      "POST .*-ns/configmaps",
 		"in its check":   "GET .*-ns/configmaps/probe",
@@ -76,7 +39,7 @@ func TestOutages(t *testing.T) {
 func TestCaseThatCausesOutages(t *testing.T) {
 	t.Parallel()
 	var deletions sync.Map
-	runTogether(t, map[string]func(*http.Request) bool{
+	runEach(t, map[string]func(*http.Request) bool{
 		"in a step": isCreateOfConfigMap,
 		"in the cleanup": func(r *http.Request) bool {
 			_, isRepeated := deletions.LoadOrStore(r.Method+r.URL.Path, true)
@@ -91,30 +54,32 @@ func TestCaseThatCausesOutages(t *testing.T) {
 
 // TestOutageBehindAProxy has an outage that only the probe for the case's policy can see.
 func TestOutageBehindAProxy(t *testing.T) {
-	t.Parallel()
-	var isBound atomic.Bool
-	begins := func(r *http.Request) bool {
-		if requestFor("POST .*policybindings")(r) && strings.Contains(peekBody(t, r), "one-false") {
-			isBound.Store(true)
+	inBubble(t, func(t *testing.T) {
+		var isBound atomic.Bool
+		begins := func(r *http.Request) bool {
+			if requestFor("POST .*policybindings")(r) && strings.Contains(peekBody(t, r), "one-false") {
+				isBound.Store(true)
+			}
+			return requestFor("POST .*/leases")(r) && isBound.Swap(false)
 		}
-		return requestFor("POST .*/leases")(r) && isBound.Swap(false)
-	}
-	badGateway := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
-	cluster := startCluster(t, fakeapi.Options{}, outage(3*time.Second, badGateway, begins))
-	cluster.expect(t, "--focus "+deniedCase, reports.VerdictError, "was not ready")
+		badGateway := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+		cluster := startCluster(t, fakeapi.Options{}, outage(3*time.Second, badGateway, begins))
+		cluster.expect(t, "--focus "+deniedCase, reports.VerdictError, "was not ready")
+	})
 }
 
 // TestLeaderChangeIsAGap fails a step, and also the request for its stored object.
 func TestLeaderChangeIsAGap(t *testing.T) {
-	t.Parallel()
-	step, read := nth(1, isCreateOfConfigMap), nth(1, requestFor("GET .*-ns/configmaps/probe"))
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool { return step(r) || read(r) }))
-	cluster.expect(t, "--procs 1 --focus "+deniedCase, reports.VerdictError, "is unstable", "nothing was checked")
+	inBubble(t, func(t *testing.T) {
+		step, read := nth(1, isCreateOfConfigMap), nth(1, requestFor("GET .*-ns/configmaps/probe"))
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool { return step(r) || read(r) }))
+		cluster.expect(t, "--procs 1 --focus "+deniedCase, reports.VerdictError, "is unstable", "nothing was checked")
+	})
 }
 
 func TestRetryAfterIsHonored(t *testing.T) {
 	t.Parallel()
-	runTogether(t, map[string]string{
+	runEach(t, map[string]string{
 		"step": "POST .*-ns/configmaps", "version": "GET /version", "cleanup": "DELETE .*/one-false",
 	}, func(t *testing.T, request string) {
 		var rejected atomic.Int32
@@ -142,7 +107,7 @@ func TestRetryAfterIsHonored(t *testing.T) {
 // TestOwnRequestsAreResent fails a request of the suite, after it has taken effect.
 func TestOwnRequestsAreResent(t *testing.T) {
 	t.Parallel()
-	runTogether(t, map[string]func(*http.Request) bool{
+	runEach(t, map[string]func(*http.Request) bool{
 		"param":     nth(1, requestFor("POST .*/0-gatehouse-settle.*/params")),
 		"sentinel":  nth(1, requestFor("PUT .*/0-gatehouse-settle")),
 		"namespace": nth(3, requestFor("POST /api/v1/namespaces$")),
@@ -172,7 +137,7 @@ func TestExpiredCredentials(t *testing.T) {
 	}
 	const unconfirmed = "before it could confirm a wrong answer"
 	isCleanup := requestFor("DELETE .*bindings/one-false")
-	runTogether(t, map[string]run{
+	runEach(t, map[string]run{
 		"in a probe":       {expires: requestFor("POST .*/leases"), verdict: reports.VerdictError},
 		"in a step":        {expires: isCreateOfConfigMap, verdict: reports.VerdictError},
 		"after a mismatch": {expires: isCleanup, isBroken: true, verdict: reports.VerdictError, text: unconfirmed},
@@ -193,46 +158,49 @@ func TestExpiredCredentials(t *testing.T) {
 }
 
 func TestOneUnauthorizedRequestFails(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, isCreateOfConfigMap))
-	cluster.expect(t, "--focus "+deniedCase, reports.VerdictNotConformant)
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, isCreateOfConfigMap))
+		cluster.expect(t, "--focus "+deniedCase, reports.VerdictNotConformant)
+	})
 }
 
 // TestBrief401IsAGap rejects a step and its control request, and then accepts the same credentials again.
 func TestBrief401IsAGap(t *testing.T) {
-	t.Parallel()
-	var hasRejected atomic.Bool
-	step := nth(1, isCreateOfConfigMap)
-	cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, func(r *http.Request) bool {
-		if step(r) {
-			hasRejected.Store(true)
-			return true
-		}
-		return r.URL.Path == "/api" && hasRejected.Swap(false)
-	}))
-	cluster.expect(t, "--focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is unstable")
+	inBubble(t, func(t *testing.T) {
+		var hasRejected atomic.Bool
+		step := nth(1, isCreateOfConfigMap)
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, func(r *http.Request) bool {
+			if step(r) {
+				hasRejected.Store(true)
+				return true
+			}
+			return r.URL.Path == "/api" && hasRejected.Swap(false)
+		}))
+		cluster.expect(t, "--focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is unstable")
+	})
 }
 
 func TestFailedCallProtectsNoKind(t *testing.T) {
-	t.Parallel()
-	fails := nth(1, requestFor("DELETE .*/gatehouse-inert-"))
-	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if !fails(r) {
-			next.ServeHTTP(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusInternalServerError)
-		fmt.Fprint(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": 500,
+	inBubble(t, func(t *testing.T) {
+		fails := nth(1, requestFor("DELETE .*/gatehouse-inert-"))
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if !fails(r) {
+				next.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusInternalServerError)
+			fmt.Fprint(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": 500,
 			"message": "failed calling webhook \"guard.example.org\": EOF"}`)
+		})
+		cluster.expect(t, "--strict --focus "+validCase, reports.VerdictPassed, "server.resent", "guard.example.org")
+		cluster.expectNoLeftovers(t)
 	})
-	cluster.expect(t, "--strict --focus "+validCase, reports.VerdictPassed, "server.resent", "guard.example.org")
-	cluster.expectNoLeftovers(t)
 }
 
 func TestPluginRenewsCredentials(t *testing.T) {
 	t.Parallel()
-	runTogether(t, map[string]string{
+	runEach(t, map[string]string{
 		"in a step": "POST .*-ns/configmaps", "in the cleanup": "DELETE .*/one-false",
 	}, func(t *testing.T, request string) {
 		var expired atomic.Value
@@ -249,12 +217,11 @@ func TestPluginRenewsCredentials(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 		const version = "client.authentication.k8s.io/v1"
-		plugin := writeFile(t, t.TempDir(), "plugin",
-			`printf '{"apiVersion": "`+version+`", "kind": "ExecCredential", "status": {"token": "%s"}}' $$`)
-		user := fmt.Sprintf(`{cluster: c, user: u}}],
-users: [{name: u, user: {exec: {apiVersion: %s, command: sh, args: [%q], interactiveMode: Never}}`, version, plugin)
-		cluster.kubeconfig = writeFile(t, t.TempDir(), "kubeconfig",
-			strings.Replace(readFile(t, cluster.kubeconfig), "{cluster: c}", user, 1))
+		cluster.config.ExecProvider = &clientcmdapi.ExecConfig{
+			APIVersion: version, Command: "sh", InteractiveMode: clientcmdapi.NeverExecInteractiveMode,
+			Args: []string{"-c", `printf '{"apiVersion": "` + version + `", "kind": "ExecCredential", ` +
+				`"status": {"token": "%s"}}' $$`, t.Name()}, // client-go shares the tokens of equal plugins
+		}
 		cluster.expect(t, "--strict --focus ^vap-evaluation/outcome/", reports.VerdictPassed, "are renewed")
 		cluster.expectNoLeftovers(t)
 	})
@@ -265,7 +232,7 @@ func TestUndeletableKinds(t *testing.T) {
 	focus := strings.Join([]string{
 		webhookCase, mutatingCase, withParamCase, "^conversion/reviews/write$", "^review-request/user",
 	}, "|")
-	runTogether(t, map[string]reports.Verdict{
+	runEach(t, map[string]reports.Verdict{
 		"customresourcedefinitions":       reports.VerdictPartial,
 		"clusterrolebindings":             reports.VerdictPartial,
 		"validatingwebhookconfigurations": reports.VerdictPartial,
@@ -283,8 +250,9 @@ func TestUndeletableKinds(t *testing.T) {
 }
 
 func TestRuleAgainstExecLeavesOtherOperations(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, nil)
-	loadRules(t, cluster.RESTConfig(), strings.Replace(ownerPolicy("pods/exec", "Deny", "false"), "CREATE", "CONNECT", 1))
-	cluster.expect(t, "--strict --labels webhook.rules.operation.create", reports.VerdictPassed)
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, nil)
+		loadRules(t, cluster.RESTConfig(), strings.Replace(ownerPolicy("pods/exec", "Deny", "false"), "CREATE", "CONNECT", 1))
+		cluster.expect(t, "--strict --labels webhook.rules.operation.create", reports.VerdictPassed)
+	})
 }

@@ -1,4 +1,4 @@
-package main
+package admission
 
 import (
 	"bytes"
@@ -166,6 +166,8 @@ func newRewording(t *testing.T) *rewording {
 	for _, phrase := range documentedPhrases {
 		proxy.keep(phrase)
 	}
+	// Nothing else would tell this warning from those of the cluster's own webhooks.
+	proxy.keep("tls: failed to find any PEM data in certificate input")
 	for _, c := range set.Cases {
 		webhooks, err := c.ResolveWebhooks(format.Vars{Case: "CASE", Namespace: "NAMESPACE"})
 		check(t, err)
