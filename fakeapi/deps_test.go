@@ -74,6 +74,8 @@ func mayImport(path, imported string) bool {
 
 		"suites/internal":      {"suites/admission", "suites/policy", "suites/preflight", "suites/webhook"},
 		shared + "client":      {"fakeapi", "fixtures", "reports", "suites"},
+		"suites/target":        {shared + "cases"},
+		shared + "cluster":     {shared + "cases", "suites/target"},
 		shared + "object":      {shared + "cases", shared + "lint"},
 		shared + "driver":      {shared + "cases", shared + "lint"},
 		shared + "lint":        {shared + "cases"},

@@ -18,20 +18,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // openCluster reads the kubeconfig and prints which cluster it names.
 func openCluster(options target.Options, out io.Writer) (target.Cluster, error) {
-	cluster, err := target.LoadKubeconfig(options)
+	existing, err := target.LoadKubeconfig(options)
 	if err != nil {
-		return cluster, &reports.InputError{Err: fmt.Errorf("--target %s: %w", target.Kubeconfig, err)}
+		return existing, &reports.InputError{Err: fmt.Errorf("--target %s: %w", target.Kubeconfig, err)}
 	}
-	name := cmp.Or(cluster.Context, "none, the service account of this pod is used")
-	fmt.Fprintf(out, "context: %s\nserver:  %s\n", output.Escape(name), output.Escape(cluster.Config.Host))
-	return cluster, nil
+	name := cmp.Or(existing.Context, "none, the service account of this pod is used")
+	fmt.Fprintf(out, "context: %s\nserver:  %s\n", output.Escape(name), output.Escape(existing.Config.Host))
+	return existing, nil
 }
 
 // confirm says what the cases will create on an existing cluster, and calls Confirm. It does nothing
@@ -44,23 +44,23 @@ func (j *job) confirm(ctx context.Context) error {
 		return &reports.InputError{Err: errors.New("the cases create objects in an existing cluster: set Confirm")}
 	}
 	out := cmp.Or(j.Progress, io.Discard)
-	cluster, err := openCluster(j.Target, out)
+	existing, err := openCluster(j.Target, out)
 	if err != nil {
 		return err
 	}
-	j.Target.Context = cluster.Context // even if the user changes the current context now
+	j.Target.Context = existing.Context // even if the user changes the current context now
 	kinds, namespaces := clusterKindsOf(j.selected), len(forCluster(j.selected))
 	fmt.Fprintf(out, "The run creates about %s with test objects, and may create these cluster-scoped kinds:\n"+
 		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n"+
 		"If Pod Security restricts its own namespaces, it labels them as privileged.\n",
 		reports.Count(namespaces, "namespace"), output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
 	if j.Progress != nil {
-		warnOfUnavailableAPIs(ctx, cluster.Config, out)
+		warnOfUnavailableAPIs(ctx, existing.Config, out)
 	}
 	if err := j.Confirm("Run the cases on this cluster?"); err != nil || j.Progress == nil {
 		return err
 	}
-	showLeftovers(ctx, cluster.Config, progress.New(out))
+	showLeftovers(ctx, existing.Config, progress.New(out))
 	return nil
 }
 
@@ -94,37 +94,37 @@ func describeIncident(incident reports.Incident) string {
 
 // RunLabel is the label of the objects that a run creates in an existing cluster. Its value is the id
 // of the run.
-const RunLabel = runner.RunLabel
+const RunLabel = cluster.RunLabel
 
 // Cleanup removes the objects that killed runs have left in an existing cluster. It lists them on out,
 // and deletes them unless confirm returns an error. If only stuck namespaces are left, that is an error.
 func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
-	cluster, err := openCluster(options, out)
+	existing, err := openCluster(options, out)
 	if err != nil {
 		return err
 	}
 	shown := progress.New(out)
 	announce := func(incident reports.Incident) { shown.Print(describeIncident(incident)) }
-	readyPath, err := runner.FindReadyPath(ctx, cluster.Config)
+	readyPath, err := cluster.FindReadyPath(ctx, existing.Config)
 	if err != nil {
 		return err
 	}
-	monitor, err := runner.NewClusterMonitor(cluster.Config, readyPath, announce)
+	monitor, err := cluster.NewClusterMonitor(existing.Config, readyPath, announce)
 	if err != nil {
 		return err
 	}
-	if cluster.Config, err = monitor.Wrap(cluster.Config); err != nil {
+	if existing.Config, err = monitor.Wrap(existing.Config); err != nil {
 		return err
 	}
-	leftovers, listErr := runner.FindLeftovers(ctx, cluster.Config, "")
+	leftovers, listErr := cluster.FindLeftovers(ctx, existing.Config, "")
 	if apierrors.IsForbidden(listErr) {
 		listErr = fmt.Errorf("the cleanup needs the role cluster-admin: %w", listErr)
 	}
-	terminating, err := runner.TerminatingNamespaces(ctx, cluster.Config)
+	terminating, err := cluster.TerminatingNamespaces(ctx, existing.Config)
 	listErr = cmp.Or(listErr, err)
 	stuck := showTerminating(terminating, out)
 	if len(leftovers)+len(terminating) > 0 {
-		warnOfUnavailableAPIs(ctx, cluster.Config, out)
+		warnOfUnavailableAPIs(ctx, existing.Config, out)
 	}
 	if len(leftovers) == 0 {
 		if listErr == nil && len(terminating) == 0 {
@@ -138,7 +138,7 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 	if err := confirm("A run that is still in progress will fail. Delete these objects?"); err != nil {
 		return err
 	}
-	if err := errors.Join(listErr, runner.RemoveLeftovers(ctx, cluster.Config, leftovers)); err != nil {
+	if err := errors.Join(listErr, cluster.RemoveLeftovers(ctx, existing.Config, leftovers)); err != nil {
 		return err
 	}
 	fmt.Fprintln(out, "deleted these objects; the cluster needs some seconds to remove the namespaces")
@@ -162,7 +162,7 @@ func showTerminating(byReason map[string][]string, out io.Writer) (err error) {
 }
 
 func warnOfUnavailableAPIs(ctx context.Context, config *rest.Config, out io.Writer) {
-	if versions := runner.UnavailableAPIs(ctx, config); len(versions) > 0 {
+	if versions := cluster.UnavailableAPIs(ctx, config); len(versions) > 0 {
 		fmt.Fprintf(out, "warning: the APIService of %s is unavailable, so the cluster cannot delete namespaces: "+
 			"they stay Terminating until you repair or delete it\n", output.Escape(strings.Join(versions, ", ")))
 	}
@@ -170,7 +170,7 @@ func warnOfUnavailableAPIs(ctx context.Context, config *rest.Config, out io.Writ
 
 // showLeftovers says whether a cluster has objects of other runs.
 func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Display) {
-	leftovers, err := runner.FindLeftovers(ctx, config, "")
+	leftovers, err := cluster.FindLeftovers(ctx, config, "")
 	runs := sets.New[string]()
 	for _, left := range leftovers {
 		runs.Insert(left.Run)

@@ -30,7 +30,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // The tests in the files cluster_*_test.go run the suite on a fakeapi that it has not started, behind a proxy with
@@ -206,7 +206,7 @@ func (c testCluster) expect(t *testing.T, args string, verdict reports.Verdict, 
 // leftovers returns the objects that a cleanup would delete.
 func (c testCluster) leftovers(t *testing.T) (paths []string) {
 	t.Helper()
-	found, err := runner.FindLeftovers(t.Context(), c.RESTConfig(), "")
+	found, err := cluster.FindLeftovers(t.Context(), c.RESTConfig(), "")
 	check(t, err)
 	for _, left := range found {
 		paths = append(paths, left.Path)

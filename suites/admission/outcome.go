@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file decides when a case runs again, and what excuses it. A wrong answer that a run has seen ends as
@@ -187,7 +188,7 @@ func isBroken(runs []runner.Observation) bool {
 	isAbortedByServer := func(o runner.Observation) bool {
 		return o.Control == runner.ControlAnswered || (o.Ending == runner.Reset && o.Control != runner.ControlFailed)
 	}
-	hasNoEffect := func(o runner.Observation) bool { return errors.Is(o.Err, runner.ErrNoEffect) && !o.HasSeenOutage }
+	hasNoEffect := func(o runner.Observation) bool { return errors.Is(o.Err, cluster.ErrNoEffect) && !o.HasSeenOutage }
 	return recurs(runs, isAbortedByServer) || recurs(runs, hasNoEffect)
 }
 
@@ -202,8 +203,8 @@ func asFailure(run runner.Observation) runner.Observation {
 	run.Outcome, run.Failures = reports.Fail, slices.Clone(run.Failures)
 	first := &run.Failures[0]
 	switch {
-	case errors.Is(run.Err, runner.ErrNoEffect):
-		first.Cause = runner.ErrNoEffect.Error()
+	case errors.Is(run.Err, cluster.ErrNoEffect):
+		first.Cause = cluster.ErrNoEffect.Error()
 		return run
 	case run.Control == runner.ControlAnswered:
 		first.Cause = "the API server aborts a request that it answers without the case's configurations"

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -46,7 +47,7 @@ func TestDecide(t *testing.T) {
 		noWait    = with(mismatch, func(o *runner.Observation) { o.HasWaited = false })
 		panicking = with(noAnswer, func(o *runner.Observation) { o.Control = runner.ControlAnswered })
 		ofNetwork = with(reset, func(o *runner.Observation) { o.Control = runner.ControlFailed })
-		noEffect  = with(other, func(o *runner.Observation) { o.Err = runner.ErrNoEffect })
+		noEffect  = with(other, func(o *runner.Observation) { o.Err = cluster.ErrNoEffect })
 		starting  = with(mismatch, func(o *runner.Observation) { o.HasSeenOutage = true })
 		cutOff    = func(o *runner.Observation) { o.IsCutOff, o.IsLast = true, true }
 		twice     = with(mismatch, func(o *runner.Observation) {

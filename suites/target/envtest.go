@@ -27,7 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
@@ -246,11 +246,11 @@ func (t *envtestTarget) connect(options Options) (err error) {
 	if err != nil {
 		return err
 	}
-	monitor, err := runner.NewMonitor(probing, options.OnIncident)
+	monitor, err := cluster.NewMonitor(probing, options.OnIncident)
 	if err != nil {
 		return err
 	}
-	if t.prober, err = newProber(probing, monitor, runner.NewRunID(), t.shared.Info); err != nil {
+	if t.prober, err = newProber(probing, monitor, cluster.NewRunID(), t.shared.Info); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)

@@ -23,7 +23,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // clusterTarget is an existing cluster.
@@ -80,19 +80,19 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 			err = fmt.Errorf("target %s: %w", Kubeconfig, err)
 		}
 	}()
-	cluster, err := LoadKubeconfig(options)
+	existing, err := LoadKubeconfig(options)
 	if err != nil {
 		return nil, err
 	}
-	config := cluster.Config
+	config := existing.Config
 	shared := options.Shared
 	if shared == nil {
-		shared = &Shared{Run: runner.NewRunID()}
-		if shared.ReadyPath, err = runner.FindReadyPath(ctx, config); err != nil {
+		shared = &Shared{Run: cluster.NewRunID()}
+		if shared.ReadyPath, err = cluster.FindReadyPath(ctx, config); err != nil {
 			return nil, err
 		}
 	}
-	monitor, err := runner.NewClusterMonitor(config, shared.ReadyPath, options.OnIncident)
+	monitor, err := cluster.NewClusterMonitor(config, shared.ReadyPath, options.OnIncident)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +162,7 @@ func (t *clusterTarget) WaitOnAllServers(ctx context.Context, resources ...schem
 
 // withoutReuse returns a configuration with which each request has its own connection.
 func withoutReuse(config *rest.Config) *rest.Config {
-	config = runner.OnNewConnection(config)
+	config = cluster.OnNewConnection(config)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return closing{next} })
 	return config
 }
@@ -270,7 +270,7 @@ func (t *clusterTarget) Explain(string) string { return "" }
 func (t *clusterTarget) Logs() string { return "" }
 
 func (t *clusterTarget) Share() *Shared {
-	return &Shared{Run: t.labels[runner.RunLabel], ReadyPath: t.readyPath, Info: t.info}
+	return &Shared{Run: t.labels[cluster.RunLabel], ReadyPath: t.readyPath, Info: t.info}
 }
 
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
@@ -280,5 +280,5 @@ func (t *clusterTarget) Stop() error {
 	if t.isShared {
 		return nil
 	}
-	return runner.RemoveRun(t.resending, t.labels[runner.RunLabel], t.info.Cluster.Undeletable)
+	return cluster.RemoveRun(t.resending, t.labels[cluster.RunLabel], t.info.Cluster.Undeletable)
 }

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 //go:embed inert.yaml
@@ -39,13 +39,13 @@ func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
 // tryDeletions creates and deletes an object of each kind. The run has no webhook or policy yet, so each
 // denial is the cluster's own. It returns an error if the run cannot delete namespaces.
 func (t *clusterTarget) tryDeletions(ctx context.Context, kinds sets.Set[string]) error {
-	name := "gatehouse-inert-" + t.labels[runner.RunLabel]
+	name := "gatehouse-inert-" + t.labels[cluster.RunLabel]
 	namespace := t.namespace()
 	namespace.SetName(name)
 	t.tryDeletion(ctx, namespace)
-	if err := runner.CheckDeletable(t.info.Cluster.Undeletable, namespace.GetKind()); err != nil {
+	if err := cluster.CheckDeletable(t.info.Cluster.Undeletable, namespace.GetKind()); err != nil {
 		return fmt.Errorf("each case needs a namespace, but %w: exempt the label %s from it, and remove the empty "+
-			"namespace %s with gatehouse conformance cleanup", err, runner.RunLabel, name)
+			"namespace %s with gatehouse conformance cleanup", err, cluster.RunLabel, name)
 	}
 	objects, err := inertObjects(name)
 	for _, object := range objects {
@@ -74,7 +74,7 @@ func (t *clusterTarget) tryDeletion(ctx context.Context, object *unstructured.Un
 		t.monitor.Report(reports.Resent, fmt.Sprintf("DELETE %s: %v", path, err))
 		err = retry.OnError(wait.Backoff{Duration: time.Second, Steps: 4}, isFailedCall, remove)
 	}
-	if kind, name := runner.RuleIn(fmt.Sprint(err)); name != "" {
+	if kind, name := cluster.RuleIn(fmt.Sprint(err)); name != "" {
 		t.info.Cluster.Undeletable = append(t.info.Cluster.Undeletable, reports.Undeletable{
 			Kind: object.GetKind(), Rule: kind + " " + name, Path: path,
 		})

@@ -21,7 +21,7 @@ import (
 	podsecurity "k8s.io/pod-security-admission/api"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file tries what the cases need of an existing cluster, so that they do not blame the API server for
@@ -32,8 +32,8 @@ const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
 // tryOut tries deletions, a namespace, a pod and the mechanisms, and adds the results to t.info.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
-	cluster := &t.info.Cluster
-	if cluster.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
+	info := &t.info.Cluster
+	if info.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
 		return err
 	}
 	if t.namespaceLabels, err = options.namespaceLabels(); err != nil {
@@ -44,17 +44,17 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 			return err
 		}
 	}
-	t.undeletable, t.ofAllServers.undeletable = cluster.Undeletable, cluster.Undeletable
+	t.undeletable, t.ofAllServers.undeletable = info.Undeletable, info.Undeletable
 	if err := t.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
 		return fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that its rules "+
-			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, runner.RunLabel)
+			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, cluster.RunLabel)
 	} else if err != nil {
 		return fmt.Errorf("each case needs a namespace: %w", err)
 	}
 	if err := t.tryPods(ctx, client); err != nil {
 		return fmt.Errorf("try a pod: %w", err)
 	}
-	cluster.NamespaceLabels = t.namespaceLabels
+	info.NamespaceLabels = t.namespaceLabels
 	t.ofAllServers.namespaceLabels = t.namespaceLabels
 	if t.isShared {
 		return nil
@@ -66,7 +66,7 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 
 // namesRule reports whether a webhook or a policy has caused an error.
 func namesRule(err error) bool {
-	_, name := runner.RuleIn(fmt.Sprint(err))
+	_, name := cluster.RuleIn(fmt.Sprint(err))
 	return name != ""
 }
 
@@ -88,7 +88,7 @@ func (t *clusterTarget) ruleNames(ctx context.Context, resources ...schema.Group
 		} else if err != nil {
 			return nil, fmt.Errorf("find %s: %w", resource.Resource, err)
 		}
-		list, err := t.client.Resource(served).List(ctx, metav1.ListOptions{LabelSelector: "!" + runner.RunLabel})
+		list, err := t.client.Resource(served).List(ctx, metav1.ListOptions{LabelSelector: "!" + cluster.RunLabel})
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}

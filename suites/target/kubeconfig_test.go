@@ -18,7 +18,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // testKubeconfig checks what the suite finds out about an existing cluster, and that it removes all
@@ -37,32 +37,32 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 		t.Fatal(err)
 	}
 	t.Setenv("KUBECONFIG", file) // the variable that kubectl uses
-	cluster, err := Open(t.Context(), Options{Name: Kubeconfig, WebhookAddress: "127.0.0.1"})
+	existing, err := Open(t.Context(), Options{Name: Kubeconfig, WebhookAddress: "127.0.0.1"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if info := cluster.Info(); info.Name != Kubeconfig || info.Version != server.Info().Version ||
+	if info := existing.Info(); info.Name != Kubeconfig || info.Version != server.Info().Version ||
 		info.Server != strings.TrimSuffix(server.RESTConfig().Host, "/") {
 		t.Errorf("info %+v", info)
 	}
 	abilities := sets.New(format.NeedHooks, format.NeedInTreePlugins)
-	if diff := cmp.Diff(abilities, cluster.Abilities()); diff != "" {
+	if diff := cmp.Diff(abilities, existing.Abilities()); diff != "" {
 		t.Errorf("abilities (-want +got):\n%s", diff)
 	}
-	if err := cluster.WaitUntilEffective(t.Context(), namespaces.GroupResource(), validatingWebhooks.GroupResource(),
+	if err := existing.WaitUntilEffective(t.Context(), namespaces.GroupResource(), validatingWebhooks.GroupResource(),
 		mutatingWebhooks.GroupResource(),
 		validatingPolicies.GroupResource(), mutatingBindings.GroupResource(), roles.GroupResource(),
 		clusterRoles.GroupResource(), priorityClasses.GroupResource()); err != nil {
 		t.Error(err)
 	}
-	if err := cluster.StoreRaw(t.Context(), nil); err == nil {
+	if err := existing.StoreRaw(t.Context(), nil); err == nil {
 		t.Error("StoreRaw of a cluster that the suite did not start does nothing")
 	}
 	server.prober.close()
-	if err := cluster.Stop(); err != nil {
+	if err := existing.Stop(); err != nil {
 		t.Error(err)
 	}
-	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), cluster.Labels()[runner.RunLabel])
+	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), existing.Labels()[cluster.RunLabel])
 }
 
 func TestOpenErrors(t *testing.T) {

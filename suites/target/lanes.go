@@ -11,7 +11,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 const (
@@ -144,7 +144,7 @@ func (l *lanes) runOrPause(lane *lane) error {
 			lane.hasWorked, lane.stalled = true, 0
 			return nil
 		}
-		hasTimedOut := errors.Is(err, runner.ErrNoEffect) || errors.Is(err, errOtherAnswer)
+		hasTimedOut := errors.Is(err, cluster.ErrNoEffect) || errors.Is(err, errOtherAnswer)
 		if hasTimedOut {
 			lane.stalled++
 		}
@@ -153,7 +153,7 @@ func (l *lanes) runOrPause(lane *lane) error {
 			return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
 		}
 		lane.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", l.probe.name, err,
-			runner.ErrUnconfirmed)
+			cluster.ErrUnconfirmed)
 	}
 	time.Sleep(unconfirmedPause)
 	return lane.unsupported
@@ -241,7 +241,7 @@ func pollUntil(ctx context.Context, check func() (done bool, answer string)) err
 		case <-ctx.Done():
 			cause := context.Cause(ctx)
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) && isOld(last) {
-				cause = runner.ErrNoEffect
+				cause = cluster.ErrNoEffect
 			}
 			return fmt.Errorf("%w; its last answer: %s", cause, last)
 		}

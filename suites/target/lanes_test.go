@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // newLanes returns lanes for a probe that needs no server.
@@ -18,7 +18,7 @@ func newLanes(t *testing.T, p probe) *lanes {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &prober{ctx: ctx, cancel: cancel, lanes: map[string]*lanes{}, namespaceCreated: true}
-	s.monitor = &runner.Monitor{}
+	s.monitor = &cluster.Monitor{}
 	t.Cleanup(s.close)
 	return s.lanesFor(p)
 }
@@ -186,7 +186,7 @@ func TestOnlyOldAnswersBlameTheServer(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), effectTimeout)
 			defer cancel()
 			err := pollUntil(ctx, func() (bool, string) { return false, answer })
-			if err == nil || errors.Is(err, runner.ErrNoEffect) != want {
+			if err == nil || errors.Is(err, cluster.ErrNoEffect) != want {
 				t.Errorf("%s: got %v", answer, err)
 			}
 		})
@@ -200,9 +200,9 @@ func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
 		working   int
 		want      error
 	}{
-		"never worked":   {want: runner.ErrUnconfirmed},
-		"has worked":     {working: 1, want: runner.ErrNoEffect},
-		"of a mechanism": {mechanism: model.MutatingWebhooks, want: runner.ErrNoEffect},
+		"never worked":   {want: cluster.ErrUnconfirmed},
+		"has worked":     {working: 1, want: cluster.ErrNoEffect},
+		"of a mechanism": {mechanism: model.MutatingWebhooks, want: cluster.ErrNoEffect},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			rounds := 0
@@ -218,7 +218,7 @@ func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
 				err = l.wait(t.Context())
 			}
 			isGivenUp := rounds < 3
-			if !errors.Is(err, test.want) || isGivenUp != (test.want == runner.ErrUnconfirmed) {
+			if !errors.Is(err, test.want) || isGivenUp != (test.want == cluster.ErrUnconfirmed) {
 				t.Errorf("%s: got %v after %d rounds, want %v", name, err, rounds, test.want)
 			}
 		})
@@ -253,7 +253,7 @@ func TestLostWriteIsRepeated(t *testing.T) {
 	}{
 		"one is lost":  {lost: 1},
 		"slow server":  {delay: 10 * rewriteDelay},
-		"all are lost": {lost: 1000, want: runner.ErrNoEffect},
+		"all are lost": {lost: 1000, want: cluster.ErrNoEffect},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			writes := map[string][]time.Time{} // by token

@@ -18,7 +18,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file finds out before the first case which mechanisms a server has, and which probe shows their effect.
@@ -144,7 +144,7 @@ func (p *prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.
 	switch {
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
-	case errors.Is(err, runner.ErrNoEffect):
+	case errors.Is(err, cluster.ErrNoEffect):
 		evidence := fmt.Sprintf("for %v, the server has created ConfigMaps unchanged, although they match %s",
 			setupTimeout, describePlainSentinel(m))
 		return reports.Probe{Effect: reports.EffectNone, Evidence: evidence}, nil

@@ -26,7 +26,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // An API server reads configurations from caches, which it updates by watches. A webhook
@@ -58,7 +58,7 @@ const (
 // prober waits until writes are in effect.
 type prober struct {
 	client  dynamic.Interface
-	monitor *runner.Monitor
+	monitor *cluster.Monitor
 	mapper  *restmapper.DeferredDiscoveryRESTMapper
 	name    string            // the name of the namespace and the prefix of the sentinels' names; unique
 	labels  map[string]string // of all objects that the prober creates
@@ -87,7 +87,7 @@ type prober struct {
 }
 
 // newProber returns a prober whose objects belong to the run with this id.
-func newProber(config *rest.Config, monitor *runner.Monitor, run string, server reports.TargetInfo) (*prober, error) {
+func newProber(config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo) (*prober, error) {
 	release, err := server.Release()
 	if err != nil {
 		return nil, fmt.Errorf("parse the server's version: %w", err)
@@ -112,7 +112,7 @@ func newProber(config *rest.Config, monitor *runner.Monitor, run string, server 
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
 		// webhooks are called.
 		name:   "0-gatehouse-settle-" + utilrand.String(8),
-		labels: runner.RunLabels(run),
+		labels: cluster.RunLabels(run),
 		found:  server.Probes,
 		ctx:    ctx,
 		cancel: cancel,
@@ -123,7 +123,7 @@ func newProber(config *rest.Config, monitor *runner.Monitor, run string, server 
 }
 
 // Monitor implements runner.Monitored.
-func (p *prober) Monitor() *runner.Monitor { return p.monitor }
+func (p *prober) Monitor() *cluster.Monitor { return p.monitor }
 
 // WaitUntilEffective implements Target.
 func (p *prober) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {
@@ -136,7 +136,7 @@ func (p *prober) WaitUntilEffective(ctx context.Context, resources ...schema.Gro
 	for i, probe := range probes {
 		group.Go(func() error {
 			errs[i] = p.lanesFor(probe).wait(ctx)
-			if errors.Is(errs[i], runner.ErrUnconfirmed) {
+			if errors.Is(errs[i], cluster.ErrUnconfirmed) {
 				return nil // the other probes go on
 			}
 			return errs[i]
@@ -187,14 +187,14 @@ func (p *prober) write(
 
 // store creates an object, or updates it. It needs no kind of patch, which an unfinished server may lack.
 func (p *prober) store(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
-	if err := runner.CheckDeletable(p.undeletable, object.GetKind()); err != nil {
+	if err := cluster.CheckDeletable(p.undeletable, object.GetKind()); err != nil {
 		return err
 	}
 	// A mutating policy of the cluster's owner is unavailable for some seconds if the kind is new.
 	forNewKinds := wait.Backoff{Duration: time.Second, Steps: 30}
 	// Controllers write the status of policies and CRDs.
 	forConflicts := wait.Backoff{Duration: probePauseMax, Jitter: 1, Steps: 30}
-	return retry.OnError(forNewKinds, runner.IsUnknownKind, func() error {
+	return retry.OnError(forNewKinds, cluster.IsUnknownKind, func() error {
 		return retry.RetryOnConflict(forConflicts, func() error { return p.storeOnce(ctx, gvr, object) })
 	})
 }

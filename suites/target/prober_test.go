@@ -27,7 +27,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // effectCase changes an object in every round and describes how the server must answer the creation
@@ -169,7 +169,7 @@ func TestProberOnFakeAPI(t *testing.T) {
 	if err := server.Stop(); err != nil {
 		t.Error(err)
 	}
-	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), server.Labels()[runner.RunLabel])
+	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), server.Labels()[cluster.RunLabel])
 }
 
 // checkNeverEarly runs this number of workers for each case, all at the same time.
@@ -322,7 +322,7 @@ func expectNoSentinels(t *testing.T, client dynamic.Interface, run string) {
 		validatingPolicies, validatingBindings, mutatingPolicies, mutatingBindings, clusterRoles, clusterRoleBindings,
 		priorityClasses, crds} {
 		list, err := client.Resource(gvr).List(t.Context(),
-			metav1.ListOptions{LabelSelector: runner.RunLabel + "=" + run})
+			metav1.ListOptions{LabelSelector: cluster.RunLabel + "=" + run})
 		if err != nil {
 			t.Error(err)
 			continue

@@ -22,7 +22,7 @@ import (
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // probe finds out when changes of one resource are in effect.
@@ -140,7 +140,7 @@ func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
 	setLabel(lease, laneLabel, p.sentinel(lane))
 	setLabel(lease, roundLabel, round)
 	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
-	_, err := p.client.Resource(leases).Namespace(p.name).Create(runner.SendOnce(ctx), lease, dryRun)
+	_, err := p.client.Resource(leases).Namespace(p.name).Create(cluster.SendOnce(ctx), lease, dryRun)
 	if err == nil {
 		return admitted
 	}
@@ -274,7 +274,7 @@ func (p *prober) namespaceProbe() probe {
 					}
 					webhooks = append(webhooks, webhook)
 				}
-				if err := p.writeWebhooks(ctx, runner.BestWebhooks(p.found), lane, webhooks...); err != nil {
+				if err := p.writeWebhooks(ctx, cluster.BestWebhooks(p.found), lane, webhooks...); err != nil {
 					return err
 				}
 				written = true

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // sentinelResource returns the custom resource of a lane's sentinel CRD.
@@ -44,7 +44,7 @@ func (p *prober) createCustomResource(
 	ctx context.Context, resource schema.GroupVersionResource, options metav1.CreateOptions,
 ) error {
 	object := p.object(resource.GroupVersion().String(), "Sentinel", "", "sentinel", nil)
-	_, err := p.client.Resource(resource).Create(runner.SendOnce(ctx), object, options)
+	_, err := p.client.Resource(resource).Create(cluster.SendOnce(ctx), object, options)
 	return err
 }
 

@@ -11,7 +11,7 @@ import (
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // The plain probe is for unfinished servers. It needs no Leases, dry runs, match conditions or updates, no text in
@@ -76,7 +76,7 @@ func (p *prober) createConfigMap(ctx context.Context, lane string) (isAffected b
 	resource := p.client.Resource(configMaps).Namespace(p.sentinel(lane))
 	object := p.object("v1", "ConfigMap", p.sentinel(lane), "probe-"+utilrand.String(8), nil)
 	setLabel(object, laneLabel, p.sentinel(lane))
-	created, err := resource.Create(runner.SendOnce(ctx), object, metav1.CreateOptions{})
+	created, err := resource.Create(cluster.SendOnce(ctx), object, metav1.CreateOptions{})
 	if err != nil {
 		return isRejection(err), err.Error()
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -98,10 +99,10 @@ func (r *run) isWarningOfOwner(ctx context.Context, expect format.Expect, warnin
 	if r.mayCause(expect, warning) {
 		return false
 	}
-	if _, name := RuleIn(warning); name != "" {
+	if _, name := cluster.RuleIn(warning); name != "" {
 		return r.runner.listedRule(ctx, warning) != ""
 	}
-	return len(r.runner.listNames(ctx, "webhookconfigurations", "!"+RunLabel)) > 0
+	return len(r.runner.listNames(ctx, "webhookconfigurations", "!"+cluster.RunLabel)) > 0
 }
 
 // aboutField matches the warnings of API servers about a field, which begin with its path or have it in quotes.

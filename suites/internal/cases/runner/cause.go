@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file finds out which cases show the same mistake of a server, so that reports can show them as one.
@@ -77,7 +78,7 @@ func isObjectField(name string) bool { return name == "object" || name == "oldOb
 
 // rejecterOf returns the kind of rule that has rejected a request. If the error names none, it describes the request.
 func rejecterOf(last *lastRequest) string {
-	kind, _ := RuleIn(last.got.Problem())
+	kind, _ := cluster.RuleIn(last.got.Problem())
 	return cmp.Or(kind, last.action.shape())
 }
 

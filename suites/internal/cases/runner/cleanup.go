@@ -3,7 +3,6 @@ package runner
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,15 +12,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
-
-// cleanupTimeout is how long the deletion of a case's objects may take.
-const cleanupTimeout = 30 * time.Second
 
 // leftovers collects the paths of a case's objects that are not deleted together with its
 // namespace.
@@ -49,7 +45,7 @@ func (l *leftovers) add(path string, object any) {
 	if path == "" || slices.Contains(l.paths, path) {
 		return
 	}
-	if !l.inOwnNamespace(path) || len(finalizers(object)) > 0 {
+	if !l.inOwnNamespace(path) || len(cluster.Finalizers(object)) > 0 {
 		l.set(append(l.paths, path))
 	}
 }
@@ -74,54 +70,24 @@ func (l *leftovers) set(paths []string) {
 func (l *leftovers) all() []string {
 	paths := slices.Clone(l.paths)
 	slices.Reverse(paths)
-	slices.SortStableFunc(paths, func(a, b string) int { return deletionRank(a) - deletionRank(b) })
+	slices.SortStableFunc(paths, func(a, b string) int { return cluster.DeletionRank(a) - cluster.DeletionRank(b) })
 	return append(paths, "/api/v1/namespaces/"+l.namespace)
-}
-
-func deletionRank(path string) int {
-	switch {
-	case strings.HasPrefix(path, "/apis/admissionregistration.k8s.io/"):
-		return 0
-	case isNamespace(path):
-		return 2
-	}
-	return 1
-}
-
-func isNamespace(path string) bool {
-	return strings.HasPrefix(path, "/api/v1/namespaces/") && strings.Count(path, "/") == 4
 }
 
 // Remove deletes the objects at these paths in order; see OnLeftovers. The error names all objects
 // that it could not delete.
 func (s *Runner) Remove(ctx context.Context, paths []string) error {
-	return removeAll(ctx, s.client, paths)
-}
-
-// removeAll implements Remove. If it cannot delete an object, it goes on with the others.
-func removeAll(ctx context.Context, c *client.Client, paths []string) error {
-	deadline := time.Now().Add(cleanupTimeout)
-	var all error
-	for _, path := range paths {
-		err := remove(ctx, c, path, deadline)
-		if err != nil {
-			all = joinErrors(all, fmt.Errorf("%s was not deleted: %w", path, err))
-		}
-		if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) { // the other requests would fail too
-			break
-		}
-	}
-	return all
+	return cluster.Remove(ctx, s.client, paths)
 }
 
 // WaitUntilGone waits until the objects at these paths no longer exist. Namespaces and CRDs still exist
 // for some time after their deletion. If no controller finishes the deletion of namespaces, WaitUntilGone
 // does. Objects that are still in such a namespace then remain in the store.
 func (s *Runner) WaitUntilGone(ctx context.Context, paths []string) error {
-	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cluster.CleanupTimeout)
 	defer cancel()
 	for _, path := range paths {
-		if isNamespace(path) && !s.can.Has(format.NeedControllers) {
+		if cluster.IsNamespace(path) && !s.can.Has(format.NeedControllers) {
 			if err := finalizeNamespace(ctx, s.client, path); err != nil {
 				return fmt.Errorf("finish the deletion of %s: %w", path, err)
 			}
@@ -160,57 +126,4 @@ func finalizeNamespace(ctx context.Context, c *client.Client, path string) error
 		err = a.CodeErr()
 	}
 	return err
-}
-
-// remove deletes an object and its finalizers. Until the deadline, it retries while the server
-// rejects the deletion, since deleted webhooks and policies can stay in effect for a moment.
-func remove(ctx context.Context, c *client.Client, path string, deadline time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), 0)+maxOutage)
-	defer cancel()
-	deletion := &client.Request{Method: http.MethodDelete, Path: path, Query: url.Values{
-		"gracePeriodSeconds": {"0"}, "propagationPolicy": {"Background"},
-	}}
-	var rejection error
-	err := wait.PollUntilContextCancel(ctx, 200*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		action := "DELETE"
-		a, err := c.Do(ctx, deletion)
-		if err == nil && a.Succeeded() && len(finalizers(a.Object)) > 0 && !hasServerFinalizers(path) {
-			action = "remove the finalizers"
-			a, err = c.Do(ctx, mergePatch(path, `{"metadata":{"finalizers":null}}`))
-		}
-		switch {
-		case err != nil:
-			return false, err
-		case a.Succeeded() || a.Code == http.StatusNotFound:
-			return true, nil
-		}
-		rejection = fmt.Errorf("%s: %w", action, a.CodeErr())
-		if time.Now().After(deadline) {
-			return false, rejection
-		}
-		return false, nil
-	})
-	if err != nil && rejection != nil {
-		return rejection
-	}
-	return err
-}
-
-func mergePatch(path, patch string) *client.Request {
-	return &client.Request{
-		Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: []byte(patch),
-	}
-}
-
-// hasServerFinalizers reports whether the finalizers of the object at this path belong to the API
-// server itself.
-func hasServerFinalizers(path string) bool {
-	return isNamespace(path) || strings.HasPrefix(path, "/apis/apiextensions.k8s.io/")
-}
-
-func finalizers(object any) []any {
-	m, _ := object.(map[string]any)
-	metadata, _ := m["metadata"].(map[string]any)
-	list, _ := metadata["finalizers"].([]any)
-	return list
 }

@@ -1,17 +1,18 @@
 package runner
 
 import (
-	"context"
+	"io"
 	"net/http"
-	"slices"
+	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 func TestLeftoversInOrder(t *testing.T) {
@@ -58,79 +59,6 @@ func TestLeftoversKeepExpectedObjects(t *testing.T) {
 	}
 }
 
-func TestRemove(t *testing.T) {
-	const path = "/apis/example.com/v1/things/x"
-	const crd = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/x"
-	const finalized = `200 {"metadata":{"finalizers":["example.com/x"]}}`
-	for name, test := range map[string]struct {
-		path    string
-		replies map[string][]string
-		want    []string
-	}{
-		"deleted":         {path, map[string][]string{"DELETE " + path: {"200 {}"}}, []string{"DELETE " + path}},
-		"already deleted": {path, map[string][]string{}, []string{"DELETE " + path}},
-		"rejected at first": {
-			path, map[string][]string{"DELETE " + path: {"403 {}", "500 {}", "200 {}"}},
-			[]string{"DELETE " + path, "DELETE " + path, "DELETE " + path},
-		},
-		"finalizers are removed": {
-			path, map[string][]string{"DELETE " + path: {finalized}, "PATCH " + path: {"200 {}"}},
-			[]string{"DELETE " + path, "PATCH " + path},
-		},
-		"the server's own finalizers stay": {crd, map[string][]string{"DELETE " + crd: {finalized}},
-			[]string{"DELETE " + crd}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			server := newFakeServer(t)
-			for line, answers := range test.replies {
-				server.replies(line, answers...)
-			}
-			if err := remove(context.Background(), server.client, test.path, time.Now().Add(time.Minute)); err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(test.want, server.requests()); diff != "" {
-				t.Errorf("requests (-want +got):\n%s", diff)
-			}
-		})
-	}
-}
-
-// TestRemoveAfterDeadline checks that an object that used up the time does not keep the next one.
-func TestRemoveAfterDeadline(t *testing.T) {
-	server := newFakeServer(t)
-	server.replies("DELETE /api/v1/nodes/x", `500 {"message":"cannot delete"}`)
-	past := time.Now().Add(-time.Hour)
-	if err := remove(t.Context(), server.client, "/api/v1/nodes/x", past); err == nil ||
-		!strings.Contains(err.Error(), "cannot delete") {
-		t.Errorf("got %v, want the server's reason", err)
-	}
-	server.replies("DELETE /api/v1/nodes/y", `200 {}`)
-	if err := remove(t.Context(), server.client, "/api/v1/nodes/y", past); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestRemoveReportsReason(t *testing.T) {
-	server := newFakeServer(t)
-	server.replies("DELETE /api/v1/namespaces/x", `403 {"message":"denied by a webhook"}`)
-	ctx, cancel := context.WithCancel(context.Background())
-	respond := server.answer["DELETE /api/v1/namespaces/x"]
-	server.answer["DELETE /api/v1/namespaces/x"] = func(w http.ResponseWriter, body string) {
-		respond(w, body)
-		if len(server.lines) > 1 {
-			cancel()
-		}
-	}
-	err := (&Runner{client: server.client}).Remove(ctx, []string{"/api/v1/namespaces/x"})
-	if err == nil || !strings.Contains(err.Error(), "/api/v1/namespaces/x was not deleted") ||
-		!strings.Contains(err.Error(), "denied by a webhook") {
-		t.Errorf("error %v, want the path and the reason", err)
-	}
-	if !slices.Contains(server.requests(), "DELETE /api/v1/namespaces/x") {
-		t.Error("the namespace was not deleted")
-	}
-}
-
 // TestWaitUntilGone checks that a namespace is finalized if no controller does it.
 func TestWaitUntilGone(t *testing.T) {
 	const path = "/api/v1/namespaces/x"
@@ -142,18 +70,28 @@ func TestWaitUntilGone(t *testing.T) {
 		"with controllers":    {sets.New(format.NeedControllers), []string{"GET " + path, "GET " + path}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := newFakeServer(t)
-			server.replies("GET "+path, `200 {"spec": {"finalizers": ["kubernetes"]}}`, "404 {}")
-			server.answer["PUT "+path+"/finalize"] = func(w http.ResponseWriter, body string) {
-				if strings.Contains(body, "kubernetes") {
+			var requests []string
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				requests = append(requests, r.Method+" "+r.URL.Path)
+				switch body, _ := io.ReadAll(r.Body); {
+				case len(requests) == 1:
+					_, _ = io.WriteString(w, `{"spec": {"finalizers": ["kubernetes"]}}`)
+				case r.Method == http.MethodGet:
+					w.WriteHeader(http.StatusNotFound)
+				case strings.Contains(string(body), "kubernetes"):
 					t.Errorf("the finalizer is still there: %s", body)
 				}
+			}))
+			defer server.Close()
+			c, err := client.New(&rest.Config{Host: server.URL})
+			if err != nil {
+				t.Fatal(err)
 			}
-			s := &Runner{client: server.client, can: test.can}
+			s := &Runner{client: c, can: test.can}
 			if err := s.WaitUntilGone(t.Context(), []string{path}); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(test.want, server.requests()); diff != "" {
+			if diff := cmp.Diff(test.want, requests); diff != "" {
 				t.Errorf("requests (-want +got):\n%s", diff)
 			}
 		})

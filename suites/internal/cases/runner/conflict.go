@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // writerFor returns a function that patches the object of a step once, or nil if the step has no
@@ -31,7 +32,7 @@ func (r *run) writerFor(a *action) webhookserver.Writer {
 		if err != nil {
 			return fmt.Errorf("write: %w", err)
 		}
-		got, err := r.runner.client.Do(SendOnce(ctx), &client.Request{
+		got, err := r.runner.client.Do(cluster.SendOnce(ctx), &client.Request{
 			Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: body,
 		})
 		if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 const (
@@ -146,10 +147,10 @@ func (e *pendingEffects) waitFor(ctx context.Context, resources ...schema.GroupR
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
 	switch err := e.runner.waitUntilEffective(ctx, resources...); {
-	case errors.Is(err, ErrUnconfirmed):
+	case errors.Is(err, cluster.ErrUnconfirmed):
 		e.unconfirmed = slices.Compact(append(e.unconfirmed, err.Error()))
 		return nil
-	case err == nil, errors.Is(err, ErrNoEffect):
+	case err == nil, errors.Is(err, cluster.ErrNoEffect):
 		return err
 	default:
 		return fmt.Errorf("%w: %w", ErrCannotWait, err)
@@ -157,11 +158,6 @@ func (e *pendingEffects) waitFor(ctx context.Context, resources ...schema.GroupR
 }
 
 var (
-	// ErrNoEffect means that the server has ignored a write until the deadline of the probe.
-	ErrNoEffect = errors.New("the API server does not put a change into effect")
-	// ErrUnconfirmed means that the target has waited for a fixed time, because its probe does not
-	// work on this server.
-	ErrUnconfirmed = errors.New("the suite waited for a fixed time instead")
 	// ErrCannotWait means that a probe has failed for another reason.
 	ErrCannotWait = errors.New("the suite cannot find out when changes take effect")
 )
@@ -235,7 +231,7 @@ func (e *pendingEffects) waitForResource(
 		}
 		if listed {
 			path := client.Resource{GroupVersionResource: gvr}.Path("", "", "")
-			isServed, err := e.runner.exists(SendOnce(ctx), path) // a 429 is usual while its cache starts
+			isServed, err := e.runner.exists(cluster.SendOnce(ctx), path) // a 429 is usual while its cache starts
 			if isServed || err != nil {
 				return isServed, err
 			}

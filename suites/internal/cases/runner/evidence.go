@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -29,7 +30,7 @@ import (
 // findOwner describes the rule of the cluster's owner that has caused the failures or the error of a case. It
 // returns "" if it finds no evidence. It may delete the configurations of the case.
 func (r *run) findOwner(ctx context.Context, err error) string {
-	if denied, isDenied := errors.AsType[*UndeletableError](err); isDenied && len(r.failures) == 0 {
+	if denied, isDenied := errors.AsType[*cluster.UndeletableError](err); isDenied && len(r.failures) == 0 {
 		return denied.Error()
 	}
 	if !r.isAmongOthers() || errors.Is(err, ErrCannotWait) {
@@ -64,10 +65,10 @@ func (r *run) isOfUserTable() bool { return r.c.Origin == format.OriginUserTable
 // mayBeDenialOfOwner reports whether a rule that the suite has not created can have caused a
 // response.
 func (r *run) mayBeDenialOfOwner(ctx context.Context, got *client.Response) bool {
-	if strings.Contains(got.Problem(), unknownKind) {
+	if strings.Contains(got.Problem(), cluster.UnknownKind) {
 		return len(r.runner.listNames(ctx, "mutatingadmissionpolicies", r.runner.ofOthers())) > 0
 	}
-	_, name := RuleIn(got.Problem())
+	_, name := cluster.RuleIn(got.Problem())
 	return !got.Succeeded() && name != "" && !r.runner.isOwnRule(ctx, name)
 }
 
@@ -91,7 +92,7 @@ func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
 		return ""
 	}
 	isRecurring := func(warning string) bool {
-		_, name := RuleIn(warning)
+		_, name := cluster.RuleIn(warning)
 		return slices.Contains(control.Warnings, warning) && !r.runner.isOwnRule(ctx, name)
 	}
 	i := slices.IndexFunc(last.got.Warnings, isRecurring)
@@ -104,13 +105,13 @@ func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
 
 // controlAbortion sends the control request if the server has aborted the last request of a fixture.
 func (r *run) controlAbortion(ctx context.Context, err error) Control {
-	if r.last == nil || r.last.got != nil || !isAborted(err) || r.isOfUserTable() || len(r.configurations()) == 0 {
+	if r.last == nil || r.last.got != nil || !cluster.IsAborted(err) || r.isOfUserTable() || len(r.configurations()) == 0 {
 		return ControlNotSent
 	}
 	switch control, err := r.sendControl(ctx); {
-	case control != nil && !isUnavailable(control.Code):
+	case control != nil && !cluster.IsUnavailable(control.Code):
 		return ControlAnswered
-	case isAborted(err):
+	case cluster.IsAborted(err):
 		return ControlFailed
 	}
 	return ControlNotSent
@@ -154,21 +155,14 @@ func (r *run) configurations() []string {
 	})
 }
 
-// unknownKind is a part of the error of a mutating policy that lacks the schema of a kind. The error
-// does not name the policy.
-const unknownKind = "There can be a delay between when CustomResourceDefinitions are created"
-
-// IsUnknownKind reports whether an error is that of a mutating policy that lacks the schema of a new kind.
-func IsUnknownKind(err error) bool { return strings.Contains(err.Error(), unknownKind) }
-
 // doWhenKindIsKnown sends a request. It repeats it while a mutating policy of the cluster's owner may
 // lack the schema of a new kind, which kube-apiserver looks for every five seconds.
 func (s *Runner) doWhenKindIsKnown(ctx context.Context, request *client.Request) (*client.Response, error) {
 	deadline := time.Now().Add(eventuallyTimeout)
 	for {
-		got, err := s.client.Do(SendOnce(ctx), request)
+		got, err := s.client.Do(cluster.SendOnce(ctx), request)
 		isEarly := err == nil && got.Code == http.StatusServiceUnavailable &&
-			strings.Contains(got.Problem(), unknownKind)
+			strings.Contains(got.Problem(), cluster.UnknownKind)
 		if !isEarly || len(s.target.Info().Cluster.Mutating) == 0 || time.Now().After(deadline) {
 			return got, err
 		}
@@ -203,25 +197,14 @@ const ownDomain = ".settle.gatehouse.dev"
 // These match the ways in which API servers name who has rejected a request or warns about it. A Status has no
 // field for that.
 var (
-	namedRule = regexp.MustCompile(
-		`(?:admission|calling) (webhook) "([^"]+)"|([pP]olicy) ['"]([^'"]+)['"] (?:with binding|denied)`)
 	namedQuota   = regexp.MustCompile(`quota: ([a-z0-9.-]+)`)
 	ofLimitRange = regexp.MustCompile(`per (Container|Pod|PersistentVolumeClaim) is`)
 )
 
-// RuleIn returns the kind and the name of the webhook or the policy that an error or a warning names, or "".
-func RuleIn(message string) (kind, name string) {
-	match := namedRule.FindStringSubmatch(message)
-	if match == nil {
-		return "", ""
-	}
-	return strings.ToLower(match[1] + match[3]), match[2] + match[4]
-}
-
 // listedRule describes the webhook or the policy that a message names, if the API lists it and it is not of
 // this run. Otherwise, it returns "".
 func (s *Runner) listedRule(ctx context.Context, message string) string {
-	kind, name := RuleIn(message)
+	kind, name := cluster.RuleIn(message)
 	if name == "" || s.isOwnRule(ctx, name) || !slices.Contains(s.listNames(ctx, "", s.ofOthers()), name) {
 		return ""
 	}
@@ -239,11 +222,13 @@ func (s *Runner) isOwnRule(ctx context.Context, name string) bool {
 		return true
 	}
 	// For the probes, and for the cases of other processes.
-	return slices.Contains(s.listNames(ctx, "", RunLabel+"="+s.target.Labels()[RunLabel]), name)
+	return slices.Contains(s.listNames(ctx, "", cluster.RunLabel+"="+s.target.Labels()[cluster.RunLabel]), name)
 }
 
 // ofOthers returns the label selector for the objects that are not of this run.
-func (s *Runner) ofOthers() string { return RunLabel + "!=" + s.target.Labels()[RunLabel] }
+func (s *Runner) ofOthers() string {
+	return cluster.RunLabel + "!=" + s.target.Labels()[cluster.RunLabel]
+}
 
 // listNames returns the names in the configurations that match a label selector, and whose resource ends in
 // a suffix.

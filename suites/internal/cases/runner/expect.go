@@ -14,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
@@ -71,7 +72,7 @@ func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness)
 				Expected: toYAML(expect.Error),
 			}}, nil
 		}
-		if isPanic(a) {
+		if cluster.IsPanic(a) {
 			return []reports.Failure{{
 				Path: "expect.error", Message: "the API server panicked: " + a.Problem(), Expected: toYAML(expect.Error),
 			}}, nil

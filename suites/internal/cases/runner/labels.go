@@ -6,32 +6,17 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
-	utilrand "k8s.io/apimachinery/pkg/util/rand"
 )
-
-// RunLabel is the label whose value is the id of the run that created an object on an existing
-// cluster. Objects in a namespace with this label belong to the same run.
-const RunLabel = "gatehouse.dev/run"
-
-// NewRunID returns a value for RunLabel.
-func NewRunID() string { return utilrand.String(8) }
-
-const managedByLabel, manager = "app.kubernetes.io/managed-by", "gatehouse"
-
-// RunLabels returns the labels of the objects that the run with this id creates.
-func RunLabels(id string) map[string]string {
-	return map[string]string{managedByLabel: manager, RunLabel: id}
-}
 
 // addLabels adds the labels of the run to the object that a request stores. Objects in the case's
 // own namespace stay as the fixture wrote them, because cases test objects without labels too.
 func (r *run) addLabels(a *action) error {
 	runLabels := r.runner.target.Labels()
-	isNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
-	if !r.runner.target.IsExistingCluster() || a.object == nil || (!a.writes && !isNamespace) {
+	isOfNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
+	if !r.runner.target.IsExistingCluster() || a.object == nil || (!a.writes && !isOfNamespace) {
 		return nil
 	}
-	if isNamespace {
+	if isOfNamespace {
 		runLabels = labels.Merge(r.runner.target.Info().Cluster.NamespaceLabels, runLabels)
 	}
 	object := &unstructured.Unstructured{}

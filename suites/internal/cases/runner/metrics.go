@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // readMetrics returns the current value of each metric.
@@ -22,7 +23,7 @@ func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]fl
 	if len(metrics) == 0 {
 		return nil, nil
 	}
-	got, err := s.client.Do(SendOnce(ctx), &client.Request{Method: http.MethodGet, Path: "/metrics",
+	got, err := s.client.Do(cluster.SendOnce(ctx), &client.Request{Method: http.MethodGet, Path: "/metrics",
 		Headers: map[string]string{"Accept": "text/plain"}})
 	if err != nil {
 		return nil, err

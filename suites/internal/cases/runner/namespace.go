@@ -22,6 +22,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
@@ -52,7 +53,7 @@ func uniqueName(id string) string {
 // createNamespace creates the case's namespace and waits until controllers have created the default
 // objects in it. Otherwise, the case could observe their creation.
 func (s *Runner) createNamespace(ctx context.Context, name string, settings format.Namespace) error {
-	labels := map[string]string{managedByLabel: manager}
+	labels := map[string]string{cluster.ManagedByLabel: cluster.Manager}
 	if s.release.Binary.LessThan(version.MajorMinor(1, 21)) { // later servers add this label themselves
 		labels[corev1.LabelMetadataName] = name
 	}
@@ -195,7 +196,7 @@ func (r *run) labelNamespaces(ctx context.Context) error {
 			continue
 		}
 		patch, _ := json.Marshal(map[string]any{"metadata": r.namespace}) // no error for strings
-		after := r.runner.client.Send(ctx, mergePatch(path, string(patch)))
+		after := r.runner.client.Send(ctx, cluster.MergePatch(path, string(patch)))
 		if err := cmp.Or(before.Err(), after.Err()); err != nil {
 			return fmt.Errorf("give the labels of the case to the namespace %s: %w", name, err)
 		}
@@ -204,7 +205,7 @@ func (r *run) labelNamespaces(ctx context.Context) error {
 				"namespace replaces", r.part, key, name))
 		}
 		if r.undoLabels[path] == nil {
-			r.undoLabels[path] = mergePatch(path, undoPatch(r.namespace, before))
+			r.undoLabels[path] = cluster.MergePatch(path, undoPatch(r.namespace, before))
 		}
 		r.effects.pending.Insert(corev1.Resource("namespaces"))
 	}

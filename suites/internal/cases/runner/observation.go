@@ -7,20 +7,18 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/net/http2"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // Observation is what one run of a case has seen. Each wrong answer in it is a failure.
@@ -112,12 +110,12 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Ob
 		o.Owner = "" // no rule explains that
 	}
 	o.HasSeenOutage, o.IsCutOff = r.hasSeenOutage(), s.monitor.Err() != nil
-	if o.HasSeenOutage && len(r.failures) == 0 && !errors.Is(err, errOutage) {
-		err = joinErrors(err, errOutage) // even a pass does not count: the case may have caused the outage
+	if o.HasSeenOutage && len(r.failures) == 0 && !errors.Is(err, cluster.ErrOutage) {
+		err = cluster.JoinErrors(err, cluster.ErrOutage) // even a pass does not count: the case may have caused the outage
 	}
-	o.Err = joinErrors(err, left)
+	o.Err = cluster.JoinErrors(err, left)
 	isIncomplete := errors.Is(err, errUnchecked) || (err != nil && len(r.failures) > 0)
-	isExplained := o.HasSeenOutage || errors.Is(err, errRenewed) || r.ending(err) == InternalError
+	isExplained := o.HasSeenOutage || errors.Is(err, cluster.ErrRenewed) || r.ending(err) == InternalError
 	o.IsLast = left != nil || (isIncomplete && !isExplained)
 	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
 	o.Duration = time.Since(o.Start)
@@ -151,7 +149,7 @@ func (r *run) missingBuiltInKind(err error) error {
 // waitForServer gives the server time to recover from what has ended a run. Its error is that of CheckAlive.
 func (r *run) waitForServer(ctx context.Context, err error) error {
 	if err != nil && r.last != nil && r.last.got != nil {
-		sleep(ctx, r.last.got.RetryAfter)
+		cluster.Sleep(ctx, r.last.got.RetryAfter)
 	}
 	mayBeOutage := len(r.failures) > 0 && r.runner.target.IsExistingCluster()
 	if err == nil && !mayBeOutage {
@@ -168,7 +166,7 @@ func explainError(ctx context.Context, err, fatal error) error {
 	case errors.Is(err, fatal):
 		return err
 	}
-	return joinErrors(err, fatal)
+	return cluster.JoinErrors(err, fatal)
 }
 
 // ending returns how the run has ended. err is the error of its steps or of its cleanup.
@@ -178,11 +176,11 @@ func (r *run) ending(err error) Ending {
 		return r.kindOfMismatch()
 	case err == nil:
 		return Passed
-	case errors.Is(err, errOutage), errors.Is(err, errRenewed), errors.Is(err, errLoggedOut):
+	case errors.Is(err, cluster.ErrOutage), errors.Is(err, cluster.ErrRenewed), errors.Is(err, cluster.ErrLoggedOut):
 		return NoAnswer
 	case errors.As(err, new(http2.StreamError)):
 		return Reset
-	case isClosed(err), utilnet.IsConnectionRefused(err), isUnavailable(codeOf(err)):
+	case cluster.IsClosed(err), utilnet.IsConnectionRefused(err), cluster.IsUnavailable(cluster.CodeOf(err)):
 		return NoAnswer
 	}
 	return OtherError
@@ -196,43 +194,10 @@ func (r *run) kindOfMismatch() Ending {
 	if last.got.Code != http.StatusInternalServerError && !is503OfServer(last.got) {
 		return Mismatch
 	}
-	if _, name := RuleIn(last.got.Problem()); name != "" && !isPanic(last.got) {
+	if _, name := cluster.RuleIn(last.got.Problem()); name != "" && !cluster.IsPanic(last.got) {
 		return CallFailure
 	}
 	return InternalError
-}
-
-// panicMessage matches the answers of an API server that has recovered from a panic. It does not
-// match the panic of a webhook, whose text follows the name of the webhook.
-var panicMessage = regexp.MustCompile(
-	`^(Internal error occurred: )*(This request caused apiserver to panic|(panic|runtime error|\S+ has panicked): )`)
-
-// isPanic reports whether a response says that the API server has panicked. No step can expect that.
-func isPanic(got *client.Response) bool {
-	return got.Code >= http.StatusInternalServerError && panicMessage.MatchString(got.Problem())
-}
-
-func isClosed(err error) bool {
-	return utilnet.IsProbableEOF(err) || utilnet.IsConnectionReset(err) || utilnet.IsHTTP2ConnectionLost(err) ||
-		errors.Is(err, syscall.EPIPE)
-}
-
-// isAborted reports whether the server has ended a request without an answer.
-func isAborted(err error) bool { return isClosed(err) || errors.As(err, new(http2.StreamError)) }
-
-// isUnavailable reports whether a code is that of a server that is overloaded, or of a proxy that fails.
-func isUnavailable(code int) bool {
-	return slices.Contains([]int{
-		http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout,
-	}, code)
-}
-
-// codeOf returns the HTTP status code in an error, or 0.
-func codeOf(err error) int {
-	if status, hasCode := errors.AsType[*apierrors.StatusError](err); hasCode {
-		return int(status.ErrStatus.Code)
-	}
-	return 0
 }
 
 // checkEnvironment returns an error if a request of a fixture has failed because of the
@@ -243,7 +208,7 @@ func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *c
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())
-	if isUnreachable || (isUnavailable(got.Code) && !isAskedFor(expect, got) && !r.isRepeated503(ctx, got)) {
+	if isUnreachable || (cluster.IsUnavailable(got.Code) && !isAskedFor(expect, got) && !r.isRepeated503(ctx, got)) {
 		return fmt.Errorf("the request failed with %w", got.CodeErr())
 	}
 	return nil
@@ -259,10 +224,10 @@ func is503OfServer(got *client.Response) bool {
 func (r *run) isRepeated503(ctx context.Context, got *client.Response) bool {
 	isSameRequest := func(o Observation) bool { return o.unavailableAt == r.part }
 	if !is503OfServer(got) || !slices.ContainsFunc(r.earlier, isSameRequest) ||
-		strings.Contains(got.Problem(), unknownKind) {
+		strings.Contains(got.Problem(), cluster.UnknownKind) {
 		return false
 	}
-	answersOthers, _ := r.runner.exists(SendOnce(ctx), "/api/v1/namespaces/"+r.vars.Namespace) // false after an error
+	answersOthers, _ := r.runner.exists(cluster.SendOnce(ctx), "/api/v1/namespaces/"+r.vars.Namespace) // false after an error
 	return answersOthers
 }
 
@@ -287,7 +252,7 @@ func isUnexpected(expect format.Expect, got *client.Response) bool {
 	switch {
 	case got.Succeeded():
 		return false
-	case isPanic(got):
+	case cluster.IsPanic(got):
 		return true
 	case expect.Denied != nil:
 		return !denial.MatchString(got.Problem())

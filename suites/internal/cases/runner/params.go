@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // defineParams creates format.ParamCRDs, unless another process of the run has done that, and
@@ -20,7 +21,7 @@ import (
 func (s *Runner) defineParams(ctx context.Context) (schema.GroupVersion, error) {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()
-	version := format.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
+	version := format.ParamsVersion(cmp.Or(s.target.Labels()[cluster.RunLabel], "suite"))
 	for _, crd := range format.ParamCRDs(version) {
 		if err := s.define(ctx, version, crd.Unstructured()); err != nil {
 			return version, fmt.Errorf("define %s: %w", crd.Unstructured().GetName(), err)

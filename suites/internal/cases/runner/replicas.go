@@ -2,11 +2,10 @@ package runner
 
 import (
 	"context"
-	"net"
-	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file is for clusters with several API servers, which put a change into effect at different times. Probes
@@ -18,24 +17,15 @@ type Replicated interface {
 	WaitOnAllServers(ctx context.Context, resources ...schema.GroupResource) error
 }
 
-// OnNewConnection returns a configuration whose clients share no connection with others.
-func OnNewConnection(config *rest.Config) *rest.Config {
-	config = rest.CopyConfig(config)
-	if config.Dial == nil { // with a dialer, client-go creates a transport for each client
-		config.Dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
-	}
-	return config
-}
-
 // WithLongWaits returns a runner with a new connection, which waits for all API servers. For a target with one
 // server, it returns s. The caller must call stop.
 func (s *Runner) WithLongWaits() (_ *Runner, stop func()) {
-	cluster, isReplicated := s.target.(Replicated)
+	replicated, isReplicated := s.target.(Replicated)
 	if !isReplicated || s.waitsLong {
 		return s, func() {}
 	}
 	other := *s
-	other.waitsLong, other.waitUntilEffective = true, cluster.WaitOnAllServers
-	other.client, _ = s.monitor.newClient(OnNewConnection(s.target.RESTConfig())) // it has worked for s.client
+	other.waitsLong, other.waitUntilEffective = true, replicated.WaitOnAllServers
+	other.client, _ = s.monitor.NewClient(cluster.OnNewConnection(s.target.RESTConfig())) // it has worked for s.client
 	return &other, other.client.Close
 }

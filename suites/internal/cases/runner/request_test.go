@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -18,7 +20,7 @@ import (
 
 // discovered returns a client of a server that serves some kinds.
 func discovered(t *testing.T) *client.Client {
-	server := newFakeServer(t)
+	mux := http.NewServeMux()
 	for path, resources := range map[string][]metav1.APIResource{
 		"/api/v1": {
 			{Name: "pods", Kind: "Pod", Namespaced: true},
@@ -28,11 +30,17 @@ func discovered(t *testing.T) *client.Client {
 		},
 		"/apis/apps/v1": {{Name: "deployments", Kind: "Deployment", Namespaced: true}},
 	} {
-		server.answer["GET "+path] = func(w http.ResponseWriter, _ string) {
+		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(metav1.APIResourceList{APIResources: resources})
-		}
+		})
 	}
-	return server.client
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+	c, err := client.New(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 func TestPrepare(t *testing.T) {
@@ -221,8 +229,7 @@ func TestObjectPathOfAGeneratedName(t *testing.T) {
 }
 
 func TestNotServed(t *testing.T) {
-	server := newFakeServer(t)
-	_, err := server.client.ResourceOf(context.Background(),
+	_, err := discovered(t).ResourceOf(context.Background(),
 		schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Thing"})
 	var missing *client.NotServedError
 	if !errors.As(err, &missing) {

@@ -26,6 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file finds the ways in which an API server can call the suite's webhook servers. Managed clusters
@@ -151,20 +152,6 @@ func (s *Runner) createEndpoints(ctx context.Context, namespace, host string, po
 	return err
 }
 
-// BestWebhooks returns the kind of webhooks that works best for probes: validating or mutating
-// ones. It returns "" if neither has an effect.
-func BestWebhooks(probes map[model.Mechanism]reports.Probe) model.Mechanism {
-	const untried = ""
-	for _, effect := range []reports.Effect{reports.EffectSeen, reports.EffectPlain, untried} {
-		for _, m := range []model.Mechanism{model.ValidatingWebhooks, model.MutatingWebhooks} {
-			if probes[m].Effect == effect {
-				return m
-			}
-		}
-	}
-	return ""
-}
-
 // routeTest describes the webhooks and the requests that try the ways.
 type routeTest struct {
 	namespace string
@@ -181,10 +168,10 @@ func newRouteTest(namespace string, probes map[model.Mechanism]reports.Probe) ro
 		resource:      client.Resource{IsNamespaced: true, Kind: "Lease"},
 	}
 	test.resource.GroupVersionResource = coordinationv1.SchemeGroupVersion.WithResource("leases")
-	if BestWebhooks(probes) == model.MutatingWebhooks {
+	if cluster.BestWebhooks(probes) == model.MutatingWebhooks {
 		test.configuration.Kind = "MutatingWebhookConfiguration"
 	}
-	if probes[BestWebhooks(probes)].Effect == reports.EffectPlain {
+	if probes[cluster.BestWebhooks(probes)].Effect == reports.EffectPlain {
 		test.resource.Kind = "ConfigMap"
 		test.resource.GroupVersionResource = corev1.SchemeGroupVersion.WithResource("configmaps")
 	}
@@ -197,7 +184,7 @@ func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[strin
 	probes := s.target.Info().Probes
 	test := newRouteTest(namespace, probes)
 	configurations, err := s.client.ResourceOf(ctx, test.configuration)
-	if BestWebhooks(probes) == "" || s.checkDeletable(test.configuration.Kind) != nil ||
+	if cluster.BestWebhooks(probes) == "" || s.checkDeletable(test.configuration.Kind) != nil ||
 		errors.As(err, new(*client.NotServedError)) {
 		return nil
 	} else if err != nil {
@@ -270,12 +257,12 @@ func (t routeTest) call(ctx context.Context, c *client.Client, way string) error
 		ObjectMeta: metav1.ObjectMeta{Name: uniqueName("probe"), Labels: map[string]string{t.namespace: way}},
 	}
 	object.SetGroupVersionKind(t.resource.GroupVersion().WithKind(t.resource.Kind))
-	_, err := c.Post(SendOnce(ctx), t.resource.Path(t.namespace, "", ""), object)
+	_, err := c.Post(cluster.SendOnce(ctx), t.resource.Path(t.namespace, "", ""), object)
 	if err == nil {
 		return nil
 	}
-	_, rule := RuleIn(err.Error())
-	isNameless := rule == "" && codeOf(err) >= http.StatusInternalServerError
+	_, rule := cluster.RuleIn(err.Error())
+	isNameless := rule == "" && cluster.CodeOf(err) >= http.StatusInternalServerError
 	if !isNameless && !strings.Contains(err.Error(), way+ownDomain) {
 		return nil
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
@@ -38,7 +39,7 @@ func (r *run) addProblems(result *reports.Case, err error, rejection string) {
 		if crash, isCrash := errors.AsType[*panicError](err); isCrash {
 			failure.Actual = crash.stack
 		}
-		if dead := (*DeadError)(nil); errors.As(err, &dead) {
+		if dead := (*cluster.DeadError)(nil); errors.As(err, &dead) {
 			failure.Actual = dead.Log
 		}
 		result.Failures = append(result.Failures, failure)
@@ -273,7 +274,7 @@ func (r *run) discardCalls(ctx context.Context) error {
 // that the case must wait for it. If only that fails, it returns both the response and the error.
 func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if r.hasSeenOutage() { // a server that starts gives wrong answers
-		return nil, errOutage
+		return nil, cluster.ErrOutage
 	}
 	if err := r.addLabels(a); err != nil {
 		return nil, err
@@ -319,14 +320,14 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if got.Code != http.StatusCreated && !r.left.owns(path) {
 		r.runner.hasChangedOthers.Store(true)
 	}
-	if got.Code == http.StatusCreated || (len(finalizers(got.Object)) > 0 && r.left.owns(path)) {
+	if got.Code == http.StatusCreated || (len(cluster.Finalizers(got.Object)) > 0 && r.left.owns(path)) {
 		r.left.add(path, got.Object)
 	}
 	isUsersObject := r.isOfUserTable() && got.Code == http.StatusCreated
 	if isUsersObject { // its namespace ends too late: the next case may need the same node port
 		r.left.addExpected(path)
 	}
-	if isUsersObject && isNamespace(path) {
+	if isUsersObject && cluster.IsNamespace(path) {
 		if err := r.addDefaultObjects(ctx, got.Field("metadata", "name")); err != nil {
 			return got, err
 		}
@@ -388,17 +389,6 @@ func (r *run) addDecisions() {
 	}
 }
 
-// joinErrors joins two errors, which may be nil, in one line.
-func joinErrors(a, b error) error {
-	switch {
-	case a == nil:
-		return b
-	case b == nil:
-		return a
-	}
-	return fmt.Errorf("%w; %w", a, b)
-}
-
 // cleanUp deletes the case's objects, even if ctx was canceled. It closes the webhook servers last,
 // because configurations can be in effect until they are deleted. If the run has lost the server, it
 // can delete nothing.
@@ -407,19 +397,19 @@ func (r *run) cleanUp(ctx context.Context, failed error) (err error) {
 	if r.webhooks != nil {
 		defer r.webhooks.Close()
 	}
-	if errors.As(failed, new(*DeadError)) || errors.Is(failed, errLoggedOut) {
+	if errors.As(failed, new(*cluster.DeadError)) || errors.Is(failed, cluster.ErrLoggedOut) {
 		return nil
 	}
 	err = r.runner.removeStaticFiles(r.staticFiles)
 	if r.runner.Tested != nil {
-		err = joinErrors(err, r.runner.Tested.Undo(context.WithoutCancel(ctx)))
+		err = cluster.JoinErrors(err, r.runner.Tested.Undo(context.WithoutCancel(ctx)))
 	}
 	paths := r.left.all()
 	if r.runner.KeepNamespaces {
 		paths = paths[:len(paths)-1]
 	}
-	err = joinErrors(err, r.runner.Remove(context.WithoutCancel(ctx), paths))
-	return joinErrors(err, r.restoreNamespaces(context.WithoutCancel(ctx)))
+	err = cluster.JoinErrors(err, r.runner.Remove(context.WithoutCancel(ctx), paths))
+	return cluster.JoinErrors(err, r.restoreNamespaces(context.WithoutCancel(ctx)))
 }
 
 // fail adds failures of the running part.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 func TestRun(t *testing.T) {
@@ -270,7 +271,7 @@ func TestPanicIsAnErrorOfTheCase(t *testing.T) {
 }
 
 func TestErrorsOfWaits(t *testing.T) {
-	for waitErr, want := range map[error]error{ErrNoEffect: ErrNoEffect, io.EOF: ErrCannotWait} {
+	for waitErr, want := range map[error]error{cluster.ErrNoEffect: cluster.ErrNoEffect, io.EOF: ErrCannotWait} {
 		_, apiTarget := newAPIServer(t)
 		apiTarget.waitErr = waitErr
 		s, err := New(apiTarget, nil)
@@ -417,7 +418,7 @@ func TestDeadError(t *testing.T) {
 		t.Errorf("a server that serves: %v", err)
 	}
 	server.die()
-	var dead *DeadError
+	var dead *cluster.DeadError
 	if err := s.CheckAlive(t.Context()); !errors.As(err, &dead) || dead.Log != "last line" {
 		t.Errorf("a server that died: %v, want a *DeadError with the log", err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // Runner runs cases on an API server. It has the connections and the discovery cache that all cases
@@ -51,7 +52,7 @@ type Runner struct {
 	target   APIServer
 	webhooks *webhookserver.Pool
 	client   *client.Client
-	monitor  *Monitor
+	monitor  *cluster.Monitor
 	can      sets.Set[format.Need]
 	release  model.Release
 
@@ -92,7 +93,7 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := monitor.newClient(t.RESTConfig())
+	c, err := monitor.NewClient(t.RESTConfig())
 	if err != nil {
 		return nil, err
 	}
@@ -115,45 +116,18 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 // HasChangedOthers reports whether a case has changed or deleted an object that it has not created.
 func (s *Runner) HasChangedOthers() bool { return s.hasChangedOthers.Load() }
 
-// DeadError means that the API server no longer responds.
-type DeadError struct {
-	// Err is the error of the last request.
-	Err error
-	// Log is the end of the server's log, or empty if it is not available.
-	Log string
-}
-
-func (e *DeadError) Error() string { return "the API server no longer answers: " + e.Err.Error() }
-
-func (e *DeadError) Unwrap() error { return e.Err }
-
 // CheckAlive returns an error if no other case can run: a *DeadError, or that of expired credentials. It
 // gives an existing cluster a minute to come back. It returns nil if ctx ends before it finds out.
 func (s *Runner) CheckAlive(ctx context.Context) error {
-	err := s.monitor.waitUntilReady(ctx)
-	if dead, isDead := errors.AsType[*DeadError](err); isDead {
-		return &DeadError{Err: dead.Err, Log: strings.TrimSpace(s.target.Logs())}
+	err := s.monitor.WaitUntilReady(ctx)
+	if dead, isDead := errors.AsType[*cluster.DeadError](err); isDead {
+		return &cluster.DeadError{Err: dead.Err, Log: strings.TrimSpace(s.target.Logs())}
 	}
 	return err
 }
 
-// UndeletableError means that the run must not create an object, because it could not delete it.
-type UndeletableError struct{ reports.Undeletable }
-
-func (e *UndeletableError) Error() string { return e.Reason() }
-
-// CheckDeletable returns an *UndeletableError if one of the objects has one of the kinds.
-func CheckDeletable(objects []reports.Undeletable, kinds ...string) error {
-	for _, object := range objects {
-		if slices.Contains(kinds, object.Kind) {
-			return &UndeletableError{object}
-		}
-	}
-	return nil
-}
-
 func (s *Runner) checkDeletable(kinds ...string) error {
-	return CheckDeletable(s.target.Info().Cluster.Undeletable, kinds...)
+	return cluster.CheckDeletable(s.target.Info().Cluster.Undeletable, kinds...)
 }
 
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // reloadTimeout is how long a server may take to read a changed file. If the file system does not
@@ -70,7 +71,7 @@ func (s *Runner) writeStaticFile(name, content string) error {
 // removeStaticFiles removes the files of a case.
 func (s *Runner) removeStaticFiles(names sets.Set[string]) (err error) {
 	for name := range names {
-		err = joinErrors(err, s.writeStaticFile(name, ""))
+		err = cluster.JoinErrors(err, s.writeStaticFile(name, ""))
 	}
 	return err
 }

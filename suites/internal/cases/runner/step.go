@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 const (
@@ -162,7 +163,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	// API servers may abort a request whose own deadline passes while they write the answer. A busy one
 	// does so several times in a row.
 	const maxResent = 4
-	for resent := 0; resent < maxResent && isAborted(err) && isOverdue(a.request, time.Since(start)); resent++ {
+	for resent := 0; resent < maxResent && cluster.IsAborted(err) && isOverdue(a.request, time.Since(start)); resent++ {
 		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
 		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err

@@ -11,10 +11,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// APIServer is what the runner uses of a target.Target, which documents the methods. Package target
-// imports this one.
+// APIServer is what the runner uses of a target.Target, which documents the methods.
 type APIServer interface {
 	Info() reports.TargetInfo
 	RESTConfig() *rest.Config
@@ -36,4 +36,16 @@ type DecisionRecorder interface {
 	// Decisions returns the admission decisions on the request with this Audit-ID: one record, or
 	// one for each object of a deletecollection request.
 	Decisions(auditID string) []decision.Record
+}
+
+// Monitored is implemented by targets that share a Monitor with the runner.
+type Monitored interface {
+	Monitor() *cluster.Monitor
+}
+
+func monitorOf(t APIServer) (*cluster.Monitor, error) {
+	if monitored, isMonitored := t.(Monitored); isMonitored {
+		return monitored.Monitor(), nil
+	}
+	return cluster.NewMonitor(t.RESTConfig(), nil)
 }

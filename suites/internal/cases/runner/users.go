@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // GrantAll gives all permissions to a user or a group, for as long as the server runs. A server has one such subject.
@@ -24,7 +25,7 @@ func (s *Runner) GrantAll(ctx context.Context, subject rbacv1.Subject) error {
 		Subjects:   []rbacv1.Subject{subject},
 		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
 	})
-	if err != nil && codeOf(err) != http.StatusConflict {
+	if err != nil && cluster.CodeOf(err) != http.StatusConflict {
 		return fmt.Errorf("give all permissions to %s: %w", subject.Name, err)
 	}
 	return s.waitUntilEffective(ctx, bindings.GroupResource())

@@ -1,4 +1,4 @@
-package runner
+package cluster
 
 import (
 	"context"
@@ -26,12 +26,12 @@ const (
 )
 
 var (
-	// errOutage means that the cluster was not ready for some time while a case ran.
-	errOutage = errors.New("the API server was not ready for some time")
-	// errRenewed means that a request got 401, and that the run has valid credentials again.
-	errRenewed = errors.New("the credentials had expired, and are renewed")
-	// errLoggedOut means that the cluster rejects the credentials of the run.
-	errLoggedOut = errors.New("the cluster does not accept the credentials of the run: log in again, and " +
+	// ErrOutage means that the cluster was not ready for some time while a case ran.
+	ErrOutage = errors.New("the API server was not ready for some time")
+	// ErrRenewed means that a request got 401, and that the run has valid credentials again.
+	ErrRenewed = errors.New("the credentials had expired, and are renewed")
+	// ErrLoggedOut means that the cluster rejects the credentials of the run.
+	ErrLoggedOut = errors.New("the cluster does not accept the credentials of the run: log in again, and " +
 		"run gatehouse conformance cleanup")
 )
 
@@ -53,11 +53,6 @@ type Monitor struct {
 	isDown  atomic.Bool
 	outages atomic.Int32
 	lost    atomic.Pointer[error]
-}
-
-// Monitored is implemented by targets that share a Monitor with the runner.
-type Monitored interface {
-	Monitor() *Monitor
 }
 
 // NewMonitor returns a Monitor for a server that the suite has started. If onIncident is nil, nobody
@@ -90,8 +85,8 @@ func FindReadyPath(ctx context.Context, config *rest.Config) (string, error) {
 	}
 	request := &client.Request{Method: http.MethodGet, Path: "/readyz"}
 	got := c.Send(ctx, request)
-	if got.Code == http.StatusInternalServerError || isUnavailable(got.Code) {
-		sleep(ctx, max(got.RetryAfter, 2*time.Second))
+	if got.Code == http.StatusInternalServerError || IsUnavailable(got.Code) {
+		Sleep(ctx, max(got.RetryAfter, 2*time.Second))
 		got = c.Send(ctx, request)
 	}
 	switch got.Code {
@@ -103,14 +98,8 @@ func FindReadyPath(ctx context.Context, config *rest.Config) (string, error) {
 	return "/version", nil
 }
 
-func monitorOf(t APIServer) (*Monitor, error) {
-	if monitored, isMonitored := t.(Monitored); isMonitored {
-		return monitored.Monitor(), nil
-	}
-	return NewMonitor(t.RESTConfig(), nil)
-}
-
-func (m *Monitor) newClient(config *rest.Config) (*client.Client, error) {
+// NewClient returns a client with the configuration of Wrap.
+func (m *Monitor) NewClient(config *rest.Config) (*client.Client, error) {
 	wrapped, err := m.Wrap(config)
 	if err != nil {
 		return nil, err
@@ -144,14 +133,14 @@ func (m *Monitor) giveUp(err error) { m.lost.CompareAndSwap(nil, &err) }
 func (m *Monitor) WatchOutages(ctx context.Context) (hasSeenOutage func() bool) {
 	before := m.outages.Load()
 	if m.isDown.Load() {
-		_ = m.waitUntilReady(ctx) // the next request gets the error too
+		_ = m.WaitUntilReady(ctx) // the next request gets the error too
 	}
 	return func() bool { return m.outages.Load() != before }
 }
 
-// waitUntilReady returns an error if the run cannot go on with the server. Only an existing cluster gets
+// WaitUntilReady returns an error if the run cannot go on with the server. Only an existing cluster gets
 // time to come back. It returns nil if ctx ends before that is known.
-func (m *Monitor) waitUntilReady(ctx context.Context) error {
+func (m *Monitor) WaitUntilReady(ctx context.Context) error {
 	if !m.isCluster {
 		if got := m.get(ctx, m.readyPath); !got.Succeeded() && ctx.Err() == nil {
 			return &DeadError{Err: m.whyNotReady(got)}
@@ -170,7 +159,7 @@ func (m *Monitor) waitUntilReady(ctx context.Context) error {
 		if ctx.Err() != nil || m.updateState(got) {
 			break
 		}
-		sleep(ctx, min(max(readyInterval, got.RetryAfter), time.Until(m.deadline)))
+		Sleep(ctx, min(max(readyInterval, got.RetryAfter), time.Until(m.deadline)))
 	}
 	return m.Err()
 }
@@ -185,7 +174,7 @@ func (m *Monitor) updateState(got *client.Response) (isReady bool) {
 		m.isDown.Store(false)
 		return true
 	case got.Code == 0 && strings.Contains(got.Err().Error(), pluginFailure):
-		m.giveUp(fmt.Errorf("%w (%v)", errLoggedOut, got.Err()))
+		m.giveUp(fmt.Errorf("%w (%v)", ErrLoggedOut, got.Err()))
 	case isOverdue:
 		m.giveUp(&DeadError{Err: fmt.Errorf("after %v, %w", m.maxOutage, m.whyNotReady(got))})
 	case got.Code == http.StatusTooManyRequests: // it is only busy
@@ -214,20 +203,20 @@ func (m *Monitor) checkCredentials(ctx context.Context, authorization string) er
 	if m.client.Send(ctx, control).Code != http.StatusUnauthorized {
 		return m.Err()
 	}
-	if err := m.waitUntilReady(ctx); err != nil {
+	if err := m.WaitUntilReady(ctx); err != nil {
 		return err
 	}
 	// By now, client-go has asked a credential plugin for a new token.
 	if m.get(ctx, control.Path).Code == http.StatusUnauthorized {
-		m.giveUp(errLoggedOut)
+		m.giveUp(ErrLoggedOut)
 	} else if m.client.Send(ctx, control).Code == http.StatusUnauthorized { // only the new token works
-		return errRenewed
+		return ErrRenewed
 	}
 	return m.Err()
 }
 
-// sleep waits for some time, or until ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
+// Sleep waits for some time, or until ctx is done.
+func Sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():

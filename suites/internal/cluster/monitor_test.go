@@ -1,4 +1,4 @@
-package runner
+package cluster
 
 import (
 	"errors"
@@ -32,11 +32,11 @@ func TestClusterStaysAway(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.maxOutage = time.Second
-		if err := m.waitUntilReady(t.Context()); err != nil {
+		if err := m.WaitUntilReady(t.Context()); err != nil {
 			t.Errorf("%s answers, but got: %v", ready, err)
 		}
 		isDown.Store(true)
-		if err := m.waitUntilReady(t.Context()); !errors.As(err, new(*DeadError)) || m.Err() != err {
+		if err := m.WaitUntilReady(t.Context()); !errors.As(err, new(*DeadError)) || m.Err() != err {
 			t.Errorf("%s fails: got %v, want a *DeadError that stays", ready, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package runner
+package cluster
 
 import (
 	"cmp"
@@ -64,13 +64,13 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			if left.isCRD {
 				crds.Insert(left.name)
 			}
-			isGoing := o.GetDeletionTimestamp() != nil && isNamespace(left.Path) && !blocked.Has(left.name)
+			isGoing := o.GetDeletionTimestamp() != nil && IsNamespace(left.Path) && !blocked.Has(left.name)
 			if (id == "" || left.Run == id) && !isGoing {
 				found = append(found, left)
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b Leftover) int { return deletionRank(a.Path) - deletionRank(b.Path) })
+	slices.SortStableFunc(found, func(a, b Leftover) int { return DeletionRank(a.Path) - DeletionRank(b.Path) })
 	return found, firstErr
 }
 
@@ -94,16 +94,16 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 	for _, left := range leftovers {
 		switch {
 		case left.isCRD: // if the server rejects the patch, it will reject the deletion too
-			_, err = c.Do(ctx, mergePatch(left.Path, `{"spec":{"conversion":{"strategy":"None","webhook":null}}}`))
+			_, err = c.Do(ctx, MergePatch(left.Path, `{"spec":{"conversion":{"strategy":"None","webhook":null}}}`))
 			errs = append(errs, err)
-		case isNamespace(left.Path):
+		case IsNamespace(left.Path):
 			blocking, err := l.withFinalizers(ctx, left.name)
 			paths, errs = append(paths, blocking...), append(errs, err)
 		}
 		paths = append(paths, left.Path)
 	}
-	slices.SortStableFunc(paths, func(a, b string) int { return deletionRank(a) - deletionRank(b) })
-	return errors.Join(append(errs, removeAll(ctx, c, paths))...)
+	slices.SortStableFunc(paths, func(a, b string) int { return DeletionRank(a) - DeletionRank(b) })
+	return errors.Join(append(errs, Remove(ctx, c, paths))...)
 }
 
 // lister lists objects.
@@ -201,7 +201,7 @@ func conditionOf(namespace corev1.Namespace, types ...corev1.NamespaceConditionT
 // UnavailableAPIs returns the API versions whose discovery fails. As long as there is one, the cluster
 // cannot finish the deletion of any namespace.
 func UnavailableAPIs(ctx context.Context, config *rest.Config) (versions []string) {
-	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, CleanupTimeout)
 	defer cancel()
 	discoverer, err := discovery.NewDiscoveryClientForConfig(config)
 	if err == nil {

@@ -1,4 +1,4 @@
-package runner
+package cluster
 
 import (
 	"bytes"
@@ -71,7 +71,7 @@ func (s resender) RoundTrip(request *http.Request) (*http.Response, error) {
 	// Together, the pauses take ten seconds, in which etcd can elect a new leader.
 	pauses := wait.Backoff{Duration: 250 * time.Millisecond, Factor: 3, Steps: 4}
 	for {
-		sleep(ctx, max(pauses.Step(), last.retryAfter))
+		Sleep(ctx, max(pauses.Step(), last.retryAfter))
 		last = s.try(request)
 		if pauses.Steps == 0 || !s.mayResend(ctx, last) {
 			return s.conclude(request, last)
@@ -86,7 +86,7 @@ func (s resender) send(request *http.Request) (*http.Response, error) {
 	switch {
 	case !s.monitor.isCluster:
 	case err != nil, response.StatusCode >= http.StatusBadGateway:
-		_ = s.monitor.waitUntilReady(ctx) // Monitor.Err keeps the error
+		_ = s.monitor.WaitUntilReady(ctx) // Monitor.Err keeps the error
 	case response.StatusCode == http.StatusUnauthorized && !hasOwnCredentials:
 		if err := s.monitor.checkCredentials(ctx, response.Request.Header.Get("Authorization")); err != nil {
 			return nil, errors.Join(err, response.Body.Close())
@@ -121,7 +121,7 @@ func (s resender) try(request *http.Request) (a attempt) {
 
 // mayResend reports whether another attempt can have a better result. It waits for the end of an outage.
 func (s resender) mayResend(ctx context.Context, last attempt) bool {
-	return last.isTransient() && s.monitor.waitUntilReady(ctx) == nil && ctx.Err() == nil
+	return last.isTransient() && s.monitor.WaitUntilReady(ctx) == nil && ctx.Err() == nil
 }
 
 // conclude returns the result of a request that was sent again. An earlier attempt may have taken effect.
@@ -160,10 +160,10 @@ func (a attempt) String() string {
 // a webhook or a policy is an answer.
 func (a attempt) isTransient() bool {
 	if a.err != nil {
-		return isAborted(a.err) || errors.As(a.err, new(*net.OpError)) || errors.Is(a.err, errRenewed)
+		return IsAborted(a.err) || errors.As(a.err, new(*net.OpError)) || errors.Is(a.err, ErrRenewed)
 	}
 	_, rule := RuleIn(a.status.Message)
-	isOfAdmission := rule != "" || strings.Contains(a.status.Message, unknownKind)
+	isOfAdmission := rule != "" || strings.Contains(a.status.Message, UnknownKind)
 	code := a.response.StatusCode
-	return !isOfAdmission && (code == http.StatusInternalServerError || isUnavailable(code))
+	return !isOfAdmission && (code == http.StatusInternalServerError || IsUnavailable(code))
 }

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"net"
+	"time"
+
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// RunLabel is the label whose value is the id of the run that created an object on an existing
+// cluster. Objects in a namespace with this label belong to the same run.
+const RunLabel = "gatehouse.dev/run"
+
+// NewRunID returns a value for RunLabel.
+func NewRunID() string { return utilrand.String(8) }
+
+// ManagedByLabel has the value Manager in each namespace of a case, on all targets.
+const ManagedByLabel, Manager = "app.kubernetes.io/managed-by", "gatehouse"
+
+// RunLabels returns the labels of the objects that the run with this id creates.
+func RunLabels(id string) map[string]string {
+	return map[string]string{ManagedByLabel: Manager, RunLabel: id}
+}
+
+// BestWebhooks returns the kind of webhooks that works best for probes: validating or mutating
+// ones. It returns "" if neither has an effect.
+func BestWebhooks(probes map[model.Mechanism]reports.Probe) model.Mechanism {
+	const untried = ""
+	for _, effect := range []reports.Effect{reports.EffectSeen, reports.EffectPlain, untried} {
+		for _, m := range []model.Mechanism{model.ValidatingWebhooks, model.MutatingWebhooks} {
+			if probes[m].Effect == effect {
+				return m
+			}
+		}
+	}
+	return ""
+}
+
+// OnNewConnection returns a configuration whose clients share no connection with others.
+func OnNewConnection(config *rest.Config) *rest.Config {
+	config = rest.CopyConfig(config)
+	if config.Dial == nil { // with a dialer, client-go creates a transport for each client
+		config.Dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
+	}
+	return config
+}
