@@ -12,7 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 )
 
 // BeDeniedBy succeeds if the actual value is an error that says that an admission webhook or an admission
@@ -24,7 +24,7 @@ func BeDeniedBy(name string) ErrorMatcher {
 		description: fmt.Sprintf("be denied by %q", name),
 		find: func(status metav1.Status) []string {
 			if parts := denial.FindStringSubmatch(status.Message); parts != nil && name != "" &&
-				slices.Contains(parts[1:4], name) && !runner.IsPolicyFailure(status.Message) {
+				slices.Contains(parts[1:4], name) && !compare.IsPolicyFailure(status.Message) {
 				return parts[4:]
 			}
 			return nil

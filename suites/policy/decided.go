@@ -8,7 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -18,7 +18,7 @@ func decided(c *format.LoadedCase, at string, record decision.Record) []reports.
 	var all []reports.Decided
 	for _, step := range record.Steps {
 		isInvalid := step.Plugin == reports.CRD && step.Outcome == decision.Denied
-		if !isInvalid && !runner.IsPolicy(step) {
+		if !isInvalid && !compare.IsPolicy(step) {
 			continue
 		}
 		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: step.Reason}

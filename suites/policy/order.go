@@ -7,7 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 )
 
 func orderRule() reports.Rule {
@@ -25,7 +25,7 @@ func orderRule() reports.Rule {
 func hasSeveralMutations(record decision.Record) bool {
 	count := 0
 	for _, step := range record.Steps {
-		if runner.IsPolicy(step) && step.Phase == decision.Mutating && step.Round == 0 && len(step.Evaluations) > 0 {
+		if compare.IsPolicy(step) && step.Phase == decision.Mutating && step.Round == 0 && len(step.Evaluations) > 0 {
 			count++
 		}
 	}

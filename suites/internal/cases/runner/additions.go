@@ -13,6 +13,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -113,7 +114,7 @@ var aboutField = regexp.MustCompile(`^(?:\S*\.|\w+ field "(?:[^"]*\.)?)(\w+)`)
 func (r *run) mayCause(expect format.Expect, warning string) bool {
 	for _, pattern := range expect.Warnings {
 		matches := func(text string, s format.Strictness) bool {
-			failures, _ := checkWarnings([]string{pattern}, []string{text}, s) // the step reports an error
+			failures, _ := compare.Warnings([]string{pattern}, []string{text}, s) // the step reports an error
 			return len(failures) == 0
 		}
 		isOnlyWording := matches("", format.Contract)

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
@@ -34,7 +35,7 @@ func (r *run) causeOf(f reports.Failure, rejection string) string {
 		return r.withoutNames(rejection)
 	}
 	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
-	isDenial := denial.MatchString(rejection) && !IsPolicyFailure(rejection)
+	isDenial := compare.IsDenial(rejection) && !compare.IsPolicyFailure(rejection)
 	switch absent := absentField(f, r.last.calls); {
 	case absent != "":
 		return "the review lacks request." + absent
@@ -57,7 +58,7 @@ func (r *run) causeOf(f reports.Failure, rejection string) string {
 
 // absentField returns a field that each AdmissionRequest has, but that a call lacks, if the failed expectation
 // or condition names it. Otherwise, it returns "".
-func absentField(f reports.Failure, calls []call) string {
+func absentField(f reports.Failure, calls []compare.Call) string {
 	if !strings.HasPrefix(f.Path, "expect.calls") {
 		return ""
 	}
@@ -65,7 +66,7 @@ func absentField(f reports.Failure, calls []call) string {
 	for _, name := range []string{
 		"uid", "kind", "resource", "requestKind", "requestResource", "operation", "userInfo", "dryRun", "options",
 	} {
-		isAbsent := func(c call) bool { return c.request()[name] == nil && c.request()["operation"] != "CONNECT" }
+		isAbsent := func(c compare.Call) bool { return c.Request()[name] == nil && c.Request()["operation"] != "CONNECT" }
 		if slices.Contains(named, name) && slices.ContainsFunc(calls, isAbsent) {
 			return name
 		}

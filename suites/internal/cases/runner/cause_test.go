@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
@@ -56,19 +57,19 @@ func TestCauses(t *testing.T) {
 
 // TestReviewWithoutOptionsIsOneCause expects the field by a subset and by a condition, in calls of any order.
 func TestReviewWithoutOptionsIsOneCause(t *testing.T) {
-	received := func(name string) call {
+	received := func(name string) compare.Call {
 		request := map[string]any{"name": name, "dryRun": true, "options": nil}
-		return call{webhook: "hook", review: map[string]any{"request": request}}
+		return compare.Call{Webhook: "hook", Review: map[string]any{"request": request}}
 	}
 	bySubset := func(name string) format.Call {
 		return format.Call{Hook: "hook", Request: format.Object{"name": name, "options": map[string]any{}}}
 	}
 	byCondition := format.Call{Hook: "hook", Assert: []string{"request.dryRun && options.dryRun == ['All']"}}
-	calls := []call{received("a"), received("b")}
+	calls := []compare.Call{received("a"), received("b")}
 	for _, group := range [][]format.Call{
 		{bySubset("a"), bySubset("b")}, {bySubset("b"), bySubset("a")}, {byCondition, byCondition},
 	} {
-		failures, err := checkCalls(format.Calls{group}, calls)
+		failures, err := compare.Calls(format.Calls{group}, calls)
 		if err != nil || len(failures) == 0 || absentField(failures[0], calls) != "options" {
 			t.Errorf("got %v, %v; want a first failure about the options", failures, err)
 		}

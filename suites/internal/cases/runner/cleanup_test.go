@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 func TestLeftoversInOrder(t *testing.T) {
@@ -52,7 +53,7 @@ func TestLeftoversKeepExpectedObjects(t *testing.T) {
 	left.addExpected("/api/v1/namespaces/default") // does not contain the case's name, so it must not be deleted
 	left.addExpected("")
 	forget()
-	left.add("/api/v1/namespaces/own/pods/kept", parse(t, `{metadata: {finalizers: [example.com/x]}}`))
+	left.add("/api/v1/namespaces/own/pods/kept", edit.With(nil, []any{"example.com/x"}, "metadata", "finalizers"))
 	want := []string{"/api/v1/namespaces/lost-x7f2k", "/api/v1/namespaces/own/pods/kept"}
 	if diff := cmp.Diff(want, left.paths); diff != "" {
 		t.Errorf("left over (-want +got):\n%s", diff)

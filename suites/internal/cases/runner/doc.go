@@ -12,7 +12,5 @@
 //   - A rule is a webhook or a policy. An existing cluster can have its own webhooks and policies.
 //   - A probe is a request with which the target finds out whether a write is in effect.
 //
-// Start reading at Observe. The comparisons are plain functions: checkAnswer compares a response
-// with an Expect, checkCalls compares webhook calls with the expected sequence, and subset compares
-// an object with the expected fields.
+// Start reading at Observe. Package compare has the comparisons.
 package runner

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -83,7 +84,7 @@ func (r *run) recurringDenial(ctx context.Context, denied *client.Response) stri
 
 // recurringWarning describes the warnings that the control request gets too, if they are all that is wrong.
 func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
-	before, _ := checkAnswer(last.expect, last.got, r.runner.Strictness) // the step has reported any error
+	before, _ := compare.Answer(last.expect, last.got, r.runner.Strictness) // the step has reported any error
 	if len(before) != len(r.failures) {
 		return ""
 	}
@@ -96,7 +97,7 @@ func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
 		return slices.Contains(control.Warnings, warning) && !r.runner.isOwnRule(ctx, name)
 	}
 	i := slices.IndexFunc(last.got.Warnings, isRecurring)
-	after, _ := checkAnswer(last.expect, withoutWarnings(last.got, isRecurring), r.runner.Strictness)
+	after, _ := compare.Answer(last.expect, withoutWarnings(last.got, isRecurring), r.runner.Strictness)
 	if i < 0 || len(after) > 0 {
 		return ""
 	}

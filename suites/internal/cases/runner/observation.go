@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
@@ -204,7 +205,7 @@ func (r *run) kindOfMismatch() Ending {
 // environment: the server is unavailable, or cannot connect to a webhook server that listens. Other
 // failed calls of webhooks are answers.
 func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *client.Response) error {
-	if got.Succeeded() || r.isOfUserTable() || r.mayShowFault() || denial.MatchString(got.Problem()) {
+	if got.Succeeded() || r.isOfUserTable() || r.mayShowFault() || compare.IsDenial(got.Problem()) {
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())
@@ -237,7 +238,7 @@ func isAskedFor(expect format.Expect, got *client.Response) bool {
 	if expect.Error == nil || expect.Error.Code != 0 {
 		return !isUnexpected(expect, got)
 	}
-	differences, _ := checkError(expect.Error, got, format.Exact) // the step reports an invalid expectation
+	differences, _ := compare.Error(expect.Error, got, format.Exact) // the step reports an invalid expectation
 	return len(differences) == 0 || is503OfServer(got)
 }
 
@@ -255,7 +256,7 @@ func isUnexpected(expect format.Expect, got *client.Response) bool {
 	case cluster.IsPanic(got):
 		return true
 	case expect.Denied != nil:
-		return !denial.MatchString(got.Problem())
+		return !compare.IsDenial(got.Problem())
 	case expect.Error != nil:
 		return cmp.Or(expect.Error.Code, got.Code) != got.Code
 	}

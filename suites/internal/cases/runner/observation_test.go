@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
@@ -30,5 +31,14 @@ func TestEndingOfErrors(t *testing.T) {
 		if got := new(run).ending(err); got != want {
 			t.Errorf("%v: got %s, want %s", err, got, want)
 		}
+	}
+}
+
+// TestPanicIsACrash checks that an optional behavior cannot excuse a panic.
+func TestPanicIsACrash(t *testing.T) {
+	got := &client.Response{Code: 500, Body: []byte("panic: nil pointer dereference")}
+	last := &lastRequest{expect: format.Expect{Error: &format.ExpectError{Code: 500}}, got: got}
+	if ending := (&run{last: last}).kindOfMismatch(); ending != InternalError {
+		t.Errorf("got the ending %q", ending)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // discovered returns a client of a server that serves some kinds.
@@ -222,7 +223,7 @@ func TestObjectPathOfAGeneratedName(t *testing.T) {
 	if got := a.objectPath(nil); got != "" {
 		t.Errorf("before the response: %q, want an empty path", got)
 	}
-	got := a.objectPath(answered(t, 201, `{"metadata": {"name": "a-x7f2k"}}`))
+	got := a.objectPath(&client.Response{Object: edit.With(nil, "a-x7f2k", "metadata", "name")})
 	if want := "/api/v1/namespaces/own/pods/a-x7f2k"; got != want {
 		t.Errorf("after the response: %q, want %q", got, want)
 	}

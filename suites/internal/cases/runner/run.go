@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
@@ -125,7 +126,7 @@ type lastRequest struct {
 	// got is the response without the additions of the cluster's owner, or nil if the server has not answered.
 	got *client.Response
 	// calls are those of admission webhooks.
-	calls []call
+	calls []compare.Call
 }
 
 func newRun(s *Runner, c *format.LoadedCase) *run {
@@ -341,7 +342,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 // drain adds the webhook calls since the last drain to the transcript. It returns admission calls
 // and conversion calls separately. If the webhook server of a user's table could not respond as configured, that
 // is an error. It drops the calls for requests of controllers; sender is the step's user.
-func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []call, err error) {
+func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []compare.Call, err error) {
 	if r.webhooks == nil {
 		return nil, nil, nil
 	}
@@ -350,7 +351,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 		return nil, nil, fmt.Errorf("wait for webhook calls to end: %w", err)
 	}
 	for _, c := range recorded {
-		review, err := normalize(c.Review)
+		review, err := compare.Normalize(c.Review)
 		if err != nil {
 			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
 		}
@@ -363,8 +364,8 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 		case c.Err != nil && r.c.Origin != format.OriginBuiltin:
 			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
 		}
-		received := call{webhook: c.Webhook, review: decoded, headers: client.LowerCase(c.Headers), url: c.URL,
-			protocol: c.Protocol, serverName: c.ServerName, clientName: c.ClientName, err: c.Err}
+		received := compare.Call{Webhook: c.Webhook, Review: decoded, Headers: client.LowerCase(c.Headers), URL: c.URL,
+			Protocol: c.Protocol, ServerName: c.ServerName, ClientName: c.ClientName, Err: c.Err}
 		if c.Conversion {
 			conversions = append(conversions, received)
 		} else {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -437,12 +436,5 @@ func TestEveryNeedHasDescription(t *testing.T) {
 		if abilities[need] == "" {
 			t.Errorf("%s has no description", need)
 		}
-	}
-}
-
-func TestWithoutRepetitions(t *testing.T) {
-	calls := append(slices.Repeat([]any{"a"}, 254), "b", "b", slices.Repeat([]any{"c"}, 4))
-	if got, want := inline(withoutRepetitions(calls)), "[a (254 times), b, b, [c (4 times)]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

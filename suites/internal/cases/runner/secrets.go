@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
@@ -36,7 +37,7 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 	for _, step := range c.KnownSteps() {
 		for _, operation := range step.JSON {
 			path := strings.Split(strings.TrimPrefix(fmt.Sprint(operation["path"]), "/"), "/")
-			if value, err := normalize(operation["value"]); err == nil && secrets.Is(step.Patch) {
+			if value, err := compare.Normalize(operation["value"]); err == nil && secrets.Is(step.Patch) {
 				objects = append(objects, edit.With(step.Patch, value, path...))
 			}
 		}

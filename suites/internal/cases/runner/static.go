@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
@@ -30,7 +31,7 @@ func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
 	}
 	content := step.StaticFile.Text
 	for _, object := range step.StaticFile.Objects {
-		content += "---\n" + toYAML(object) + "\n"
+		content += "---\n" + compare.YAML(object) + "\n"
 	}
 	name := filepath.Join(string(step.StaticFile.Directory), r.vars.Case+".yaml")
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(file) " + name, Body: content,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
@@ -103,7 +104,7 @@ func (r *run) step(ctx context.Context, index int) error {
 		r.fail(failures...)
 	}
 	if step.ID != "" {
-		r.vars.Steps[step.ID] = variablesOf(got)
+		r.vars.Steps[step.ID] = compare.Variables(got)
 	}
 	return r.waitForEffects(ctx)
 }
@@ -113,7 +114,7 @@ func (r *run) noteWording(expect format.Expect, got *client.Response) error {
 	if r.runner.Strictness == format.Exact || (expect.Error == nil && expect.Warnings == nil) {
 		return nil
 	}
-	differences, err := checkAnswer(expect, got, format.Exact)
+	differences, err := compare.Answer(expect, got, format.Exact)
 	for _, d := range differences {
 		r.wording = append(r.wording, r.failure(d))
 	}
@@ -174,7 +175,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	}
 	r.last.got = got
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
-		failures, _ := checkAnswer(step.Expect, got, r.runner.Strictness) // report err, not this error
+		failures, _ := compare.Answer(step.Expect, got, r.runner.Strictness) // report err, not this error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	if err != nil {
@@ -192,16 +193,16 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	}
 	got = r.withoutAdditions(ctx, step.Expect, got)
 	r.last.got, r.last.calls = got, calls
-	var found checks
-	found.add(checkReviews(slices.Concat(calls, conversions)), nil)
-	found.add(r.checkResponse(step.Expect, got))
-	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
-	found.add(checkConversions(step.Expect.Conversions, conversions))
-	found.add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
-	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
-	found.add(r.checkAudit(ctx, step.Expect, got.AuditID))
-	found.add(r.runner.checkMetrics(ctx, step.Expect.Metrics, metrics))
-	return got, found.failures, found.err
+	var found compare.Results
+	found.Add(compare.Reviews(slices.Concat(calls, conversions)), nil)
+	found.Add(r.checkResponse(step.Expect, got))
+	found.Add(compare.Calls(step.Expect.Calls, compare.LastAttempts(calls)))
+	found.Add(compare.Conversions(step.Expect.Conversions, conversions))
+	found.Add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
+	found.Add(r.checkStored(ctx, step.Expect.Stored, a, got))
+	found.Add(r.checkAudit(ctx, step.Expect, got.AuditID))
+	found.Add(r.runner.checkMetrics(ctx, step.Expect.Metrics, metrics))
+	return got, found.Failures, found.Err
 }
 
 // nothingRuns matches the errors of a connect request that has passed admission, but finds no node and no running
@@ -274,28 +275,7 @@ func (r *run) checkStored(
 		return []reports.Failure{{Path: "expect.stored", Message: r.answers.Problem}}, nil
 	}
 	stored.Object = r.withoutForeignKeys(stored.Object)
-	return checkStoredObject(path, expected, stored)
-}
-
-func checkStoredObject(path string, expected any, stored *client.Response) ([]reports.Failure, error) {
-	const at = "expect.stored"
-	switch {
-	case stored.Code != http.StatusOK && stored.Code != http.StatusNotFound:
-		return nil, fmt.Errorf("GET %s: %w", path, stored.CodeErr())
-	case expected == false && stored.Code == http.StatusOK:
-		return []reports.Failure{{Path: at, Message: "the object should not be stored", Actual: textOf(stored)}}, nil
-	case expected == false:
-		return nil, nil
-	case stored.Code == http.StatusNotFound:
-		return []reports.Failure{{Path: at, Message: "the object is not stored", Expected: toYAML(expected)}}, nil
-	case expected == true:
-		return nil, nil
-	}
-	want, err := normalize(expected)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", at, err)
-	}
-	return subset(at, want, stored.Object), nil
+	return compare.Stored(path, expected, stored)
 }
 
 // storeRaw writes an object directly to the store. If a namespaced object does not name its

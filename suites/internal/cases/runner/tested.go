@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
@@ -89,7 +90,7 @@ func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]repor
 	case answers.Problem != "" && expect.Error == nil:
 		return []reports.Failure{{Path: "expect", Message: answers.Problem}}, nil
 	case expect.Warned != "" && got.Succeeded() && !slices.ContainsFunc(answers.Warnings, isExpected):
-		return []reports.Failure{difference("expect.warned", "no warning of a webhook contains this text",
+		return []reports.Failure{compare.Difference("expect.warned", "no warning of a webhook contains this text",
 			expect.Warned, answers.Warnings)}, nil
 	case expect.Denied == nil, got.Succeeded():
 	case len(answers.Denials) == 0:
@@ -103,7 +104,7 @@ func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]repor
 	case slices.ContainsFunc(answers.Denials, hasText):
 		expect.Denied = new("") // the response has only one of several denials
 	}
-	return checkAnswer(expect, got, r.runner.Strictness)
+	return compare.Answer(expect, got, r.runner.Strictness)
 }
 
 // checkSkipped checks that the named webhook was not called. If no webhook has the name, for

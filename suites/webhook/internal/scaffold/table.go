@@ -15,7 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
@@ -234,7 +234,7 @@ func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b
 		inDefault := edit.Without(a.Mutated, "metadata", "namespace")
 		return isStable(path, path.Get(a.Mutated)) && !(isAdded && casetext.IsDefault(ctx, server, inDefault, path))
 	}
-	if fields := casetext.Changes(a.Sent, a.Mutated, pins); len(fields) > 0 && runner.IsSubset(fields, b.Object) {
+	if fields := casetext.Changes(a.Sent, a.Mutated, pins); len(fields) > 0 && compare.IsSubset(fields, b.Object) {
 		expect["object"] = fields
 	}
 	if a.warning == b.warning && a.warning != "" {

@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"fmt"
@@ -50,7 +50,7 @@ func TestWording(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			passes := map[format.Strictness]bool{format.Contract: test.contract, format.Exact: test.exact}
 			for s, want := range passes {
-				failures, err := checkAnswer(test.expect, answered(t, 422, test.body, "error: no such index"), s)
+				failures, err := Answer(test.expect, answered(t, 422, test.body, "error: no such index"), s)
 				if err != nil || (len(failures) == 0) != want {
 					t.Errorf("strictness %d: got %v, %v; want it to pass: %t", s, failures, err, want)
 				}
@@ -73,14 +73,9 @@ func TestPanicIsNotWording(t *testing.T) {
 		{withMessage(`Internal error occurred: failed calling webhook "panic.example.com": EOF`), false},
 	} {
 		for _, want := range []format.ExpectError{{Code: 500}, {Code: 500, Message: "<<failed>>"}} {
-			last := &lastRequest{expect: format.Expect{Error: &want}, got: answered(t, 500, test.body)}
-			failures, err := checkAnswer(last.expect, last.got, format.Contract)
+			failures, err := Answer(format.Expect{Error: &want}, answered(t, 500, test.body), format.Contract)
 			if err != nil || (len(failures) > 0) != test.isPanic {
 				t.Errorf("%s: got %v, %v; want it to fail: %t", test.body, failures, err, test.isPanic)
-			}
-			// An optional behavior would excuse another ending.
-			if ending := (&run{last: last}).kindOfMismatch(); (ending == InternalError) != test.isPanic {
-				t.Errorf("%s: got the ending %q", test.body, ending)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
-package runner
+package compare
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,15 +10,15 @@ import (
 )
 
 // called returns a call of a webhook with this request.
-func called(t *testing.T, webhook, request string) call {
+func called(t *testing.T, webhook, request string) Call {
 	t.Helper()
-	return call{webhook: webhook, review: map[string]any{"request": parse(t, request)}, headers: map[string]any{},
-		url: "https://" + webhook}
+	return Call{Webhook: webhook, Review: map[string]any{"request": parse(t, request)}, Headers: map[string]any{},
+		URL: "https://" + webhook}
 }
 
-func calledInOrder(t *testing.T, webhooks ...string) []call {
+func calledInOrder(t *testing.T, webhooks ...string) []Call {
 	t.Helper()
-	calls := make([]call, len(webhooks))
+	calls := make([]Call, len(webhooks))
 	for i, webhook := range webhooks {
 		calls[i] = called(t, webhook, `{uid: u, kind: {kind: Pod}}`)
 	}
@@ -70,7 +71,7 @@ func TestCallsInOrder(t *testing.T) {
 		"an optional call received twice": {format.Calls{one(optional("a"))}, []string{"a", "a"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failures, err := checkCalls(test.expected, calledInOrder(t, test.calls...))
+			failures, err := Calls(test.expected, calledInOrder(t, test.calls...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -148,11 +149,11 @@ func TestCallsContent(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var calls []call
+			var calls []Call
 			for _, c := range test.calls {
 				calls = append(calls, called(t, c[0], c[1]))
 			}
-			failures, err := checkCalls(test.expected, calls)
+			failures, err := Calls(test.expected, calls)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -164,7 +165,7 @@ func TestCallsContent(t *testing.T) {
 }
 
 func TestCallsReportReceivedCalls(t *testing.T) {
-	failures, err := checkCalls(format.Calls{one(by("a")), {by("b"), optional("c")}}, calledInOrder(t, "b", "a"))
+	failures, err := Calls(format.Calls{one(by("a")), {by("b"), optional("c")}}, calledInOrder(t, "b", "a"))
 	if err != nil || len(failures) != 1 {
 		t.Fatalf("failures %+v, error %v; want one failure", failures, err)
 	}
@@ -175,7 +176,7 @@ func TestCallsReportReceivedCalls(t *testing.T) {
 }
 
 func TestCallsRejectInvalidAssert(t *testing.T) {
-	_, err := checkCalls(format.Calls{one(format.Call{Hook: "a", Assert: []string{"request."}})},
+	_, err := Calls(format.Calls{one(format.Call{Hook: "a", Assert: []string{"request."}})},
 		calledInOrder(t, "a"))
 	if err == nil {
 		t.Error("no error for an assert that cannot be compiled")
@@ -202,17 +203,24 @@ func TestLastAttempts(t *testing.T) {
 			[][2]string{{"a", other}, {"a", old2}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			build := func(list [][2]string) []call {
-				calls := []call{}
+			build := func(list [][2]string) []Call {
+				calls := []Call{}
 				for _, c := range list {
 					calls = append(calls, called(t, c[0], c[1]))
 				}
 				return calls
 			}
-			got := lastAttempts(build(test.calls))
-			if diff := cmp.Diff(build(test.want), got, cmp.AllowUnexported(call{})); diff != "" {
+			got := LastAttempts(build(test.calls))
+			if diff := cmp.Diff(build(test.want), got, cmp.AllowUnexported(Call{})); diff != "" {
 				t.Errorf("calls that count (-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+func TestWithoutRepetitions(t *testing.T) {
+	calls := append(slices.Repeat([]any{"a"}, 254), "b", "b", slices.Repeat([]any{"c"}, 4))
+	if got, want := inline(withoutRepetitions(calls)), "[a (254 times), b, b, [c (4 times)]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

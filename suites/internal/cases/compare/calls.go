@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"fmt"
@@ -11,57 +11,59 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// call is a webhook call that was received, as decoded JSON for expectations.
-type call struct {
-	webhook string
-	review  map[string]any
-	headers map[string]any // lowercase names with lists of values
-	url     string
-	// protocol, serverName and clientName describe the connection of the call.
-	protocol, serverName, clientName string
+// Call is a webhook call that was received, as decoded JSON for expectations.
+type Call struct {
+	Webhook string
+	Review  map[string]any
+	Headers map[string]any // lowercase names with lists of values
+	URL     string
+	// Protocol, ServerName and ClientName describe the connection of the call.
+	Protocol, ServerName, ClientName string
+	// Err says why the webhook server could not respond as configured, or is nil.
+	Err error
+
 	// reviews are those of the step, up to this one.
 	reviews []any
-	// err says why the webhook server could not respond as configured, or is nil.
-	err error
 }
 
-func (c call) request() map[string]any {
-	request, _ := c.review["request"].(map[string]any)
+// Request returns the AdmissionRequest, or nil.
+func (c Call) Request() map[string]any {
+	request, _ := c.Review["request"].(map[string]any)
 	return request
 }
 
-// checkReviews returns a failure for the first call that a webhook server could not answer. The
+// Reviews returns a failure for the first call that a webhook server could not answer. The
 // built-in cases can answer each review of a real API server, so this review is wrong.
-func checkReviews(calls []call) []reports.Failure {
+func Reviews(calls []Call) []reports.Failure {
 	for _, c := range calls {
-		if c.err != nil {
-			message := fmt.Sprintf("the webhook %s received a review that it cannot answer: %v", c.webhook, c.err)
+		if c.Err != nil {
+			message := fmt.Sprintf("the webhook %s received a review that it cannot answer: %v", c.Webhook, c.Err)
 			return []reports.Failure{{Path: "expect.calls", Message: message}}
 		}
 	}
 	return nil
 }
 
-// lastAttempts removes the calls of attempts that the API server repeated. If the server started an
+// LastAttempts removes the calls of attempts that the API server repeated. If the server started an
 // update or a deletion with an outdated object, it repeats the whole attempt with the stored object
 // and calls the webhooks again. Only the last attempt counts. Attempts on the same object have the
 // same request.oldObject.metadata.uid and a different resourceVersion. Calls without an oldObject
 // are always kept.
-func lastAttempts(calls []call) []call {
+func LastAttempts(calls []Call) []Call {
 	last := map[string]string{}
 	for _, c := range calls {
 		if uid, version := oldVersion(c); uid != "" {
 			last[uid] = version
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(calls), func(c call) bool {
+	return slices.DeleteFunc(slices.Clone(calls), func(c Call) bool {
 		uid, version := oldVersion(c)
 		return uid != "" && last[uid] != version
 	})
 }
 
-func oldVersion(c call) (uid, version string) {
-	old, _ := c.request()["oldObject"].(map[string]any)
+func oldVersion(c Call) (uid, version string) {
+	old, _ := c.Request()["oldObject"].(map[string]any)
 	metadata, _ := old["metadata"].(map[string]any)
 	uid, _ = metadata["uid"].(string)
 	version, _ = metadata["resourceVersion"].(string)
@@ -74,12 +76,12 @@ type expectedCall struct {
 	path string
 }
 
-// checkCalls compares the webhook calls of a step with the expected groups of calls. Groups must
+// Calls compares the webhook calls of a step with the expected groups of calls. Groups must
 // follow each other in order. The calls within a group may arrive in any order.
-func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) {
+func Calls(expected format.Calls, calls []Call) ([]reports.Failure, error) {
 	var reviews []any
 	for i, c := range calls {
-		reviews = append(reviews, c.review)
+		reviews = append(reviews, c.Review)
 		calls[i].reviews = reviews
 	}
 	groups, calls := withPaths(expected), withoutEarlier(expected, calls)
@@ -105,7 +107,7 @@ func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) 
 	}
 	names := make([]any, len(calls))
 	for i, c := range calls {
-		names[i] = c.webhook
+		names[i] = c.Webhook
 	}
 	wanted := withoutRepetitions(callNames(groups))
 	names = withoutRepetitions(names)
@@ -119,15 +121,15 @@ func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) 
 	return []reports.Failure{{
 		Path:     "expect.calls",
 		Message:  fmt.Sprintf("%s: expected %s, got %s", message, inline(wanted), inline(names)),
-		Expected: toYAML(wanted), Actual: toYAML(names),
+		Expected: YAML(wanted), Actual: YAML(names),
 	}}, nil
 }
 
 // withoutEarlier keeps only the last call of each webhook that is expected with last: true.
-func withoutEarlier(expected format.Calls, calls []call) (kept []call) {
+func withoutEarlier(expected format.Calls, calls []Call) (kept []Call) {
 	for i, c := range calls {
-		isLastExpected := func(want format.Call) bool { return want.Last && want.Hook == c.webhook }
-		isCalledAgain := slices.ContainsFunc(calls[i+1:], func(later call) bool { return later.webhook == c.webhook })
+		isLastExpected := func(want format.Call) bool { return want.Last && want.Hook == c.Webhook }
+		isCalledAgain := slices.ContainsFunc(calls[i+1:], func(later Call) bool { return later.Webhook == c.Webhook })
 		if !isCalledAgain || !slices.ContainsFunc(slices.Concat(expected...), isLastExpected) {
 			kept = append(kept, c)
 		}
@@ -159,7 +161,7 @@ type segment struct {
 
 // findSegments splits the calls into one segment for each group, by the names of the webhooks only.
 // It tries all possible splits until accept returns true.
-func findSegments(groups [][]expectedCall, calls []call, accept func([]segment) bool) bool {
+func findSegments(groups [][]expectedCall, calls []Call, accept func([]segment) bool) bool {
 	var segments []segment
 	var search func(start int) bool
 	search = func(start int) bool {
@@ -184,7 +186,7 @@ func findSegments(groups [][]expectedCall, calls []call, accept func([]segment) 
 
 // matchesNames reports whether the calls contain every required webhook of the group and no other
 // webhooks.
-func matchesNames(group []expectedCall, calls []call) bool {
+func matchesNames(group []expectedCall, calls []Call) bool {
 	required, allowed := map[string]int{}, map[string]int{}
 	for _, want := range group {
 		allowed[want.Hook]++
@@ -193,9 +195,9 @@ func matchesNames(group []expectedCall, calls []call) bool {
 		}
 	}
 	for _, got := range calls {
-		allowed[got.webhook]--
-		required[got.webhook]--
-		if allowed[got.webhook] < 0 {
+		allowed[got.Webhook]--
+		required[got.Webhook]--
+		if allowed[got.Webhook] < 0 {
 			return false
 		}
 	}
@@ -207,7 +209,7 @@ func matchesNames(group []expectedCall, calls []call) bool {
 	return true
 }
 
-func checkSegments(segments []segment, calls []call) ([]reports.Failure, error) {
+func checkSegments(segments []segment, calls []Call) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	for _, s := range segments {
 		found, err := checkGroup(s, calls)
@@ -222,7 +224,7 @@ func checkSegments(segments []segment, calls []call) ([]reports.Failure, error) 
 // checkGroup assigns the calls of a segment to the expected calls of its group so that all
 // expectations are met. If that is impossible, it returns the differences from the most similar
 // calls.
-func checkGroup(s segment, calls []call) ([]reports.Failure, error) {
+func checkGroup(s segment, calls []Call) ([]reports.Failure, error) {
 	group := slices.Clone(s.group)
 	// Required calls come first, so that assign prefers them.
 	slices.SortStableFunc(group, func(a, b expectedCall) int {
@@ -239,7 +241,7 @@ func checkGroup(s segment, calls []call) ([]reports.Failure, error) {
 	for i, want := range group {
 		differences[i] = make([][]reports.Failure, count)
 		for j := range count {
-			if calls[s.start+j].webhook != want.Hook {
+			if calls[s.start+j].Webhook != want.Hook {
 				continue
 			}
 			found, err := checkCall(want, calls[s.start+j])
@@ -249,7 +251,7 @@ func checkGroup(s segment, calls []call) ([]reports.Failure, error) {
 			differences[i][j] = found
 		}
 	}
-	sameName := func(i, j int) bool { return calls[s.start+j].webhook == group[i].Hook }
+	sameName := func(i, j int) bool { return calls[s.start+j].Webhook == group[i].Hook }
 	assigned := assign(len(group), count, func(i, j int) bool { return sameName(i, j) && len(differences[i][j]) == 0 })
 	if isComplete(group, assigned, count) {
 		return nil, nil
@@ -289,23 +291,23 @@ func isComplete(group []expectedCall, assigned []int, calls int) bool {
 
 // checkCall compares a call with an expected one. An error means that a condition is
 // invalid.
-func checkCall(want expectedCall, got call) ([]reports.Failure, error) {
+func checkCall(want expectedCall, got Call) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	if want.Request != nil {
-		expected, err := normalize(want.Request)
+		expected, err := Normalize(want.Request)
 		if err != nil {
 			return nil, fmt.Errorf("%s.request: %w", want.path, err)
 		}
-		failures = subset(want.path+".request", expected, anyMap(got.request()))
+		failures = Subset(want.path+".request", expected, anyMap(got.Request()))
 	}
 	if len(want.Assert) == 0 {
 		return failures, nil
 	}
 	variables := map[string]any{
-		"review": got.review, "request": anyMap(got.request()), "headers": got.headers, "url": got.url,
+		"review": got.Review, "request": anyMap(got.Request()), "headers": got.Headers, "url": got.URL,
 		"calls":    got.reviews,
-		"protocol": got.protocol, "serverName": got.serverName, "clientName": got.clientName,
-		"object": got.request()["object"], "oldObject": got.request()["oldObject"], "options": got.request()["options"],
+		"protocol": got.Protocol, "serverName": got.ServerName, "clientName": got.ClientName,
+		"object": got.Request()["object"], "oldObject": got.Request()["oldObject"], "options": got.Request()["options"],
 	}
 	failed, err := checkAsserts(want.path+".assert", format.InCall, want.Assert, variables)
 	return append(failures, failed...), err
@@ -333,7 +335,7 @@ func checkAsserts(
 			message = "cannot be evaluated: " + err.Error()
 		}
 		redacted, _ := secrets.Omit(variables).(map[string]any)
-		failures = append(failures, reports.Failure{Path: at, Message: message, Actual: toYAML(compiled.Reads(redacted))})
+		failures = append(failures, reports.Failure{Path: at, Message: message, Actual: YAML(compiled.Reads(redacted))})
 	}
 	return failures, nil
 }

@@ -1,8 +1,7 @@
-package runner
+package compare
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"regexp"
@@ -16,29 +15,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// checkAudit compares a request's audit events with the expectations of a step.
-func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID string) ([]reports.Failure, error) {
-	if len(expect.AuditAnnotations) == 0 && expect.AuditEvent == nil {
-		return nil, nil
-	}
-	if reason := r.runner.missingNeeds([]format.Need{format.NeedAudit}); reason != "" { // see NeedsIn
-		r.leftOut = append(r.leftOut, r.part+".expect: "+reason)
-		return nil, nil
-	}
-	if auditID == "" {
-		return []reports.Failure{
-			{Path: "expect", Message: "the response has no Audit-ID header, so its audit events cannot be found"}}, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
-	defer cancel()
-	events, err := r.runner.target.AuditEvents(ctx, auditID)
-	if err != nil {
-		return nil, fmt.Errorf("get the request's audit events: %w", err)
-	}
-	var found checks
-	found.add(checkAuditAnnotations(expect.AuditAnnotations, events))
-	found.add(checkAuditEvent(expect.AuditEvent, events))
-	return found.failures, found.err
+// Audit compares a request's audit events with the expectations of a step.
+func Audit(expect format.Expect, events []auditv1.Event) ([]reports.Failure, error) {
+	var found Results
+	found.Add(checkAuditAnnotations(expect.AuditAnnotations, events))
+	found.Add(checkAuditEvent(expect.AuditEvent, events))
+	return found.Failures, found.Err
 }
 
 // checkAuditAnnotations compares the annotations of a request's audit events, of all stages
@@ -50,12 +32,12 @@ func checkAuditAnnotations(
 	for _, e := range events {
 		maps.Copy(annotations, e.Annotations)
 	}
-	var found checks
+	var found Results
 	for _, key := range slices.Sorted(maps.Keys(expected)) {
-		found.add(checkAuditValues(child("expect.auditAnnotations", key), expected[key], annotations,
+		found.Add(checkAuditValues(child("expect.auditAnnotations", key), expected[key], annotations,
 			matchingKeys(annotations, key)))
 	}
-	return found.failures, found.err
+	return found.Failures, found.Err
 }
 
 // checkAuditValues compares the values of the annotations with these keys, in order, with the
@@ -65,12 +47,12 @@ func checkAuditValues(
 ) ([]reports.Failure, error) {
 	switch {
 	case len(expected) == 0 && len(keys) > 0:
-		return []reports.Failure{{Path: at, Message: "should be absent", Actual: toYAML(annotations)}}, nil
+		return []reports.Failure{{Path: at, Message: "should be absent", Actual: YAML(annotations)}}, nil
 	case len(expected) > 0 && len(keys) == 0:
-		return []reports.Failure{difference(at, "is missing", expected, annotations)}, nil
+		return []reports.Failure{Difference(at, "is missing", expected, annotations)}, nil
 	case len(expected) != len(keys):
 		message := fmt.Sprintf("%d annotations match, want %d", len(keys), len(expected))
-		return []reports.Failure{difference(at, message, expected, annotations)}, nil
+		return []reports.Failure{Difference(at, message, expected, annotations)}, nil
 	}
 	var failures []reports.Failure
 	for i, text := range expected {
@@ -79,7 +61,7 @@ func checkAuditValues(
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}
 		if got := annotations[keys[i]]; !pattern.MatchString(got) {
-			failures = append(failures, difference(at, keys[i]+" is "+got, text, got))
+			failures = append(failures, Difference(at, keys[i]+" is "+got, text, got))
 		}
 	}
 	return failures, nil
@@ -118,13 +100,13 @@ func checkAuditEvent(expected format.Object, events []auditv1.Event) ([]reports.
 	if len(events) == 0 {
 		return []reports.Failure{{Path: at, Message: "the request has no audit event"}}, nil
 	}
-	want, err := normalize(expected)
+	want, err := Normalize(expected)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
-	got, err := normalize(events[len(events)-1])
+	got, err := Normalize(events[len(events)-1])
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
-	return subset(at, want, got), nil
+	return Subset(at, want, got), nil
 }

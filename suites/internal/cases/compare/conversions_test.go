@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"strings"
@@ -51,11 +51,11 @@ func TestConversions(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var calls []call
+			var calls []Call
 			for _, c := range test.calls {
 				calls = append(calls, called(t, c[0], c[1]))
 			}
-			failures, err := checkConversions(test.expected, calls)
+			failures, err := Conversions(test.expected, calls)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -67,7 +67,7 @@ func TestConversions(t *testing.T) {
 }
 
 func TestConversionsRejectInvalidAssert(t *testing.T) {
-	_, err := checkConversions([]format.Conversion{{Hook: "a", Assert: []string{"object == 1"}}},
+	_, err := Conversions([]format.Conversion{{Hook: "a", Assert: []string{"object == 1"}}},
 		calledInOrder(t, "a"))
 	if err == nil || !strings.Contains(err.Error(), "expect.conversions[0].assert[0]") {
 		t.Errorf("error %v, want one about the assert", err)

@@ -1,7 +1,9 @@
-package runner
+package compare
 
 import (
+	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,8 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// variablesOf returns a response as the variables of conditions and of ${steps.ID}.
-func variablesOf(a *client.Response) map[string]any {
+// Variables returns a response as the variables of conditions and of ${steps.ID}.
+func Variables(a *client.Response) map[string]any {
 	warnings := make([]any, len(a.Warnings))
 	for i, w := range a.Warnings {
 		warnings[i] = w
@@ -27,37 +29,36 @@ func variablesOf(a *client.Response) map[string]any {
 	return map[string]any{"object": a.Object, "code": int64(a.Code), "headers": a.Headers, "warnings": warnings}
 }
 
-// checkAnswer compares a response with the expectations of a step, except for webhook calls, stored
+// Answer compares a response with the expectations of a step, except for webhook calls, stored
 // objects and audit events. An error means that the expectation itself is invalid: for example, a
 // pattern or condition does not compile.
-func checkAnswer(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
-	var found checks
-	found.add(checkOutcome(expect, a, s))
+func Answer(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
+	var found Results
+	found.Add(checkOutcome(expect, a, s))
 	if expect.Object != nil {
-		expected, err := normalize(expect.Object)
-		found.add(subset("expect.object", expected, a.Object), err)
+		expected, err := Normalize(expect.Object)
+		found.Add(Subset("expect.object", expected, a.Object), err)
 	}
-	found.add(checkAsserts("expect.assert", format.InStep, expect.Assert, variablesOf(a)))
-	found.add(checkWarnings(expect.Warnings, a.Warnings, s))
+	found.Add(checkAsserts("expect.assert", format.InStep, expect.Assert, Variables(a)))
+	found.Add(Warnings(expect.Warnings, a.Warnings, s))
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
 	if expect.Warned != "" && !slices.ContainsFunc(a.Warnings, isExpected) {
-		found.add([]reports.Failure{difference("expect.warned", "no warning contains this text", expect.Warned,
+		found.Add([]reports.Failure{Difference("expect.warned", "no warning contains this text", expect.Warned,
 			a.Warnings)}, nil)
 	}
-	return found.failures, found.err
+	return found.Failures, found.Err
 }
 
-// checks collects the failures of several checks, and the first error.
-type checks struct {
-	failures []reports.Failure
-	err      error
+// Results collects the failures of several checks, and the first error.
+type Results struct {
+	Failures []reports.Failure
+	Err      error
 }
 
-func (f *checks) add(failures []reports.Failure, err error) {
-	f.failures = append(f.failures, failures...)
-	if f.err == nil {
-		f.err = err
-	}
+// Add adds the result of a check.
+func (r *Results) Add(failures []reports.Failure, err error) {
+	r.Failures = append(r.Failures, failures...)
+	r.Err = cmp.Or(r.Err, err)
 }
 
 func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
@@ -69,15 +70,15 @@ func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness)
 			return []reports.Failure{{
 				Path: "expect.error", Message: fmt.Sprintf(
 					"the request succeeded with code %d, but it should have failed", a.Code),
-				Expected: toYAML(expect.Error),
+				Expected: YAML(expect.Error),
 			}}, nil
 		}
 		if cluster.IsPanic(a) {
 			return []reports.Failure{{
-				Path: "expect.error", Message: "the API server panicked: " + a.Problem(), Expected: toYAML(expect.Error),
+				Path: "expect.error", Message: "the API server panicked: " + a.Problem(), Expected: YAML(expect.Error),
 			}}, nil
 		}
-		return checkError(expect.Error, a, s)
+		return Error(expect.Error, a, s)
 	}
 	if !a.Succeeded() {
 		return []reports.Failure{{
@@ -86,7 +87,7 @@ func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness)
 		}}, nil
 	}
 	if expect.Code != 0 && expect.Code != a.Code {
-		return []reports.Failure{difference("expect.code", fmt.Sprintf("the code is %d", a.Code), expect.Code, a.Code)},
+		return []reports.Failure{Difference("expect.code", fmt.Sprintf("the code is %d", a.Code), expect.Code, a.Code)},
 			nil
 	}
 	return nil, nil
@@ -97,15 +98,16 @@ func textOf(a *client.Response) string {
 	if a.Object == nil {
 		return string(a.Body)
 	}
-	return toYAML(a.Object)
+	return YAML(a.Object)
 }
 
-func checkError(want *format.ExpectError, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
+// Error compares the response to a failed request with expect.error.
+func Error(want *format.ExpectError, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	if want.Code != 0 && want.Code != a.Code {
 		failures = append(failures, reports.Failure{
 			Path: "expect.error.code", Message: fmt.Sprintf("the code is %d: %s", a.Code, a.Problem()),
-			Expected: toYAML(want.Code), Actual: toYAML(a.Code),
+			Expected: YAML(want.Code), Actual: YAML(a.Code),
 		})
 	}
 	status, err := decodeStatus(a)
@@ -114,12 +116,12 @@ func checkError(want *format.ExpectError, a *client.Response, s format.Strictnes
 			return failures, nil
 		}
 		return append(failures, reports.Failure{
-			Path: "expect.error", Message: "the response is not a Status: " + err.Error(), Expected: toYAML(want),
+			Path: "expect.error", Message: "the response is not a Status: " + err.Error(), Expected: YAML(want),
 			Actual: textOf(a),
 		}), nil
 	}
 	if want.Reason != "" && want.Reason != string(status.Reason) {
-		failures = append(failures, difference("expect.error.reason", "the reason is "+string(status.Reason),
+		failures = append(failures, Difference("expect.error.reason", "the reason is "+string(status.Reason),
 			want.Reason,
 			status.Reason))
 	}
@@ -129,7 +131,7 @@ func checkError(want *format.ExpectError, a *client.Response, s format.Strictnes
 			return nil, fmt.Errorf("expect.error.message: %w", err)
 		}
 		if !pattern.MatchString(status.Message) {
-			failure := difference("expect.error.message", "the message does not match the regular expression",
+			failure := Difference("expect.error.message", "the message does not match the regular expression",
 				want.Message, status.Message)
 			if strings.Contains(status.Message, want.Message) {
 				failure.Advice = "to match this text literally, write " + regexp.QuoteMeta(want.Message)
@@ -162,15 +164,15 @@ func checkDetails(
 	}
 	var failures []reports.Failure
 	if want.Details != nil {
-		expected, err := normalize(want.Details)
+		expected, err := Normalize(want.Details)
 		if err != nil {
 			return nil, fmt.Errorf("expect.error.details: %w", err)
 		}
-		actual, err := normalize(details)
+		actual, err := Normalize(details)
 		if err != nil {
 			return nil, fmt.Errorf("the answer's details: %w", err)
 		}
-		failures = subset("expect.error.details", expected, actual)
+		failures = Subset("expect.error.details", expected, actual)
 	}
 	causes, err := checkCauses(want, append([]metav1.StatusCause{}, details.Causes...), s) // show [], not null
 	return append(failures, causes...), err
@@ -198,7 +200,7 @@ func checkCauses(
 	var failures []reports.Failure
 	for i, j := range assigned {
 		if j < 0 {
-			failures = append(failures, difference(fmt.Sprintf("expect.error.causes[%d]", i),
+			failures = append(failures, Difference(fmt.Sprintf("expect.error.causes[%d]", i),
 				"no cause of the response matches", want.Causes[i], causes))
 		}
 	}
@@ -207,15 +209,15 @@ func checkCauses(
 		count = sets.New(causes...).Len()
 	}
 	if want.OnlyCauses && count > len(want.Causes) {
-		failures = append(failures, difference("expect.error.onlyCauses", "the response has unexpected causes",
+		failures = append(failures, Difference("expect.error.onlyCauses", "the response has unexpected causes",
 			want.Causes, causes))
 	}
 	return failures, nil
 }
 
-// checkWarnings compares the warnings with the expected patterns, in order. If expected is nil, any
+// Warnings compares the warnings with the expected patterns, in order. If expected is nil, any
 // warnings are allowed.
-func checkWarnings(expected, actual []string, s format.Strictness) ([]reports.Failure, error) {
+func Warnings(expected, actual []string, s format.Strictness) ([]reports.Failure, error) {
 	if expected == nil {
 		return nil, nil
 	}
@@ -229,7 +231,7 @@ func checkWarnings(expected, actual []string, s format.Strictness) ([]reports.Fa
 	}
 	if len(patterns) != len(actual) {
 		message := fmt.Sprintf("got %d warnings, want %d", len(actual), len(expected))
-		failure := difference("expect.warnings", message, expected, actual)
+		failure := Difference("expect.warnings", message, expected, actual)
 		if len(actual) == 0 {
 			failure.Advice = "if all cases lack their warnings, check that the server and each proxy before it " +
 				"pass Warning headers on"
@@ -239,7 +241,7 @@ func checkWarnings(expected, actual []string, s format.Strictness) ([]reports.Fa
 	var failures []reports.Failure
 	for i, pattern := range patterns {
 		if !pattern.MatchString(actual[i]) {
-			failures = append(failures, difference(fmt.Sprintf("expect.warnings[%d]", i), "the warning is "+actual[i],
+			failures = append(failures, Difference(fmt.Sprintf("expect.warnings[%d]", i), "the warning is "+actual[i],
 				expected[i], actual[i]))
 		}
 	}
@@ -251,11 +253,33 @@ func anchored(pattern string) (*regexp.Regexp, error) {
 	return regexp.Compile(`\A(?s:` + pattern + `)\z`)
 }
 
-// toYAML formats a value for failure messages.
-func toYAML(v any) string {
+// YAML formats a value for failure messages.
+func YAML(v any) string {
 	data, err := tree.Marshal(secrets.Omit(v))
 	if err != nil {
 		return fmt.Sprintf("%v (%v)", v, err)
 	}
 	return strings.TrimSuffix(string(data), "\n")
+}
+
+// Stored compares the response to a request for the object at a path with expect.stored.
+func Stored(path string, expected any, stored *client.Response) ([]reports.Failure, error) {
+	const at = "expect.stored"
+	switch {
+	case stored.Code != http.StatusOK && stored.Code != http.StatusNotFound:
+		return nil, fmt.Errorf("GET %s: %w", path, stored.CodeErr())
+	case expected == false && stored.Code == http.StatusOK:
+		return []reports.Failure{{Path: at, Message: "the object should not be stored", Actual: textOf(stored)}}, nil
+	case expected == false:
+		return nil, nil
+	case stored.Code == http.StatusNotFound:
+		return []reports.Failure{{Path: at, Message: "the object is not stored", Expected: YAML(expected)}}, nil
+	case expected == true:
+		return nil, nil
+	}
+	want, err := Normalize(expected)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", at, err)
+	}
+	return Subset(at, want, stored.Object), nil
 }

@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"fmt"
@@ -11,35 +11,35 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// subset returns the differences between actual and the expected fields. Every field of an expected
+// Subset returns the differences between actual and the expected fields. Every field of an expected
 // map must exist with that value. Lists must have the same length, and their elements must match in
 // order. An expected null means that the field must be absent. Other values must be equal. Both
-// arguments must be JSON values as normalize returns them. The path argument is the start of the
+// arguments must be JSON values as Normalize returns them. The path argument is the start of the
 // paths in the failures.
-func subset(path string, expected, actual any) []reports.Failure {
+func Subset(path string, expected, actual any) []reports.Failure {
 	switch want := expected.(type) {
 	case map[string]any:
 		got, ok := actual.(map[string]any)
 		if !ok {
-			return []reports.Failure{difference(path, "is not a map", expected, actual)}
+			return []reports.Failure{Difference(path, "is not a map", expected, actual)}
 		}
 		return subsetOfMap(path, want, got)
 	case []any:
 		got, ok := actual.([]any)
 		if !ok {
-			return []reports.Failure{difference(path, "is not a list", expected, actual)}
+			return []reports.Failure{Difference(path, "is not a list", expected, actual)}
 		}
 		return subsetOfList(path, want, got)
 	default:
 		if !equalScalars(expected, actual) {
-			return []reports.Failure{difference(path, "has the wrong value", expected, actual)}
+			return []reports.Failure{Difference(path, "has the wrong value", expected, actual)}
 		}
 		return nil
 	}
 }
 
 // IsSubset reports whether actual has all expected fields, by the rules of expect.object.
-func IsSubset(expected, actual map[string]any) bool { return len(subset("", expected, actual)) == 0 }
+func IsSubset(expected, actual map[string]any) bool { return len(Subset("", expected, actual)) == 0 }
 
 func subsetOfMap(path string, expected, actual map[string]any) []reports.Failure {
 	var failures []reports.Failure
@@ -49,11 +49,11 @@ func subsetOfMap(path string, expected, actual map[string]any) []reports.Failure
 		switch {
 		case want == nil && got == nil: // a null field counts as absent
 		case want == nil:
-			failures = append(failures, reports.Failure{Path: at, Message: "should be absent", Actual: toYAML(got)})
+			failures = append(failures, reports.Failure{Path: at, Message: "should be absent", Actual: YAML(got)})
 		case !there:
-			failures = append(failures, reports.Failure{Path: at, Message: "is missing", Expected: toYAML(want)})
+			failures = append(failures, reports.Failure{Path: at, Message: "is missing", Expected: YAML(want)})
 		default:
-			failures = append(failures, subset(at, want, got)...)
+			failures = append(failures, Subset(at, want, got)...)
 		}
 	}
 	return failures
@@ -61,12 +61,12 @@ func subsetOfMap(path string, expected, actual map[string]any) []reports.Failure
 
 func subsetOfList(path string, expected, actual []any) []reports.Failure {
 	if len(expected) != len(actual) {
-		return []reports.Failure{difference(path, fmt.Sprintf("has %d elements, want %d", len(actual), len(expected)),
+		return []reports.Failure{Difference(path, fmt.Sprintf("has %d elements, want %d", len(actual), len(expected)),
 			expected, actual)}
 	}
 	var failures []reports.Failure
 	for i := range expected {
-		failures = append(failures, subset(fmt.Sprintf("%s[%d]", path, i), expected[i], actual[i])...)
+		failures = append(failures, Subset(fmt.Sprintf("%s[%d]", path, i), expected[i], actual[i])...)
 	}
 	return failures
 }
@@ -87,8 +87,9 @@ func equalScalars(a, b any) bool {
 	return a == b
 }
 
-func difference(path, message string, expected, actual any) reports.Failure {
-	return reports.Failure{Path: path, Message: message, Expected: toYAML(expected), Actual: toYAML(actual)}
+// Difference returns a failure that shows both values.
+func Difference(path, message string, expected, actual any) reports.Failure {
+	return reports.Failure{Path: path, Message: message, Expected: YAML(expected), Actual: YAML(actual)}
 }
 
 var plainKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]*$`)
@@ -101,9 +102,9 @@ func child(path, key string) string {
 	return path + "." + key
 }
 
-// normalize returns v as decoded JSON, which contains only maps, lists, strings, booleans, nil,
+// Normalize returns v as decoded JSON, which contains only maps, lists, strings, booleans, nil,
 // int64 and float64.
-func normalize(v any) (any, error) {
+func Normalize(v any) (any, error) {
 	data, err := utiljson.Marshal(v)
 	if err != nil {
 		return nil, err

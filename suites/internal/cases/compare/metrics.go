@@ -1,12 +1,10 @@
-package runner
+package compare
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"github.com/prometheus/common/expfmt"
@@ -14,28 +12,10 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// readMetrics returns the current value of each metric.
-func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]float64, error) {
-	if len(metrics) == 0 {
-		return nil, nil
-	}
-	got, err := s.client.Do(cluster.SendOnce(ctx), &client.Request{Method: http.MethodGet, Path: "/metrics",
-		Headers: map[string]string{"Accept": "text/plain"}})
-	if err != nil {
-		return nil, err
-	}
-	if !got.Succeeded() {
-		return nil, fmt.Errorf("GET /metrics: %w", got.CodeErr())
-	}
-	return sumSamples(got.Body, metrics)
-}
-
-// sumSamples returns for each metric the sum of its samples in a page with Prometheus' text format.
-func sumSamples(page []byte, metrics []format.Metric) ([]float64, error) {
+// SumSamples returns for each metric the sum of its samples in a page with Prometheus' text format.
+func SumSamples(page []byte, metrics []format.Metric) ([]float64, error) {
 	var wanted bytes.Buffer // the page has thousands of other lines, which take long to parse
 	for line := range bytes.Lines(page) {
 		isNamed := func(m format.Metric) bool { return bytes.HasPrefix(line, []byte(m.Name)) }
@@ -79,26 +59,18 @@ func selects(metric format.Metric, series model.Metric) bool {
 	return true
 }
 
-// checkMetrics compares the current metrics with the expectations. before are their values before the
-// step.
-func (s *Runner) checkMetrics(
-	ctx context.Context, expected []format.Metric, before []float64,
-) ([]reports.Failure, error) {
-	after, err := s.readMetrics(ctx, expected)
-	if err != nil {
-		return nil, err
-	}
-	var failures []reports.Failure
+// Metrics compares the values of metrics before and after a step with the expectations.
+func Metrics(expected []format.Metric, before, after []float64) (failures []reports.Failure) {
 	for i, metric := range expected {
 		if want, isMet := compareMetric(metric, before[i], after[i]); !isMet {
 			failures = append(failures, reports.Failure{
 				Path:     fmt.Sprintf("expect.metrics[%d]", i),
 				Message:  fmt.Sprintf("%s went from %v to %v, want %s", metric.Name, before[i], after[i], want),
-				Expected: toYAML(metric),
+				Expected: YAML(metric),
 			})
 		}
 	}
-	return failures, nil
+	return failures
 }
 
 // compareMetric describes the expectation of a metric, and reports whether the values meet it.

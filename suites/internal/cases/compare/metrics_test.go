@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"slices"
@@ -17,7 +17,7 @@ seconds_bucket{le="+Inf"} 8
 seconds_sum 0.5
 seconds_count 8
 `
-	got, err := sumSamples([]byte(page), []format.Metric{
+	got, err := SumSamples([]byte(page), []format.Metric{
 		{Name: "calls"},
 		{Name: "calls", Labels: map[string]string{"name": "a"}},
 		{Name: "calls", Labels: map[string]string{"name": "b", "code": "500"}},
@@ -27,7 +27,7 @@ seconds_count 8
 	if want := []float64{7, 3, 0, 8, 0}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
-	if _, err := sumSamples([]byte("<html>\n"), nil); err == nil {
+	if _, err := SumSamples([]byte("<html>\n"), nil); err == nil {
 		t.Error("got no error for a page in another format")
 	}
 }

@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"encoding/json"
@@ -72,9 +72,9 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 		failure.Advice = "correct the rule, for example with has() for optional fields"
 	case expect.Denied != nil && !strings.Contains(denial.FindStringSubmatch(message)[1], *text):
 		// The rest of the error has the name of the policy, and words that are in every denial.
-		failure = difference(path, "the message does not contain this text", *text, denial.FindStringSubmatch(message)[1])
+		failure = Difference(path, "the message does not contain this text", *text, denial.FindStringSubmatch(message)[1])
 	case !strings.Contains(message, *text):
-		failure = difference(path, "the message does not contain this text", *text, message)
+		failure = Difference(path, "the message does not contain this text", *text, message)
 	default:
 		return nil
 	}
@@ -97,24 +97,18 @@ func withoutFailedRules(a *client.Response) string {
 	return message
 }
 
-// checkSkipped checks that the named policy has not applied to a request. With an empty name, no
-// policy may have applied. With nil, it checks nothing.
-func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
-	if name == nil {
-		return nil
-	}
-	if r.runner.Tested != nil {
-		return r.answers.checkSkipped(*name)
-	}
-	recorder, records := r.runner.target.(DecisionRecorder)
-	if !records {
-		r.leftOut = append(r.leftOut, r.part+".expect.skipped: this API server does not record which policies apply")
-		return nil
-	}
-	isKnown := *name == ""
-	for _, record := range recorder.Decisions(auditID) {
+// IsPolicy reports whether an entry in fakeapi's record of a request is that of a policy.
+func IsPolicy(step decision.Step) bool {
+	return step.Configuration != "" && strings.HasSuffix(step.Plugin, "AdmissionPolicy")
+}
+
+// Skipped checks that the named policy has not applied to a request, by fakeapi's records of it. With an empty name,
+// no policy may have applied.
+func Skipped(name string, records []decision.Record) []reports.Failure {
+	isKnown := name == ""
+	for _, record := range records {
 		for _, step := range record.Steps {
-			if !IsPolicy(step) || (*name != "" && step.Configuration != *name) {
+			if !IsPolicy(step) || (name != "" && step.Configuration != name) {
 				continue
 			}
 			isKnown = true
@@ -125,13 +119,11 @@ func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
 		}
 	}
 	if !isKnown {
-		message := fmt.Sprintf("the API server has no bound policy with the name %q", *name)
+		message := fmt.Sprintf("the API server has no bound policy with the name %q", name)
 		return []reports.Failure{{Path: "expect.skipped", Message: message}}
 	}
 	return nil
 }
 
-// IsPolicy reports whether an entry in fakeapi's record of a request is that of a policy.
-func IsPolicy(step decision.Step) bool {
-	return step.Configuration != "" && strings.HasSuffix(step.Plugin, "AdmissionPolicy")
-}
+// IsDenial reports whether a message is that of a policy or a webhook that has denied a request.
+func IsDenial(message string) bool { return denial.MatchString(message) }

@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"testing"
@@ -67,7 +67,7 @@ func TestSubset(t *testing.T) {
 		"key with a hyphen": {`{a-b: 1}`, `{a-b: 2}`, []string{"o.a-b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := paths(subset("o", parse(t, test.expected), parse(t, test.actual)))
+			got := paths(Subset("o", parse(t, test.expected), parse(t, test.actual)))
 			if diff := cmp.Diff(test.want, got); diff != "" {
 				t.Errorf("paths of the differences (-want +got):\n%s", diff)
 			}
@@ -76,7 +76,7 @@ func TestSubset(t *testing.T) {
 }
 
 func TestSubsetShowsBothSides(t *testing.T) {
-	got := subset("object", parse(t, `{spec: {replicas: 3}}`), parse(t, `{spec: {replicas: {x: 1}}}`))
+	got := Subset("object", parse(t, `{spec: {replicas: 3}}`), parse(t, `{spec: {replicas: {x: 1}}}`))
 	want := []reports.Failure{{Path: "object.spec.replicas", Message: "has the wrong value", Expected: "3",
 		Actual: "x: 1"}}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -85,7 +85,7 @@ func TestSubsetShowsBothSides(t *testing.T) {
 }
 
 func TestNormalizeNumbers(t *testing.T) {
-	got, err := normalize(map[string]any{"a": uint64(1), "b": 2, "c": 1.5, "d": []string{"x"}})
+	got, err := Normalize(map[string]any{"a": uint64(1), "b": 2, "c": 1.5, "d": []string{"x"}})
 	if err != nil {
 		t.Fatal(err)
 	}

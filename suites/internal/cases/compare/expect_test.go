@@ -1,4 +1,4 @@
-package runner
+package compare
 
 import (
 	"testing"
@@ -139,7 +139,7 @@ func TestCheckAnswer(t *testing.T) {
 			[]string{"expect.warnings[0]", "expect.warnings[1]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failures, err := checkAnswer(test.expect, answered(t, test.code, test.body, test.warn...), format.Exact)
+			failures, err := Answer(test.expect, answered(t, test.code, test.body, test.warn...), format.Exact)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -158,7 +158,7 @@ func TestCheckAnswerRejectsInvalidExpectations(t *testing.T) {
 		"assert":  {Error: &format.ExpectError{}, Assert: []string{"object."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := checkAnswer(expect, answered(t, 403, deniedBody, "w"), format.Exact); err == nil {
+			if _, err := Answer(expect, answered(t, 403, deniedBody, "w"), format.Exact); err == nil {
 				t.Error("no error")
 			}
 		})
@@ -180,7 +180,7 @@ func TestCheckStoredObject(t *testing.T) {
 		"as, is not":        {map[string]any{"kind": "Pod"}, 404, []string{"expect.stored"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failures, err := checkStoredObject("/x", test.expected, answered(t, test.code, podBody))
+			failures, err := Stored("/x", test.expected, answered(t, test.code, podBody))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -189,7 +189,7 @@ func TestCheckStoredObject(t *testing.T) {
 			}
 		})
 	}
-	if _, err := checkStoredObject("/x", false, answered(t, 500, deniedBody)); err == nil {
+	if _, err := Stored("/x", false, answered(t, 500, deniedBody)); err == nil {
 		t.Error("no error when the server fails")
 	}
 }

@@ -1,4 +1,4 @@
-package runner
+package compare
 
 // assign matches as many expected items as possible with actual items, each with a different one.
 // It returns the index of the actual item for each expected item, or -1. If there are too few
