@@ -29,6 +29,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/target/internal/probe"
 )
 
 const (
@@ -40,7 +41,7 @@ const (
 
 // envtestTarget is a kube-apiserver with its own etcd, started by controller-runtime's envtest.
 type envtestTarget struct {
-	*prober
+	*probe.Prober
 	shared Shared
 	admin  *rest.Config
 	store  rawStore
@@ -69,8 +70,7 @@ func openEnvtest(ctx context.Context, options Options) (Target, error) {
 		err = t.connect(options)
 	}
 	if err == nil && options.Shared == nil {
-		err = t.tryMechanisms(ctx, options.Mechanisms)
-		t.shared.Info.Probes = t.found
+		t.shared.Info.Probes, err = t.TryMechanisms(ctx, options.Mechanisms)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("target %s: %w", Envtest, err), t.Stop())
@@ -250,7 +250,7 @@ func (t *envtestTarget) connect(options Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if t.prober, err = newProber(probing, monitor, cluster.NewRunID(), t.shared.Info); err != nil {
+	if t.Prober, err = probe.New(probing, monitor, cluster.NewRunID(), t.shared.Info); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)
@@ -367,8 +367,8 @@ func (t *envtestTarget) Stop() error {
 	}
 	t.stopped = true
 	var errs []error
-	if t.prober != nil {
-		t.prober.close()
+	if t.Prober != nil {
+		t.Close()
 	}
 	errs = append(errs, t.stopControllers())
 	if t.plane != nil {

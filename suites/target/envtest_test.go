@@ -107,7 +107,7 @@ func TestEnvtest(t *testing.T) {
 				if *stored.Webhooks[0].SideEffects != "Some" || stored.UID == "" || stored.CreationTimestamp.IsZero() {
 					t.Errorf("stored %+v", stored)
 				}
-				if err := server.WaitUntilEffective(t.Context(), validatingWebhooks.GroupResource()); err != nil {
+				if err := server.WaitUntilEffective(t.Context(), validatingWebhooks); err != nil {
 					t.Fatal(err)
 				}
 				_, err = client.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{
@@ -146,8 +146,8 @@ func TestEnvtest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := server.WaitUntilEffective(t.Context(), clusterRoles.GroupResource(),
-			roleBindings.GroupResource()); err != nil {
+		if err := server.WaitUntilEffective(t.Context(), clusterRoles,
+			roleBindings); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := bound.CoreV1().ConfigMaps("default").List(t.Context(), metav1.ListOptions{}); err != nil {
@@ -164,7 +164,7 @@ func TestEnvtest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := server.WaitUntilEffective(t.Context(), priorityClasses.GroupResource()); err != nil {
+			if err := server.WaitUntilEffective(t.Context(), priorityClasses); err != nil {
 				t.Fatal(err)
 			}
 			pod, err := client.CoreV1().Pods("default").Create(t.Context(), &corev1.Pod{
@@ -190,8 +190,8 @@ func TestEnvtest(t *testing.T) {
 		if err != nil || after.UID != before.UID {
 			t.Errorf("after the restart: %v, error %v", after, err)
 		}
-		if err := server.WaitUntilEffective(t.Context(), validatingWebhooks.GroupResource(),
-			namespaces.GroupResource()); err != nil {
+		if err := server.WaitUntilEffective(t.Context(), validatingWebhooks,
+			namespaces); err != nil {
 			t.Error(err)
 		}
 		if _, err := server.AuditEvents(t.Context(),
@@ -229,7 +229,7 @@ func TestEnvtest(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if err := server.WaitUntilEffective(t.Context(), namespaces.GroupResource()); err == nil {
+		if err := server.WaitUntilEffective(t.Context(), namespaces); err == nil {
 			t.Error("WaitUntilEffective of a stopped target succeeds")
 		}
 		if err := server.Restart(t.Context()); err == nil {
@@ -346,7 +346,7 @@ func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := server.WaitUntilEffective(t.Context(), validatingWebhooks.GroupResource()); err != nil {
+			if err := server.WaitUntilEffective(t.Context(), validatingWebhooks); err != nil {
 				t.Fatal(err)
 			}
 			_, err = client.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{

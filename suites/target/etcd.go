@@ -8,17 +8,16 @@ import (
 	"io"
 	"net/http"
 	"path"
-	"strings"
 	"time"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/uuid"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/restmapper"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // rawStore writes objects directly into the etcd of a kube-apiserver, through etcd's JSON gateway.
@@ -97,19 +96,12 @@ func storageKey(mapping *meta.RESTMapping, namespace, name string) string {
 	prefix, special := specialPrefixes[resource]
 	switch {
 	case special:
-	case isBuiltIn(resource.Group):
+	case cluster.IsBuiltInGroup(resource.Group):
 		prefix = resource.Resource
 	default:
 		prefix = path.Join(resource.Group, resource.Resource)
 	}
 	return path.Join("/registry", prefix, namespace, name)
-}
-
-// isBuiltIn reports whether the group is one of Kubernetes' own. client-go's scheme alone does not
-// answer this: programs can register their own groups in it.
-func isBuiltIn(group string) bool {
-	named := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
-	return named && group != apiextensionsv1.GroupName && scheme.Scheme.IsGroupRegistered(group)
 }
 
 // specialPrefixes are the key prefixes that kube-apiserver does not derive from the resource's

@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
 	"slices"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,12 +21,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+	"github.com/gatehouse-dev/gatehouse/suites/target/internal/probe"
 )
 
 // clusterTarget is an existing cluster.
 type clusterTarget struct {
-	*prober
-	ofAllServers   *prober // see WaitOnAllServers
+	*probe.Prober
+	ofAllServers   *probe.Prober // see WaitOnAllServers
+	run            string
 	config         *rest.Config
 	resending      *rest.Config // for the suite's own requests
 	info           reports.TargetInfo
@@ -126,18 +125,13 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	info := describe(Kubeconfig, served)
 	info.Server = config.Host
 	info.Probes, info.Cluster.Undeletable = shared.Info.Probes, shared.Info.Cluster.Undeletable
-	prober, err := newProber(config, monitor, shared.Run, info)
+	prober, err := probe.New(config, monitor, shared.Run, info)
 	if err != nil {
 		return nil, err
 	}
-	ofAllServers, err := newProber(withoutReuse(config), monitor, shared.Run, info)
-	if err != nil {
-		return nil, err
-	}
-	ofAllServers.confirmations = confirmationsOnAllServers
 	t := &clusterTarget{
-		ofAllServers:   ofAllServers,
-		prober:         prober,
+		Prober:         prober,
+		run:            shared.Run,
 		config:         config,
 		resending:      resending,
 		info:           info,
@@ -152,27 +146,35 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	return t, nil
 }
 
-// confirmationsOnAllServers take two seconds, in which each API server reloads its policies twice.
-const confirmationsOnAllServers = int(2 * time.Second / confirmationPause)
+// tryOut tries deletions, a namespace, a pod and the mechanisms, and adds the results to t.info.
+func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) error {
+	namespaceLabels, err := options.namespaceLabels()
+	if err == nil && !t.isShared {
+		err = t.TryDeletions(ctx, options.ClusterKinds, namespaceLabels)
+	}
+	if err != nil {
+		return err
+	}
+	found, err := t.TryCluster(ctx, client, namespaceLabels)
+	if err != nil {
+		return err
+	}
+	t.info.Cluster = found.ClusterInfo
+	if found.HasInTreePlugins {
+		t.can.Insert(format.NeedInTreePlugins)
+	}
+	if !t.isShared {
+		if t.info.Probes, err = t.TryMechanisms(ctx, options.Mechanisms); err != nil {
+			return err
+		}
+	}
+	t.ofAllServers, err = probe.NewForAllServers(t.config, t.Monitor(), t.run, t.info)
+	return err
+}
 
 // WaitOnAllServers implements runner.Replicated.
 func (t *clusterTarget) WaitOnAllServers(ctx context.Context, resources ...schema.GroupResource) error {
 	return t.ofAllServers.WaitUntilEffective(ctx, resources...)
-}
-
-// withoutReuse returns a configuration with which each request has its own connection.
-func withoutReuse(config *rest.Config) *rest.Config {
-	config = cluster.OnNewConnection(config)
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return closing{next} })
-	return config
-}
-
-type closing struct{ next http.RoundTripper }
-
-func (c closing) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Close = true
-	return c.next.RoundTrip(r)
 }
 
 // findAbilities finds out what a cluster supports. It looks for objects that controllers create,
@@ -205,13 +207,13 @@ func removedVersionChecks() []needCheck {
 // findNeeds returns the needs whose checks succeed.
 func findNeeds(ctx context.Context, client kubernetes.Interface, checks []needCheck) (sets.Set[format.Need], error) {
 	can := sets.New[format.Need]()
-	for _, probe := range checks {
-		has, err := probe.has(ctx, client)
+	for _, c := range checks {
+		has, err := c.has(ctx, client)
 		if err != nil && !apierrors.IsNotFound(err) { // a server may lack whole kinds, such as Pod and Node
-			return nil, fmt.Errorf("%s: %w", probe.need, err)
+			return nil, fmt.Errorf("%s: %w", c.need, err)
 		}
 		if has {
-			can.Insert(probe.need)
+			can.Insert(c.need)
 		}
 	}
 	return can, nil
@@ -251,7 +253,7 @@ func (t *clusterTarget) WebhookAddress() string { return t.webhookAddress }
 
 func (t *clusterTarget) IsExistingCluster() bool { return true }
 
-func (t *clusterTarget) Labels() map[string]string { return maps.Clone(t.labels) }
+func (t *clusterTarget) Labels() map[string]string { return cluster.RunLabels(t.run) }
 
 func (t *clusterTarget) AuditEvents(context.Context, string) ([]auditv1.Event, error) {
 	return nil, errExistingServer
@@ -270,15 +272,17 @@ func (t *clusterTarget) Explain(string) string { return "" }
 func (t *clusterTarget) Logs() string { return "" }
 
 func (t *clusterTarget) Share() *Shared {
-	return &Shared{Run: t.labels[cluster.RunLabel], ReadyPath: t.readyPath, Info: t.info}
+	return &Shared{Run: t.run, ReadyPath: t.readyPath, Info: t.info}
 }
 
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
 func (t *clusterTarget) Stop() error {
-	t.prober.close()
-	t.ofAllServers.close()
+	t.Close()
+	if t.ofAllServers != nil {
+		t.ofAllServers.Close()
+	}
 	if t.isShared {
 		return nil
 	}
-	return cluster.RemoveRun(t.resending, t.labels[cluster.RunLabel], t.info.Cluster.Undeletable)
+	return cluster.RemoveRun(t.resending, t.run, t.Undeletable())
 }

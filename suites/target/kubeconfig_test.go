@@ -10,13 +10,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/onsi/gomega"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/dynamic"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
@@ -49,20 +45,20 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 	if diff := cmp.Diff(abilities, existing.Abilities()); diff != "" {
 		t.Errorf("abilities (-want +got):\n%s", diff)
 	}
-	if err := existing.WaitUntilEffective(t.Context(), namespaces.GroupResource(), validatingWebhooks.GroupResource(),
-		mutatingWebhooks.GroupResource(),
-		validatingPolicies.GroupResource(), mutatingBindings.GroupResource(), roles.GroupResource(),
-		clusterRoles.GroupResource(), priorityClasses.GroupResource()); err != nil {
+	if err := existing.WaitUntilEffective(t.Context(), namespaces, validatingWebhooks,
+		mutatingWebhooks,
+		validatingPolicies, mutatingBindings, roles,
+		clusterRoles, priorityClasses); err != nil {
 		t.Error(err)
 	}
 	if err := existing.StoreRaw(t.Context(), nil); err == nil {
 		t.Error("StoreRaw of a cluster that the suite did not start does nothing")
 	}
-	server.prober.close()
+	server.Close()
 	if err := existing.Stop(); err != nil {
 		t.Error(err)
 	}
-	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), existing.Labels()[cluster.RunLabel])
+	expectNoSentinels(t, server.RESTConfig(), existing.Labels()[cluster.RunLabel])
 }
 
 func TestOpenErrors(t *testing.T) {
@@ -103,30 +99,5 @@ contexts: [{name: x, context: {cluster: c, user: u}}], current-context: x}`, old
 				}
 			}
 		})
-	}
-}
-
-// TestInertObjects checks that inert.yaml has a valid object for each kind that a case creates in a cluster.
-func TestInertObjects(t *testing.T) {
-	g := gomega.NewWithT(t)
-	server, err := fakeapi.Start(t.Context(), fakeapi.Options{})
-	g.Expect(err).NotTo(gomega.HaveOccurred())
-	defer server.Stop()
-	objects, err := inertObjects("test")
-	g.Expect(err).NotTo(gomega.HaveOccurred())
-	// No case creates a Node in a cluster, and a ClusterParam is deleted with its CRD.
-	kinds := sets.New("Namespace", "Node", "ClusterParam")
-	for _, object := range objects {
-		resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
-		_, err := dynamic.NewForConfigOrDie(server.RESTConfig()).Resource(resource).Create(t.Context(), object, dryRun)
-		g.Expect(err).NotTo(gomega.HaveOccurred())
-		kinds.Insert(object.GetKind())
-	}
-	set, err := format.Builtin()
-	g.Expect(err).NotTo(gomega.HaveOccurred())
-	for _, c := range set.Cases {
-		if !kinds.HasAll(c.ClusterKinds...) {
-			t.Errorf("%s creates %v: add the missing kind to inert.yaml", c.ID, c.ClusterKinds)
-		}
 	}
 }

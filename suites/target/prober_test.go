@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,6 +26,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 	"sigs.k8s.io/yaml"
 
@@ -169,7 +173,7 @@ func TestProberOnFakeAPI(t *testing.T) {
 	if err := server.Stop(); err != nil {
 		t.Error(err)
 	}
-	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), server.Labels()[cluster.RunLabel])
+	expectNoSentinels(t, server.RESTConfig(), server.Labels()[cluster.RunLabel])
 }
 
 // checkNeverEarly runs this number of workers for each case, all at the same time.
@@ -220,8 +224,8 @@ func (w *worker) run(ctx context.Context, rounds int) error {
 			return err
 		}
 	}
-	if err := w.target.WaitUntilEffective(ctx, validatingPolicies.GroupResource(),
-		mutatingPolicies.GroupResource()); err != nil {
+	if err := w.target.WaitUntilEffective(ctx, validatingPolicies,
+		mutatingPolicies); err != nil {
 		return err
 	}
 	var errs []error
@@ -316,21 +320,23 @@ func (w *worker) remove(ctx context.Context, text string, round int) error {
 }
 
 // expectNoSentinels checks that the prober has deleted all its objects.
-func expectNoSentinels(t *testing.T, client dynamic.Interface, run string) {
+func expectNoSentinels(t *testing.T, config *rest.Config, run string) {
 	t.Helper()
-	for _, gvr := range []schema.GroupVersionResource{namespaces, validatingWebhooks, mutatingWebhooks,
-		validatingPolicies, validatingBindings, mutatingPolicies, mutatingBindings, clusterRoles, clusterRoleBindings,
-		priorityClasses, crds} {
-		list, err := client.Resource(gvr).List(t.Context(),
-			metav1.ListOptions{LabelSelector: cluster.RunLabel + "=" + run})
-		if err != nil {
-			t.Error(err)
-			continue
-		}
-		for _, left := range list.Items {
-			if left.GetDeletionTimestamp() == nil {
-				t.Errorf("%s %s is left", gvr.Resource, left.GetName())
-			}
-		}
+	if left, err := cluster.FindLeftovers(t.Context(), config, run); len(left) > 0 || err != nil {
+		t.Errorf("got the objects %v and the error %v", left, err)
 	}
 }
+
+// Resources that tests wait for.
+var (
+	validatingWebhooks = admissionregistrationv1.Resource("validatingwebhookconfigurations")
+	validatingPolicies = admissionregistrationv1.Resource("validatingadmissionpolicies")
+	mutatingWebhooks   = admissionregistrationv1.Resource("mutatingwebhookconfigurations")
+	mutatingPolicies   = admissionregistrationv1.Resource("mutatingadmissionpolicies")
+	mutatingBindings   = admissionregistrationv1.Resource("mutatingadmissionpolicybindings")
+	clusterRoles       = rbacv1.Resource("clusterroles")
+	roleBindings       = rbacv1.Resource("rolebindings")
+	roles              = rbacv1.Resource("roles")
+	priorityClasses    = schema.ParseGroupResource("priorityclasses.scheduling.k8s.io")
+	namespaces         = corev1.Resource("namespaces")
+)

@@ -14,8 +14,6 @@ var (
 	oldestServer = version.MajorMinor(1, 21)
 	// watchTerminationSince added the flag --shutdown-watch-termination-grace-period.
 	watchTerminationSince = version.MajorMinor(1, 27)
-	// matchConditionsSince enabled the match conditions of webhooks by default.
-	matchConditionsSince = version.MajorMinor(1, 28)
 	// legacyWorkloadsRemoved can no longer serve the workloads that v1.16 disabled.
 	legacyWorkloadsRemoved = version.MajorMinor(1, 18)
 )

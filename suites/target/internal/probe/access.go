@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -11,26 +11,26 @@ import (
 )
 
 // clusterRoleProbe waits for cluster roles and their bindings.
-func (p *prober) clusterRoleProbe() probe {
-	return p.accessProbe("clusterroles", clusterRoles, "ClusterRole", clusterRoleBindings, "ClusterRoleBinding", "")
+func clusterRoleProbe(s *sentinels) probe {
+	return accessProbe(s, "clusterroles", clusterRoles, "ClusterRole", clusterRoleBindings, "ClusterRoleBinding", "")
 }
 
 // roleProbe waits for roles and their bindings.
-func (p *prober) roleProbe() probe {
-	return p.accessProbe("roles", roles, "Role", roleBindings, "RoleBinding", p.name)
+func roleProbe(s *sentinels) probe {
+	return accessProbe(s, "roles", roles, "Role", roleBindings, "RoleBinding", s.name)
 }
 
 // accessProbe waits for roles and bindings. In each round, the role allows access to a resource
 // named like the token, and the binding grants the role to a user of that name.
-func (p *prober) accessProbe(
-	name string, roles schema.GroupVersionResource, role string,
+func accessProbe(
+	s *sentinels, name string, roles schema.GroupVersionResource, role string,
 	bindings schema.GroupVersionResource, binding, namespace string,
 ) probe {
 	const group = "settle.gatehouse.dev"
 	return probe{
 		name: name,
 		write: func(ctx context.Context, lane, token string) error {
-			err := p.write(ctx, roles, role, namespace, p.sentinel(lane), map[string]any{
+			err := s.write(ctx, roles, role, namespace, s.sentinel(lane), map[string]any{
 				"rules": []any{map[string]any{
 					"apiGroups": []any{group}, "resources": []any{name}, "resourceNames": []any{token},
 					"verbs": []any{"get"},
@@ -39,8 +39,8 @@ func (p *prober) accessProbe(
 			if err != nil {
 				return err
 			}
-			return p.write(ctx, bindings, binding, namespace, p.sentinel(lane), map[string]any{
-				"roleRef": map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": p.sentinel(lane)},
+			return s.write(ctx, bindings, binding, namespace, s.sentinel(lane), map[string]any{
+				"roleRef": map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(lane)},
 				"subjects": []any{map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User",
 					"name": group + ":" + token}},
 			})
@@ -54,7 +54,7 @@ func (p *prober) accessProbe(
 				"apiVersion": accessReviews.GroupVersion().String(), "kind": "SubjectAccessReview",
 				"spec": map[string]any{"user": group + ":" + token, "resourceAttributes": attributes},
 			}}
-			answer, err := p.client.Resource(accessReviews).Create(ctx, review, metav1.CreateOptions{})
+			answer, err := s.client.Resource(accessReviews).Create(ctx, review, metav1.CreateOptions{})
 			if err != nil {
 				return false, err.Error()
 			}
@@ -66,34 +66,34 @@ func (p *prober) accessProbe(
 
 // priorityProbe waits for priority classes. The value of a class cannot change, so each round
 // creates a new class. The Priority plugin finds classes only in its cache.
-func (p *prober) priorityProbe() probe {
+func priorityProbe(s *sentinels) probe {
 	last := "" // rounds do not run in parallel
 	return probe{
 		name: "priorityclasses",
 		write: func(ctx context.Context, lane, token string) error {
-			name := p.sentinel(token)
-			if err := p.write(ctx, priorityClasses, "PriorityClass", "",
+			name := s.sentinel(token)
+			if err := s.write(ctx, priorityClasses, "PriorityClass", "",
 				name, map[string]any{"value": int64(1)}); err != nil {
 				return err
 			}
 			if last != "" {
 				// If this fails, the class is deleted at the end of the run.
-				_ = p.client.Resource(priorityClasses).Delete(ctx, last, metav1.DeleteOptions{})
+				_ = s.client.Resource(priorityClasses).Delete(ctx, last, metav1.DeleteOptions{})
 			}
 			last = name
 			return nil
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
-			pod := p.object("v1", "Pod", p.name, p.name, map[string]any{"spec": map[string]any{
-				"priorityClassName": p.sentinel(token),
+			pod := s.object("v1", "Pod", s.name, s.name, map[string]any{"spec": map[string]any{
+				"priorityClassName": s.sentinel(token),
 				"containers":        []any{map[string]any{"name": "none", "image": "none"}},
 			}})
-			_, err := p.client.Resource(pods).Namespace(p.name).Create(ctx, pod, dryRun)
+			_, err := s.client.Resource(pods).Namespace(s.name).Create(ctx, pod, dryRun)
 			if err == nil {
 				return true, ""
 			}
 			// Any other error comes from a later plugin or has nothing to do with the class.
-			return !strings.Contains(err.Error(), p.sentinel(token)), err.Error()
+			return !strings.Contains(err.Error(), s.sentinel(token)), err.Error()
 		},
 	}
 }

@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -38,29 +38,31 @@ func resourcesOf(m model.Mechanism) []schema.GroupVersionResource {
 }
 
 // probesOfMechanism returns the probe that works for a mechanism, or none if the server lacks the mechanism.
-func (p *prober) probesOfMechanism(m model.Mechanism) []probe {
+func (p *Prober) probesOfMechanism(m model.Mechanism) []probe {
 	switch found := p.found[m]; {
-	case found.IsMissing(), p.isOffLimits(m):
+	case found.IsMissing(), p.sentinels.isOffLimits(m):
 		return nil
 	case found.Effect == reports.EffectPlain:
-		return []probe{p.plainProbe(m)}
+		return []probe{plainProbe(p.sentinels, m)}
 	}
-	return []probe{p.usualProbe(m)}
+	return []probe{usualProbe(p.sentinels, m)}
 }
 
-func (p *prober) usualProbe(m model.Mechanism) probe {
+func usualProbe(s *sentinels, m model.Mechanism) probe {
 	switch m {
 	case model.ValidatingPolicies:
-		return p.policyProbe(validating)
+		return policyProbe(s, validating)
 	case model.MutatingPolicies:
-		return p.policyProbe(mutating)
+		return policyProbe(s, mutating)
 	}
-	return p.webhookProbe(m)
+	return webhookProbe(s, m)
 }
 
-// tryMechanisms sets p.found. An error means that the environment has failed, or that the server lacks something
-// without which no probe can work.
-func (p *prober) tryMechanisms(ctx context.Context, mechanisms []model.Mechanism) error {
+// TryMechanisms finds out which of some mechanisms the server has. An error means that the environment has failed, or
+// that the server lacks something without which no probe can work.
+func (p *Prober) TryMechanisms(
+	ctx context.Context, mechanisms []model.Mechanism,
+) (map[model.Mechanism]reports.Probe, error) {
 	results := make([]reports.Probe, len(mechanisms))
 	group, groupCtx := errgroup.WithContext(ctx)
 	for i, m := range mechanisms {
@@ -72,7 +74,7 @@ func (p *prober) tryMechanisms(ctx context.Context, mechanisms []model.Mechanism
 		})
 	}
 	if err := group.Wait(); err != nil || len(mechanisms) == 0 {
-		return err
+		return nil, err
 	}
 	p.found = map[model.Mechanism]reports.Probe{}
 	for i, m := range mechanisms {
@@ -85,24 +87,24 @@ func (p *prober) tryMechanisms(ctx context.Context, mechanisms []model.Mechanism
 		// If the server ignores selectors, the sentinel of another mechanism may have caused the effect.
 		switch alone, err := p.tryPlainProbe(ctx, m); {
 		case err != nil:
-			return fmt.Errorf("confirm that the server has %s: %w", m, err)
+			return nil, fmt.Errorf("confirm that the server has %s: %w", m, err)
 		case alone.IsMissing():
 			p.found[m] = alone
 		}
 	}
-	return nil
+	return p.found, nil
 }
 
 // tryMechanism tries the usual probe, and then the plain one.
-func (p *prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
-	if p.isOffLimits(m) {
+func (p *Prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
+	if p.sentinels.isOffLimits(m) {
 		return reports.Probe{}, nil
 	}
 	if m == model.CRDConversion {
-		return p.tryConversion(ctx), nil
+		return tryConversion(ctx, p.sentinels), nil
 	}
 	for _, resource := range resourcesOf(m) {
-		_, err := p.client.Resource(resource).List(ctx, metav1.ListOptions{Limit: 1})
+		_, err := p.sentinels.client.Resource(resource).List(ctx, metav1.ListOptions{Limit: 1})
 		if apierrors.IsNotFound(err) {
 			evidence := fmt.Sprintf("%s %s is not served", resource.GroupVersion(), resource.Resource)
 			return reports.Probe{Effect: reports.EffectNotStored, Evidence: evidence}, nil
@@ -118,29 +120,29 @@ func (p *prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.P
 	}
 	if err := p.tryUsualProbe(ctx, m, firstTryTimeout+2*time.Since(start)); err != nil {
 		plain.Evidence = fmt.Sprintf("a failing match condition should reject a Lease (POST /apis/%s/namespaces/%s/"+
-			"leases?dryRun=All), but: %v", leases.GroupVersion(), p.name, err)
+			"leases?dryRun=All), but: %v", leases.GroupVersion(), p.sentinels.name, err)
 		return plain, nil
 	}
 	return reports.Probe{Effect: reports.EffectSeen}, nil
 }
 
 // tryUsualProbe returns why the usual probe does not work, or nil.
-func (p *prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout time.Duration) error {
-	usual := p.usualProbe(m)
+func (p *Prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout time.Duration) error {
+	usual := usualProbe(p.sentinels, m)
 	usual.writeTwice = true // later rounds need updates
 	usual.check = func(ctx context.Context, lane, token string) (bool, string) {
-		if isEffective, answer := p.checkToken(ctx, lane, token); !isEffective {
+		if isEffective, answer := p.sentinels.checkToken(ctx, lane, token); !isEffective {
 			return false, answer
 		}
-		answer := p.dryRunLease(ctx, "other", token) // or the sentinels would hide each other
+		answer := p.sentinels.dryRunLease(ctx, "other", token) // or the sentinels would hide each other
 		return answer == admitted, "it also rejects a Lease that the objectSelector does not select: " + answer
 	}
 	return p.tryProbe(ctx, usual, timeout)
 }
 
 // tryPlainProbe finds out whether a mechanism has any effect.
-func (p *prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
-	err := p.tryProbe(ctx, p.plainProbe(m), setupTimeout)
+func (p *Prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
+	err := p.tryProbe(ctx, plainProbe(p.sentinels, m), setupTimeout)
 	switch {
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
@@ -156,27 +158,27 @@ func (p *prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.
 }
 
 // tryProbe runs one round in a lane of its own, and deletes the sentinel.
-func (p *prober) tryProbe(ctx context.Context, tried probe, timeout time.Duration) error {
+func (p *Prober) tryProbe(ctx context.Context, tried probe, timeout time.Duration) error {
 	own := &lane{name: utilrand.String(5)}
 	err := (&lanes{prober: p, probe: tried}).runRound(ctx, own, timeout)
-	_ = p.deleteSentinel(ctx, tried.mechanism, own.name) // the end of the run tries again, and reports the error
+	_ = p.sentinels.deleteSentinel(ctx, tried.mechanism, own.name) // the end of the run tries again, and reports the error
 	return err
 }
 
 // deleteSentinel deletes the objects of a lane's sentinel, if they exist.
-func (p *prober) deleteSentinel(ctx context.Context, m model.Mechanism, lane string) error {
+func (s *sentinels) deleteSentinel(ctx context.Context, m model.Mechanism, lane string) error {
 	for _, resource := range slices.Backward(resourcesOf(m)) {
-		err := p.client.Resource(resource).Delete(ctx, p.sentinel(lane), metav1.DeleteOptions{})
+		err := s.client.Resource(resource).Delete(ctx, s.sentinel(lane), metav1.DeleteOptions{})
 		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("delete %s %s: %w", resource.GroupResource(), p.sentinel(lane), err)
+			return fmt.Errorf("delete %s %s: %w", resource.GroupResource(), s.sentinel(lane), err)
 		}
 	}
 	return nil
 }
 
 // isOffLimits reports whether the run must not configure a mechanism, because it could not undo that.
-func (p *prober) isOffLimits(m model.Mechanism) bool {
-	return slices.ContainsFunc(p.undeletable, func(object reports.Undeletable) bool {
+func (s *sentinels) isOffLimits(m model.Mechanism) bool {
+	return slices.ContainsFunc(s.undeletable, func(object reports.Undeletable) bool {
 		resource, _ := meta.UnsafeGuessKindToResource(admissionregistrationv1.SchemeGroupVersion.WithKind(object.Kind))
 		return slices.Contains(resourcesOf(m), resource)
 	})

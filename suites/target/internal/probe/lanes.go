@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ const (
 // For probes with long rounds there are several lanes, so that callers can start a round earlier
 // than the end of the current one.
 type lanes struct {
-	prober *prober
+	prober *Prober
 	probe  probe
 
 	mu  sync.Mutex // protects the fields running and next of each lane
@@ -178,7 +178,7 @@ func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration)
 func (l *lanes) tryRound(ctx context.Context, lane *lane, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherAnswer)
 	defer cancel()
-	err := l.prober.createNamespace(ctx)
+	err := l.prober.sentinels.createNamespace(ctx)
 	if err == nil && l.probe.writeTwice && !lane.exists {
 		err = l.probeOnce(ctx, lane)
 	}
@@ -249,7 +249,7 @@ func pollUntil(ctx context.Context, check func() (done bool, answer string)) err
 }
 
 // lanesFor returns the lanes of the probe, and creates them on the first call.
-func (p *prober) lanesFor(probe probe) *lanes {
+func (p *Prober) lanesFor(probe probe) *lanes {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l, found := p.lanes[probe.name]
@@ -264,7 +264,7 @@ func (p *prober) lanesFor(probe probe) *lanes {
 }
 
 // start runs a lane, unless the prober has been closed.
-func (p *prober) start(run func()) error {
+func (p *Prober) start(run func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ctx.Err() != nil {

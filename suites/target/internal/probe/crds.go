@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -13,15 +13,15 @@ import (
 )
 
 // sentinelResource returns the custom resource of a lane's sentinel CRD.
-func (p *prober) sentinelResource(lane, version string) schema.GroupVersionResource {
+func (s *sentinels) sentinelResource(lane, version string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{
-		Group: p.sentinel(lane) + ".settle.gatehouse.dev", Version: version, Resource: "sentinels",
+		Group: s.sentinel(lane) + ".settle.gatehouse.dev", Version: version, Resource: "sentinels",
 	}
 }
 
 // writeCRD writes a lane's sentinel CRD. It adds the group, the scope and the names to spec.
-func (p *prober) writeCRD(ctx context.Context, lane string, spec map[string]any) error {
-	resource := p.sentinelResource(lane, "").GroupResource()
+func (s *sentinels) writeCRD(ctx context.Context, lane string, spec map[string]any) error {
+	resource := s.sentinelResource(lane, "").GroupResource()
 	spec = merged(spec, map[string]any{
 		"group": resource.Group,
 		"scope": "Cluster",
@@ -29,7 +29,7 @@ func (p *prober) writeCRD(ctx context.Context, lane string, spec map[string]any)
 			"plural": resource.Resource, "singular": "sentinel", "kind": "Sentinel", "listKind": "SentinelList",
 		},
 	})
-	return p.write(ctx, crds, "CustomResourceDefinition", "", resource.String(), map[string]any{"spec": spec})
+	return s.write(ctx, crds, "CustomResourceDefinition", "", resource.String(), map[string]any{"spec": spec})
 }
 
 // crdVersion returns a version of a sentinel CRD. The stored one is v1.
@@ -40,28 +40,28 @@ func crdVersion(name string, openAPI map[string]any) map[string]any {
 }
 
 // createCustomResource creates an empty object of a sentinel CRD.
-func (p *prober) createCustomResource(
+func (s *sentinels) createCustomResource(
 	ctx context.Context, resource schema.GroupVersionResource, options metav1.CreateOptions,
 ) error {
-	object := p.object(resource.GroupVersion().String(), "Sentinel", "", "sentinel", nil)
-	_, err := p.client.Resource(resource).Create(cluster.SendOnce(ctx), object, options)
+	object := s.object(resource.GroupVersion().String(), "Sentinel", "", "sentinel", nil)
+	_, err := s.client.Resource(resource).Create(cluster.SendOnce(ctx), object, options)
 	return err
 }
 
 // crdProbe waits for changes of CustomResourceDefinitions, such as versions, schemas and
 // conversions. The sentinel's schema requires a field named like the token.
-func (p *prober) crdProbe() probe {
+func crdProbe(s *sentinels) probe {
 	return probe{
 		name:       crds.Resource,
 		writeTwice: true,
 		write: func(ctx context.Context, lane, token string) error {
-			return p.writeCRD(ctx, lane, map[string]any{"versions": []any{crdVersion("v1", map[string]any{
+			return s.writeCRD(ctx, lane, map[string]any{"versions": []any{crdVersion("v1", map[string]any{
 				"type": "object", "required": []any{token},
 				"properties": map[string]any{token: map[string]any{"type": "string"}},
 			})}})
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
-			err := p.createCustomResource(ctx, p.sentinelResource(lane, "v1"), dryRun)
+			err := s.createCustomResource(ctx, s.sentinelResource(lane, "v1"), dryRun)
 			if err == nil {
 				return false, "the object was admitted"
 			}
@@ -72,10 +72,10 @@ func (p *prober) crdProbe() probe {
 
 // tryConversion finds out whether the server calls conversion webhooks. If the server does not serve the sentinel
 // CRD, it returns the zero value: the cases show why.
-func (p *prober) tryConversion(ctx context.Context) reports.Probe {
+func tryConversion(ctx context.Context, s *sentinels) reports.Probe {
 	const lane = "conversion"
 	empty := map[string]any{"type": "object"}
-	err := p.writeCRD(ctx, lane, map[string]any{
+	err := s.writeCRD(ctx, lane, map[string]any{
 		"versions": []any{crdVersion("v1", empty), crdVersion("v2", empty)},
 		"conversion": map[string]any{"strategy": "Webhook", "webhook": map[string]any{
 			"clientConfig": map[string]any{"url": closedPort}, "conversionReviewVersions": []any{"v1"},
@@ -84,13 +84,13 @@ func (p *prober) tryConversion(ctx context.Context) reports.Probe {
 	if err != nil {
 		return reports.Probe{}
 	}
-	resource := p.sentinelResource(lane, "v2")
+	resource := s.sentinelResource(lane, "v2")
 	await(ctx, func(ctx context.Context) bool {
-		err = p.createCustomResource(ctx, resource, metav1.CreateOptions{})
+		err = s.createCustomResource(ctx, resource, metav1.CreateOptions{})
 		return err == nil || (isRejection(err) && !apierrors.IsNotFound(err))
 	})
 	// If this fails, the CRD is deleted at the end of the run.
-	_ = p.client.Resource(crds).Delete(ctx, resource.GroupResource().String(), metav1.DeleteOptions{})
+	_ = s.client.Resource(crds).Delete(ctx, resource.GroupResource().String(), metav1.DeleteOptions{})
 	switch {
 	case err == nil:
 		return reports.Probe{Effect: reports.EffectNone, Evidence: "the server has created a custom resource in a " +

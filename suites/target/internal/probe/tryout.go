@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 	podsecurity "k8s.io/pod-security-admission/api"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
@@ -30,38 +30,33 @@ import (
 // The time that a cluster gets to react to a write, and that between two attempts.
 const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
-// tryOut tries deletions, a namespace, a pod and the mechanisms, and adds the results to t.info.
-func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
-	info := &t.info.Cluster
-	if info.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
-		return err
+// Tryout is the result of TryCluster.
+type Tryout struct {
+	reports.ClusterInfo
+	// HasInTreePlugins means that the default admission plugins change pods.
+	HasInTreePlugins bool
+}
+
+// TryCluster tries a namespace with some labels, and a pod. It must not run at the same time as a wait.
+func (p *Prober) TryCluster(ctx context.Context, client kubernetes.Interface, required labels.Set) (Tryout, error) {
+	s := p.sentinels
+	mutating, err := ruleNames(ctx, s, mutatingPolicies, mutatingWebhooks)
+	if err != nil {
+		return Tryout{}, err
 	}
-	if t.namespaceLabels, err = options.namespaceLabels(); err != nil {
-		return err
-	}
-	if !t.isShared {
-		if err := t.tryDeletions(ctx, options.ClusterKinds); err != nil {
-			return err
-		}
-	}
-	t.undeletable, t.ofAllServers.undeletable = info.Undeletable, info.Undeletable
-	if err := t.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
-		return fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that its rules "+
-			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, cluster.RunLabel)
+	s.namespaceLabels = required
+	if err := s.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
+		return Tryout{}, fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that "+
+			"its rules require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, cluster.RunLabel)
 	} else if err != nil {
-		return fmt.Errorf("each case needs a namespace: %w", err)
+		return Tryout{}, fmt.Errorf("each case needs a namespace: %w", err)
 	}
-	if err := t.tryPods(ctx, client); err != nil {
-		return fmt.Errorf("try a pod: %w", err)
+	found, err := tryPods(ctx, s, client)
+	if err != nil {
+		return Tryout{}, fmt.Errorf("try a pod: %w", err)
 	}
-	info.NamespaceLabels = t.namespaceLabels
-	t.ofAllServers.namespaceLabels = t.namespaceLabels
-	if t.isShared {
-		return nil
-	}
-	err = t.tryMechanisms(ctx, options.Mechanisms)
-	t.info.Probes, t.ofAllServers.found = t.found, t.found
-	return err
+	found.Mutating, found.NamespaceLabels, found.Undeletable = mutating, s.namespaceLabels, s.undeletable
+	return found, nil
 }
 
 // namesRule reports whether a webhook or a policy has caused an error.
@@ -78,17 +73,17 @@ func smallResources() corev1.ResourceRequirements {
 }
 
 // ruleNames returns the names of the policies and the webhooks that belong to no run.
-func (t *clusterTarget) ruleNames(ctx context.Context, resources ...schema.GroupVersionResource) ([]string, error) {
+func ruleNames(ctx context.Context, s *sentinels, resources ...schema.GroupVersionResource) ([]string, error) {
 	names := sets.New[string]()
 	for _, resource := range resources {
 		// Before a kind has v1, a cluster can enable another version.
-		served, err := t.mapper.ResourceFor(resource.GroupResource().WithVersion(""))
+		served, err := s.mapper.ResourceFor(resource.GroupResource().WithVersion(""))
 		if meta.IsNoMatchError(err) {
 			continue
 		} else if err != nil {
 			return nil, fmt.Errorf("find %s: %w", resource.Resource, err)
 		}
-		list, err := t.client.Resource(served).List(ctx, metav1.ListOptions{LabelSelector: "!" + cluster.RunLabel})
+		list, err := s.client.Resource(served).List(ctx, metav1.ListOptions{LabelSelector: "!" + cluster.RunLabel})
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}
@@ -107,30 +102,30 @@ func (t *clusterTarget) ruleNames(ctx context.Context, resources ...schema.Group
 }
 
 // tryPods finds out whether the cases can create pods, and whether the default plugins change them.
-func (t *clusterTarget) tryPods(ctx context.Context, client kubernetes.Interface) error {
+func tryPods(ctx context.Context, s *sentinels, client kubernetes.Interface) (found Tryout, _ error) {
 	hasAccount := func(ctx context.Context, namespace string) bool {
 		_, err := client.CoreV1().ServiceAccounts(namespace).Get(ctx, "default", metav1.GetOptions{})
 		return err == nil
 	}
 	if hasAccount(ctx, metav1.NamespacePublic) { // a controller creates them, and pods need them
-		await(ctx, func(ctx context.Context) bool { return hasAccount(ctx, t.name) })
+		await(ctx, func(ctx context.Context) bool { return hasAccount(ctx, s.name) })
 	}
-	if t.hasPodSecurity(ctx, client) && t.labelAsPrivileged(ctx) {
-		await(ctx, func(ctx context.Context) bool { return !t.hasPodSecurity(ctx, client) })
+	if hasPodSecurity(ctx, s, client) && labelAsPrivileged(ctx, s) {
+		await(ctx, func(ctx context.Context) bool { return !hasPodSecurity(ctx, s, client) })
 	}
 	var pod corev1.Pod
-	err := t.sendPod(ctx, client, corev1.PodSpec{}).Into(&pod)
+	err := sendPod(ctx, s, client, corev1.PodSpec{}).Into(&pod)
 	switch {
 	case err == nil && pod.Spec.Priority != nil:
-		t.can.Insert(format.NeedInTreePlugins)
+		found.HasInTreePlugins = true
 	case err == nil:
 	case isOfPodSecurity(err.Error()) || namesRule(err):
-		t.info.Cluster.PodDenial = err.Error()
+		found.PodDenial = err.Error()
 	case errors.As(err, new(*apierrors.StatusError)): // the cases show a missing kind, or a fault of the server
 	default:
-		return err
+		return found, err
 	}
-	return nil
+	return found, nil
 }
 
 // await waits for a condition, but at most setupTimeout. The next request shows whether it is true.
@@ -141,16 +136,16 @@ func await(ctx context.Context, isTrue func(context.Context) bool) {
 }
 
 // sendPod creates a pod in a dry run.
-func (t *clusterTarget) sendPod(ctx context.Context, client kubernetes.Interface, spec corev1.PodSpec) rest.Result {
+func sendPod(ctx context.Context, s *sentinels, client kubernetes.Interface, spec corev1.PodSpec) rest.Result {
 	spec.Containers = []corev1.Container{{Name: "none", Image: "none", Resources: smallResources()}}
-	return client.CoreV1().RESTClient().Post().Namespace(t.name).Resource(pods.Resource).
+	return client.CoreV1().RESTClient().Post().Namespace(s.name).Resource(pods.Resource).
 		Param("dryRun", metav1.DryRunAll).WarningHandler(rest.NoWarnings{}).
 		Body(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe"}, Spec: spec}).Do(ctx)
 }
 
 // hasPodSecurity reports whether Pod Security denies a pod that only the level privileged allows, or warns about it.
-func (t *clusterTarget) hasPodSecurity(ctx context.Context, client kubernetes.Interface) bool {
-	answer := t.sendPod(ctx, client, corev1.PodSpec{HostPID: true})
+func hasPodSecurity(ctx context.Context, s *sentinels, client kubernetes.Interface) bool {
+	answer := sendPod(ctx, s, client, corev1.PodSpec{HostPID: true})
 	return isOfPodSecurity(fmt.Sprint(answer.Error(), answer.Warnings()))
 }
 
@@ -158,19 +153,19 @@ func isOfPodSecurity(message string) bool { return strings.Contains(message, `Po
 
 // labelAsPrivileged turns Pod Security off for the namespaces of the run. It reports false if the cluster denies
 // that, or if the user has chosen a level.
-func (t *clusterTarget) labelAsPrivileged(ctx context.Context) bool {
+func labelAsPrivileged(ctx context.Context, s *sentinels) bool {
 	const level = string(podsecurity.LevelPrivileged)
 	privileged := labels.Set{podsecurity.EnforceLevelLabel: level, podsecurity.WarnLevelLabel: level}
-	before := t.namespaceLabels
+	before := s.namespaceLabels
 	if labels.Conflicts(before, privileged) {
 		return false
 	}
-	t.namespaceLabels = labels.Merge(before, privileged)
-	other := t.namespace() // a rule may deny the label only in a new namespace
-	other.SetName(t.name + "-new")
-	_, err := t.client.Resource(namespaces).Create(ctx, other, dryRun)
-	if err != nil || t.store(ctx, namespaces, t.namespace()) != nil {
-		t.namespaceLabels = before
+	s.namespaceLabels = labels.Merge(before, privileged)
+	other := s.namespace() // a rule may deny the label only in a new namespace
+	other.SetName(s.name + "-new")
+	_, err := s.client.Resource(namespaces).Create(ctx, other, dryRun)
+	if err != nil || s.store(ctx, namespaces, s.namespace()) != nil {
+		s.namespaceLabels = before
 		return false
 	}
 	return true

@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -17,7 +17,6 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
 
@@ -73,7 +72,7 @@ var (
 var dryRun = metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}
 
 // probesOf returns the probes for the resources, without duplicates.
-func (p *prober) probesOf(ctx context.Context, resources []schema.GroupResource) ([]probe, error) {
+func (p *Prober) probesOf(ctx context.Context, resources []schema.GroupResource) ([]probe, error) {
 	byName := map[string]probe{}
 	add := func(probes ...probe) {
 		for _, added := range probes {
@@ -88,15 +87,15 @@ func (p *prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 		}
 		switch resource {
 		case namespaces.GroupResource():
-			add(p.namespaceProbe())
+			add(namespaceProbe(p.sentinels, cluster.BestWebhooks(p.found)))
 		case clusterRoles.GroupResource(), clusterRoleBindings.GroupResource():
-			add(p.clusterRoleProbe())
+			add(clusterRoleProbe(p.sentinels))
 		case roles.GroupResource(), roleBindings.GroupResource():
-			add(p.roleProbe())
+			add(roleProbe(p.sentinels))
 		case priorityClasses.GroupResource():
-			add(p.priorityProbe())
+			add(priorityProbe(p.sentinels))
 		case crds.GroupResource():
-			add(p.crdProbe())
+			add(crdProbe(p.sentinels))
 		default:
 			params = append(params, resource)
 		}
@@ -111,36 +110,15 @@ func (p *prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 	return slices.Collect(maps.Values(byName)), nil
 }
 
-// object returns an object with the prober's labels.
-func (p *prober) object(apiVersion, kind, namespace, name string, content map[string]any) *unstructured.Unstructured {
-	object := &unstructured.Unstructured{Object: map[string]any{}}
-	maps.Copy(object.Object, content)
-	object.SetAPIVersion(apiVersion)
-	object.SetKind(kind)
-	object.SetNamespace(namespace)
-	object.SetName(name)
-	object.SetLabels(p.labels)
-	return object
-}
-
-func setLabel(object *unstructured.Unstructured, key, value string) {
-	labels := object.GetLabels()
-	labels[key] = value
-	object.SetLabels(labels)
-}
-
-// sentinel returns the name of a lane's sentinel.
-func (p *prober) sentinel(lane string) string { return p.name + "-" + lane }
-
 // dryRunLease sends a dry-run request to create a Lease that matches the lane's sentinel, and
 // returns the server's answer. If the sentinel is in effect, its match condition fails, and the
 // error message names the annotation that the condition reads.
-func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
-	lease := p.object(leases.GroupVersion().String(), "Lease", p.name, p.name, nil)
-	setLabel(lease, laneLabel, p.sentinel(lane))
+func (s *sentinels) dryRunLease(ctx context.Context, lane, round string) string {
+	lease := s.object(leases.GroupVersion().String(), "Lease", s.name, s.name, nil)
+	setLabel(lease, laneLabel, s.sentinel(lane))
 	setLabel(lease, roundLabel, round)
 	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
-	_, err := p.client.Resource(leases).Namespace(p.name).Create(cluster.SendOnce(ctx), lease, dryRun)
+	_, err := s.client.Resource(leases).Namespace(s.name).Create(cluster.SendOnce(ctx), lease, dryRun)
 	if err == nil {
 		return admitted
 	}
@@ -173,7 +151,7 @@ func failingCondition(token string) []any {
 
 // matching returns the fields with which a sentinel matches only the new objects of its lane in a namespace: the
 // rules, under the given name, and two selectors.
-func (p *prober) matching(rules string, resource schema.GroupVersionResource, namespace, lane string) map[string]any {
+func (s *sentinels) matching(rules string, resource schema.GroupVersionResource, namespace, lane string) map[string]any {
 	return map[string]any{
 		rules: []any{map[string]any{
 			"apiGroups":   []any{resource.Group},
@@ -182,7 +160,7 @@ func (p *prober) matching(rules string, resource schema.GroupVersionResource, na
 			"resources":   []any{resource.Resource},
 		}},
 		"namespaceSelector": map[string]any{"matchLabels": map[string]any{corev1.LabelMetadataName: namespace}},
-		"objectSelector":    map[string]any{"matchLabels": map[string]any{laneLabel: p.sentinel(lane)}},
+		"objectSelector":    map[string]any{"matchLabels": map[string]any{laneLabel: s.sentinel(lane)}},
 	}
 }
 
@@ -195,7 +173,7 @@ const webhookSuffix = ".settle.gatehouse.dev"
 // webhook returns a webhook that rejects requests with an error that contains the token. It is
 // never called, because its match condition fails. On a server without match conditions, the call
 // fails instead.
-func (p *prober) webhook(lane, token string) map[string]any {
+func (s *sentinels) webhook(lane, token string) map[string]any {
 	webhook := map[string]any{
 		"name":                    markOf(token) + webhookSuffix,
 		"clientConfig":            map[string]any{"url": closedPort},
@@ -204,10 +182,10 @@ func (p *prober) webhook(lane, token string) map[string]any {
 		"timeoutSeconds":          int64(1),
 		"admissionReviewVersions": []any{"v1"},
 	}
-	if p.hasMatchConditions {
+	if s.hasMatchConditions {
 		webhook["matchConditions"] = failingCondition(token)
 	}
-	return merged(webhook, p.matching("rules", leases, p.name, lane))
+	return merged(webhook, s.matching("rules", leases, s.name, lane))
 }
 
 // isRejectedBy reports whether the answer comes from the webhook or policy with this token.
@@ -215,18 +193,18 @@ func isRejectedBy(answer, token string) bool { return strings.Contains(answer, m
 
 // checkToken is the check function for sentinels whose condition reads an annotation named like the
 // token.
-func (p *prober) checkToken(ctx context.Context, lane, token string) (bool, string) {
-	answer := p.dryRunLease(ctx, lane, token)
+func (s *sentinels) checkToken(ctx context.Context, lane, token string) (bool, string) {
+	answer := s.dryRunLease(ctx, lane, token)
 	return isRejectedBy(answer, token), answer
 }
 
 // writeWebhooks writes a lane's sentinel configuration. It is a validating one unless m is MutatingWebhooks.
-func (p *prober) writeWebhooks(ctx context.Context, m model.Mechanism, lane string, webhooks ...any) error {
+func (s *sentinels) writeWebhooks(ctx context.Context, m model.Mechanism, lane string, webhooks ...any) error {
 	resource, kind := validatingWebhooks, "ValidatingWebhookConfiguration"
 	if m == model.MutatingWebhooks {
 		resource, kind = mutatingWebhooks, "MutatingWebhookConfiguration"
 	}
-	return p.write(ctx, resource, kind, "", p.sentinel(lane), map[string]any{"webhooks": webhooks})
+	return s.write(ctx, resource, kind, "", s.sentinel(lane), map[string]any{"webhooks": webhooks})
 }
 
 // webhookProbe waits for webhook configurations of one kind.
@@ -235,26 +213,26 @@ func (p *prober) writeWebhooks(ctx context.Context, m model.Mechanism, lane stri
 // update clears the cache of compiled webhooks, and the request then fills it from its list. That was seen only
 // when several configurations changed at once, and the informer's resync repairs it within ten minutes. See
 // configurationsCache in k8s.io/apiserver/pkg/admission/configuration.
-func (p *prober) webhookProbe(m model.Mechanism) probe {
+func webhookProbe(s *sentinels, m model.Mechanism) probe {
 	return probe{
 		name:       resourcesOf(m)[0].Resource,
 		mechanism:  m,
 		writeTwice: true,
 		canBeLost:  true,
 		write: func(ctx context.Context, lane, token string) error {
-			webhook := p.webhook(lane, token)
+			webhook := s.webhook(lane, token)
 			// An update that changes nothing causes no event.
 			webhook["clientConfig"] = map[string]any{"url": closedPort + utilrand.String(8)}
-			return p.writeWebhooks(ctx, m, lane, webhook)
+			return s.writeWebhooks(ctx, m, lane, webhook)
 		},
-		check: p.checkToken,
+		check: s.checkToken,
 	}
 }
 
 // namespaceProbe waits for changes of namespaces. All admission plugins read namespaces from one
 // cache. Odd and even rounds set different labels on the prober's namespace, and a webhook for each
 // label shows which one the server uses.
-func (p *prober) namespaceProbe() probe {
+func namespaceProbe(s *sentinels, webhookKind model.Mechanism) probe {
 	parity := func(token string) string {
 		if strings.ContainsAny(token[len(token)-1:], "02468") {
 			return "even"
@@ -268,23 +246,23 @@ func (p *prober) namespaceProbe() probe {
 			if !written {
 				var webhooks []any
 				for _, value := range []string{"even", "odd"} {
-					webhook := p.webhook(lane, value)
+					webhook := s.webhook(lane, value)
 					webhook["namespaceSelector"] = map[string]any{
-						"matchLabels": map[string]any{corev1.LabelMetadataName: p.name, roundLabel: value},
+						"matchLabels": map[string]any{corev1.LabelMetadataName: s.name, roundLabel: value},
 					}
 					webhooks = append(webhooks, webhook)
 				}
-				if err := p.writeWebhooks(ctx, cluster.BestWebhooks(p.found), lane, webhooks...); err != nil {
+				if err := s.writeWebhooks(ctx, webhookKind, lane, webhooks...); err != nil {
 					return err
 				}
 				written = true
 			}
-			namespace := p.namespace()
+			namespace := s.namespace()
 			setLabel(namespace, roundLabel, parity(token))
-			return p.store(ctx, namespaces, namespace)
+			return s.store(ctx, namespaces, namespace)
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
-			answer := p.dryRunLease(ctx, lane, token)
+			answer := s.dryRunLease(ctx, lane, token)
 			return isRejectedBy(answer, parity(token)), answer
 		},
 	}
@@ -324,20 +302,20 @@ var (
 
 // writePolicy writes a lane's sentinel policy and its binding. It adds the given fields to the
 // required ones.
-func (p *prober) writePolicy(
+func (s *sentinels) writePolicy(
 	ctx context.Context, kind policyKind, lane string, spec, bindingSpec map[string]any,
 ) error {
-	name := p.sentinel(lane)
-	err := p.write(ctx, kind.policies, kind.policy, "", name, map[string]any{
+	name := s.sentinel(lane)
+	err := s.write(ctx, kind.policies, kind.policy, "", name, map[string]any{
 		"spec": merged(kind.spec, map[string]any{
 			"failurePolicy":    "Fail",
-			"matchConstraints": p.matching("resourceRules", leases, p.name, lane),
+			"matchConstraints": s.matching("resourceRules", leases, s.name, lane),
 		}, spec),
 	})
 	if err != nil {
 		return err
 	}
-	return p.write(ctx, kind.bindings, kind.binding, "", name, map[string]any{
+	return s.write(ctx, kind.bindings, kind.binding, "", name, map[string]any{
 		"spec": merged(kind.bindingSpec, map[string]any{"policyName": name}, bindingSpec),
 	})
 }
@@ -353,18 +331,18 @@ func merged(all ...map[string]any) map[string]any {
 
 // policyProbe waits for policies and bindings of one kind. The policy's match condition contains
 // the token of the round, and the binding matches only requests with that token.
-func (p *prober) policyProbe(kind policyKind) probe {
+func policyProbe(s *sentinels, kind policyKind) probe {
 	return probe{
 		name:      kind.policies.Resource,
 		mechanism: model.MechanismOf(kind.policies.GroupResource()),
 		lanes:     policyLanes,
 		write: func(ctx context.Context, lane, token string) error {
-			return p.writePolicy(ctx, kind, lane,
+			return s.writePolicy(ctx, kind, lane,
 				map[string]any{"matchConditions": failingCondition(token)},
 				map[string]any{"matchResources": map[string]any{
 					"objectSelector": map[string]any{"matchLabels": map[string]any{roundLabel: token}},
 				}})
 		},
-		check: p.checkToken,
+		check: s.checkToken,
 	}
 }

@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -21,26 +21,26 @@ import (
 // errNoPlainProbe means that a request of the plain probe fails that has nothing to do with the mechanism.
 var errNoPlainProbe = errors.New("the suite needs to create and delete namespaces, ConfigMaps and configurations")
 
-func (p *prober) plainProbe(m model.Mechanism) probe {
+func plainProbe(s *sentinels, m model.Mechanism) probe {
 	isPrepared := false // rounds do not run in parallel
 	return probe{
 		name:      resourcesOf(m)[0].Resource,
 		mechanism: m,
 		write: func(ctx context.Context, lane, token string) error {
 			if !isPrepared {
-				if err := p.preparePlainLane(ctx, lane); err != nil {
+				if err := s.preparePlainLane(ctx, lane); err != nil {
 					return fmt.Errorf("%w: %v", errNoPlainProbe, err)
 				}
 				isPrepared = true
 			}
-			return p.writePlainSentinel(ctx, m, lane, token)
+			return s.writePlainSentinel(ctx, m, lane, token)
 		},
-		check: func(ctx context.Context, lane, _ string) (bool, string) { return p.createConfigMap(ctx, lane) },
+		check: func(ctx context.Context, lane, _ string) (bool, string) { return s.createConfigMap(ctx, lane) },
 		remove: func(ctx context.Context, lane string) error {
-			if err := p.deleteSentinel(ctx, m, lane); err != nil {
+			if err := s.deleteSentinel(ctx, m, lane); err != nil {
 				return fmt.Errorf("%w: %v", errNoPlainProbe, err)
 			}
-			if err := p.waitUntilAdmitted(ctx, lane); err != nil {
+			if err := s.waitUntilAdmitted(ctx, lane); err != nil {
 				return fmt.Errorf("%w: after the deletion of %s: %v", errNoPlainProbe, describePlainSentinel(m), err)
 			}
 			return nil
@@ -49,33 +49,33 @@ func (p *prober) plainProbe(m model.Mechanism) probe {
 }
 
 // preparePlainLane creates the namespace of a lane, and checks that it admits ConfigMaps without the sentinel.
-func (p *prober) preparePlainLane(ctx context.Context, lane string) error {
-	namespace := p.namespace()
-	namespace.SetName(p.sentinel(lane))
+func (s *sentinels) preparePlainLane(ctx context.Context, lane string) error {
+	namespace := s.namespace()
+	namespace.SetName(s.sentinel(lane))
 	setLabel(namespace, corev1.LabelMetadataName, namespace.GetName())
-	if err := p.store(ctx, namespaces, namespace); err != nil {
+	if err := s.store(ctx, namespaces, namespace); err != nil {
 		return err
 	}
-	return p.waitUntilAdmitted(ctx, lane)
+	return s.waitUntilAdmitted(ctx, lane)
 }
 
-func (p *prober) waitUntilAdmitted(ctx context.Context, lane string) error {
+func (s *sentinels) waitUntilAdmitted(ctx context.Context, lane string) error {
 	err := pollUntil(ctx, func() (bool, string) {
-		_, answer := p.createConfigMap(ctx, lane)
+		_, answer := s.createConfigMap(ctx, lane)
 		return answer == admitted, answer
 	})
 	if err != nil {
-		return fmt.Errorf("POST /api/v1/namespaces/%s/configmaps: %w", p.sentinel(lane), err)
+		return fmt.Errorf("POST /api/v1/namespaces/%s/configmaps: %w", s.sentinel(lane), err)
 	}
 	return nil
 }
 
 // createConfigMap creates a ConfigMap that the lane's sentinel matches, and deletes it again. It reports whether
 // the server has rejected it or added data, and returns the answer.
-func (p *prober) createConfigMap(ctx context.Context, lane string) (isAffected bool, answer string) {
-	resource := p.client.Resource(configMaps).Namespace(p.sentinel(lane))
-	object := p.object("v1", "ConfigMap", p.sentinel(lane), "probe-"+utilrand.String(8), nil)
-	setLabel(object, laneLabel, p.sentinel(lane))
+func (s *sentinels) createConfigMap(ctx context.Context, lane string) (isAffected bool, answer string) {
+	resource := s.client.Resource(configMaps).Namespace(s.sentinel(lane))
+	object := s.object("v1", "ConfigMap", s.sentinel(lane), "probe-"+utilrand.String(8), nil)
+	setLabel(object, laneLabel, s.sentinel(lane))
 	created, err := resource.Create(cluster.SendOnce(ctx), object, metav1.CreateOptions{})
 	if err != nil {
 		return isRejection(err), err.Error()
@@ -87,12 +87,12 @@ func (p *prober) createConfigMap(ctx context.Context, lane string) (isAffected b
 	return false, admitted
 }
 
-func (p *prober) writePlainSentinel(ctx context.Context, m model.Mechanism, lane, token string) error {
-	spec := map[string]any{"matchConstraints": p.matching("resourceRules", configMaps, p.sentinel(lane), lane)}
+func (s *sentinels) writePlainSentinel(ctx context.Context, m model.Mechanism, lane, token string) error {
+	spec := map[string]any{"matchConstraints": s.matching("resourceRules", configMaps, s.sentinel(lane), lane)}
 	switch m {
 	case model.ValidatingPolicies:
 		spec["validations"] = []any{map[string]any{"expression": "false"}}
-		return p.writePolicy(ctx, validating, lane, spec, nil)
+		return s.writePolicy(ctx, validating, lane, spec, nil)
 	case model.MutatingPolicies: // a server may have only one type of patch
 		spec["mutations"] = []any{
 			map[string]any{"patchType": "JSONPatch", "jsonPatch": map[string]any{
@@ -102,11 +102,11 @@ func (p *prober) writePlainSentinel(ctx context.Context, m model.Mechanism, lane
 				"expression": `Object{data: {"sentinel": ""}}`,
 			}},
 		}
-		return p.writePolicy(ctx, mutating, lane, spec, nil)
+		return s.writePolicy(ctx, mutating, lane, spec, nil)
 	}
-	webhook := merged(p.webhook(lane, token), p.matching("rules", configMaps, p.sentinel(lane), lane))
+	webhook := merged(s.webhook(lane, token), s.matching("rules", configMaps, s.sentinel(lane), lane))
 	delete(webhook, "matchConditions")
-	return p.writeWebhooks(ctx, m, lane, webhook)
+	return s.writeWebhooks(ctx, m, lane, webhook)
 }
 
 func describePlainSentinel(m model.Mechanism) string {

@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -17,9 +17,10 @@ import (
 func newLanes(t *testing.T, p probe) *lanes {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	s := &prober{ctx: ctx, cancel: cancel, lanes: map[string]*lanes{}, namespaceCreated: true}
+	s := &Prober{ctx: ctx, cancel: cancel, lanes: map[string]*lanes{}, sentinels: &sentinels{}}
+	s.sentinels.hasNamespace.Store(true)
 	s.monitor = &cluster.Monitor{}
-	t.Cleanup(s.close)
+	t.Cleanup(s.Close)
 	return s.lanesFor(p)
 }
 
@@ -174,7 +175,7 @@ func TestLanesErrors(t *testing.T) {
 	if err := l.wait(ctx); !errors.Is(err, canceled) {
 		t.Errorf("a caller who gives up: %v", err)
 	}
-	l.prober.close()
+	l.prober.Close()
 	if err := l.wait(t.Context()); !errors.Is(err, errStopped) && !errors.Is(err, context.Canceled) {
 		t.Errorf("a closed prober: %v", err)
 	}

@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"context"
@@ -14,18 +14,19 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // paramProbes returns the probes for resources that are params of policies. There is one for each
 // kind of policy, because the two admission plugins watch params independently. Resources that are
 // not params of any policy need no probe.
-func (p *prober) paramProbes(ctx context.Context, resources []schema.GroupResource) ([]probe, error) {
+func (p *Prober) paramProbes(ctx context.Context, resources []schema.GroupResource) ([]probe, error) {
 	var probes []probe
 	for _, kind := range []policyKind{validating, mutating} {
 		if p.found[model.MechanismOf(kind.policies.GroupResource())].IsMissing() {
 			continue
 		}
-		policies, err := p.client.Resource(kind.policies).List(ctx, metav1.ListOptions{})
+		policies, err := p.sentinels.client.Resource(kind.policies).List(ctx, metav1.ListOptions{})
 		if apierrors.IsNotFound(err) {
 			continue
 		} else if err != nil {
@@ -43,14 +44,14 @@ func (p *prober) paramProbes(ctx context.Context, resources []schema.GroupResour
 			if !slices.ContainsFunc(resources, func(r schema.GroupResource) bool { return r.Group == gvk.Group }) {
 				continue
 			}
-			mapping, err := p.mapping(ctx, gvk)
+			mapping, err := p.sentinels.mapping(ctx, gvk)
 			if meta.IsNoMatchError(err) {
 				continue // without the kind there are no objects
 			} else if err != nil {
 				return nil, fmt.Errorf("find the resource of %s: %w", gvk, err)
 			}
 			if slices.Contains(resources, mapping.Resource.GroupResource()) {
-				probes = append(probes, p.paramProbe(kind, mapping))
+				probes = append(probes, paramProbe(p.sentinels, kind, mapping))
 			}
 		}
 	}
@@ -59,14 +60,14 @@ func (p *prober) paramProbes(ctx context.Context, resources []schema.GroupResour
 
 // mapping finds the resource of a kind. It refreshes the cached discovery if a custom resource was
 // added or removed.
-func (p *prober) mapping(ctx context.Context, gvk schema.GroupVersionKind) (*meta.RESTMapping, error) {
-	mapping, err := p.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
-	if err == nil && !isBuiltIn(gvk.Group) {
-		_, err = p.client.Resource(mapping.Resource).List(ctx, metav1.ListOptions{Limit: 1})
+func (s *sentinels) mapping(ctx context.Context, gvk schema.GroupVersionKind) (*meta.RESTMapping, error) {
+	mapping, err := s.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
+	if err == nil && !cluster.IsBuiltInGroup(gvk.Group) {
+		_, err = s.client.Resource(mapping.Resource).List(ctx, metav1.ListOptions{Limit: 1})
 	}
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
-		p.mapper.Reset()
-		mapping, err = p.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
+		s.mapper.Reset()
+		mapping, err = s.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
 	}
 	return mapping, err
 }
@@ -75,12 +76,12 @@ func (p *prober) mapping(ctx context.Context, gvk schema.GroupVersionKind) (*met
 // param whose label holds the token, with a policy that compares the label with the one in the
 // request. The binding selects the param by label, because the server reads a param that is
 // selected by name from the store if its cache does not have it.
-func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
+func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe {
 	const param = "param"
 	gvk := mapping.GroupVersionKind
 	namespace := ""
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
-		namespace = p.name
+		namespace = s.name
 	}
 	// content has the fields that the kind requires in addition to metadata. Rounds do not run in parallel.
 	var content map[string]any
@@ -88,11 +89,11 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 		name: fmt.Sprintf("%s as params of %s", mapping.Resource.GroupResource(), kind.policies.Resource),
 		write: func(ctx context.Context, lane, token string) error {
 			var err error
-			if content, err = p.writeParam(ctx, mapping, namespace, lane, token, content); err != nil {
+			if content, err = s.writeParam(ctx, mapping, namespace, lane, token, content); err != nil {
 				return err
 			}
 			paramRef := map[string]any{
-				"selector":                map[string]any{"matchLabels": map[string]any{laneLabel: p.sentinel(lane)}},
+				"selector":                map[string]any{"matchLabels": map[string]any{laneLabel: s.sentinel(lane)}},
 				"parameterNotFoundAction": "Deny",
 			}
 			if namespace != "" {
@@ -101,7 +102,7 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 			condition := fmt.Sprintf(
 				"params.metadata.labels['%s'] != object.metadata.labels['%s'] || object.metadata.annotations['%s'] == ''",
 				roundLabel, roundLabel, markOf(param))
-			return p.writePolicy(ctx, kind, lane,
+			return s.writePolicy(ctx, kind, lane,
 				map[string]any{
 					"paramKind":       map[string]any{"apiVersion": gvk.GroupVersion().String(), "kind": gvk.Kind},
 					"matchConditions": []any{map[string]any{"name": markOf(param), "expression": condition}},
@@ -109,11 +110,11 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 				map[string]any{"paramRef": paramRef})
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
-			answer := p.dryRunLease(ctx, lane, token)
+			answer := s.dryRunLease(ctx, lane, token)
 			return isRejectedBy(answer, param), answer
 		},
 	}
-	if isBuiltIn(mapping.Resource.Group) {
+	if cluster.IsBuiltInGroup(mapping.Resource.Group) {
 		// Keep the sentinel. When the last policy with params of a built-in kind is deleted,
 		// kube-apiserver (v1.37.3) never watches that kind again, and later policies would see old
 		// params forever. See format.NeedDisposable.
@@ -125,17 +126,17 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 	// Delete the sentinel. It would make the server continue to watch a custom resource that can be
 	// deleted and created again, and the policies of others could select the param.
 	result.remove = func(ctx context.Context, lane string) error {
-		err := p.client.Resource(mapping.Resource).Namespace(namespace).Delete(ctx, p.sentinel(lane),
+		err := s.client.Resource(mapping.Resource).Namespace(namespace).Delete(ctx, s.sentinel(lane),
 			metav1.DeleteOptions{})
 		if err == nil {
 			err = pollUntil(ctx, func() (bool, string) {
-				answer := p.dryRunLease(ctx, lane, "")
-				return strings.Contains(answer, p.sentinel(lane)), answer
+				answer := s.dryRunLease(ctx, lane, "")
+				return strings.Contains(answer, s.sentinel(lane)), answer
 			})
 		}
 		for _, gvr := range []schema.GroupVersionResource{kind.bindings, kind.policies} {
 			if err == nil {
-				err = p.client.Resource(gvr).Delete(ctx, p.sentinel(lane), metav1.DeleteOptions{})
+				err = s.client.Resource(gvr).Delete(ctx, s.sentinel(lane), metav1.DeleteOptions{})
 			}
 		}
 		return err
@@ -146,19 +147,19 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 // writeParam sets the token of the lane's param, and creates the param if necessary. If the kind
 // requires more than metadata, it copies the content of any existing object. It returns that
 // content for the next call.
-func (p *prober) writeParam(
+func (s *sentinels) writeParam(
 	ctx context.Context, mapping *meta.RESTMapping, namespace, lane, token string, content map[string]any,
 ) (map[string]any, error) {
 	for {
 		gvk := mapping.GroupVersionKind
-		object := p.object(gvk.GroupVersion().String(), gvk.Kind, namespace, p.sentinel(lane), content)
-		setLabel(object, laneLabel, p.sentinel(lane))
+		object := s.object(gvk.GroupVersion().String(), gvk.Kind, namespace, s.sentinel(lane), content)
+		setLabel(object, laneLabel, s.sentinel(lane))
 		setLabel(object, roundLabel, token)
-		err := p.store(ctx, mapping.Resource, object)
+		err := s.store(ctx, mapping.Resource, object)
 		if !apierrors.IsInvalid(err) || content != nil {
 			return content, err
 		}
-		others, listErr := p.client.Resource(mapping.Resource).List(ctx, metav1.ListOptions{Limit: 1})
+		others, listErr := s.client.Resource(mapping.Resource).List(ctx, metav1.ListOptions{Limit: 1})
 		if listErr != nil {
 			return nil, fmt.Errorf("list %s: %w", mapping.Resource.GroupResource(), listErr)
 		}

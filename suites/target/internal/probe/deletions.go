@@ -1,4 +1,4 @@
-package target
+package probe
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
@@ -36,46 +37,52 @@ func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
 	return objects, nil
 }
 
-// tryDeletions creates and deletes an object of each kind. The run has no webhook or policy yet, so each
+// TryDeletions creates and deletes an object of each kind. The run has no webhook or policy yet, so each
 // denial is the cluster's own. It returns an error if the run cannot delete namespaces.
-func (t *clusterTarget) tryDeletions(ctx context.Context, kinds sets.Set[string]) error {
-	name := "gatehouse-inert-" + t.labels[cluster.RunLabel]
-	namespace := t.namespace()
+func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], namespaceLabels labels.Set) error {
+	s := p.sentinels
+	s.namespaceLabels = namespaceLabels
+	name := "gatehouse-inert-" + s.labels[cluster.RunLabel]
+	namespace := s.namespace()
 	namespace.SetName(name)
-	t.tryDeletion(ctx, namespace)
-	if err := cluster.CheckDeletable(t.info.Cluster.Undeletable, namespace.GetKind()); err != nil {
+	p.tryDeletion(ctx, namespace)
+	if err := cluster.CheckDeletable(s.undeletable, namespace.GetKind()); err != nil {
 		return fmt.Errorf("each case needs a namespace, but %w: exempt the label %s from it, and remove the empty "+
 			"namespace %s with gatehouse conformance cleanup", err, cluster.RunLabel, name)
 	}
 	objects, err := inertObjects(name)
 	for _, object := range objects {
 		if kinds.Has(object.GetKind()) {
-			object.SetLabels(t.labels)
-			t.tryDeletion(ctx, object)
+			object.SetLabels(s.labels)
+			p.tryDeletion(ctx, object)
 		}
 	}
 	return err
 }
 
-// tryDeletion adds an object to t.info if a webhook or a policy denies its deletion. The cases show why
+// Undeletable returns the objects that TryDeletions has left.
+func (p *Prober) Undeletable() []reports.Undeletable { return p.sentinels.undeletable }
+
+// tryDeletion adds an object to Undeletable if a webhook or a policy denies its deletion. The cases show why
 // a kind cannot be created, and the end of the run reports other errors of the deletion.
-func (t *clusterTarget) tryDeletion(ctx context.Context, object *unstructured.Unstructured) {
+func (p *Prober) tryDeletion(ctx context.Context, object *unstructured.Unstructured) {
+	s := p.sentinels
 	ctx, cancel := context.WithTimeout(ctx, client.Timeout)
 	defer cancel()
 	resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
-	if _, err := t.client.Resource(resource).Create(ctx, object, metav1.CreateOptions{}); err != nil {
+	if _, err := s.client.Resource(resource).Create(ctx, object, metav1.CreateOptions{}); err != nil {
 		return
 	}
 	path := client.Resource{GroupVersionResource: resource}.Path("", object.GetName(), "")
-	remove := func() error { return t.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{}) }
+	remove := func() error { return s.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{}) }
 	isFailedCall := func(err error) bool { return namesRule(err) && apierrors.IsInternalError(err) }
 	err := remove()
 	if isFailedCall(err) { // the webhook may be back in a moment
-		t.monitor.Report(reports.Resent, fmt.Sprintf("DELETE %s: %v", path, err))
+		p.monitor.Report(reports.Resent, fmt.Sprintf("DELETE %s: %v", path, err))
 		err = retry.OnError(wait.Backoff{Duration: time.Second, Steps: 4}, isFailedCall, remove)
 	}
 	if kind, name := cluster.RuleIn(fmt.Sprint(err)); name != "" {
-		t.info.Cluster.Undeletable = append(t.info.Cluster.Undeletable, reports.Undeletable{
+		s.undeletable = append(s.undeletable, reports.Undeletable{
 			Kind: object.GetKind(), Rule: kind + " " + name, Path: path,
 		})
 	}

@@ -1,0 +1,38 @@
+package probe
+
+import (
+	"testing"
+
+	"github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+)
+
+// TestInertObjects checks that inert.yaml has a valid object for each kind that a case creates in a cluster.
+func TestInertObjects(t *testing.T) {
+	g := gomega.NewWithT(t)
+	server, err := fakeapi.Start(t.Context(), fakeapi.Options{})
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	defer server.Stop()
+	objects, err := inertObjects("test")
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	// No case creates a Node in a cluster, and a ClusterParam is deleted with its CRD.
+	kinds := sets.New("Namespace", "Node", "ClusterParam")
+	for _, object := range objects {
+		resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
+		_, err := dynamic.NewForConfigOrDie(server.RESTConfig()).Resource(resource).Create(t.Context(), object, dryRun)
+		g.Expect(err).NotTo(gomega.HaveOccurred())
+		kinds.Insert(object.GetKind())
+	}
+	set, err := format.Builtin()
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	for _, c := range set.Cases {
+		if !kinds.HasAll(c.ClusterKinds...) {
+			t.Errorf("%s creates %v: add the missing kind to inert.yaml", c.ID, c.ClusterKinds)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+)
+
+// Prober waits until writes are in effect.
+type Prober struct {
+	sentinels *sentinels
+	monitor   *cluster.Monitor
+	// found has the results of TryMechanisms, which must not run at the same time as a wait.
+	found map[model.Mechanism]reports.Probe
+	// confirmations is the number of further answers in a row that must show a change.
+	confirmations int
+
+	ctx    context.Context // canceled by Close
+	cancel context.CancelFunc
+	rounds sync.WaitGroup // the lanes that run
+
+	mu    sync.Mutex        // held while a lane starts, and while the prober closes
+	lanes map[string]*lanes // by the probe's name
+}
+
+// New returns a Prober whose objects belong to the run with this id. server has what an earlier Prober of the run has
+// found out, if there is one. The caller must call Close.
+func New(config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo) (*Prober, error) {
+	config, err := monitor.Wrap(config)
+	if err != nil {
+		return nil, err
+	}
+	s, err := newSentinels(config, run, server)
+	if err != nil {
+		return nil, err
+	}
+	p := &Prober{sentinels: s, monitor: monitor, found: server.Probes, lanes: map[string]*lanes{}}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	return p, nil
+}
+
+// NewForAllServers is like New, but its Prober takes seconds, and asks on many connections.
+func NewForAllServers(
+	config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo,
+) (*Prober, error) {
+	config = cluster.OnNewConnection(config)
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return closing{next} })
+	p, err := New(config, monitor, run, server)
+	if err != nil {
+		return nil, err
+	}
+	p.confirmations = int(2 * time.Second / confirmationPause) // each API server reloads its policies twice
+	return p, nil
+}
+
+// closing gives each request its own connection.
+type closing struct{ next http.RoundTripper }
+
+func (c closing) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Close = true
+	return c.next.RoundTrip(r)
+}
+
+// Monitor implements runner.Monitored.
+func (p *Prober) Monitor() *cluster.Monitor { return p.monitor }
+
+// WaitUntilEffective implements target.Target.
+func (p *Prober) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {
+	group, ctx := errgroup.WithContext(ctx)
+	probes, err := p.probesOf(ctx, resources)
+	if err != nil {
+		return fmt.Errorf("find the probes: %w", err)
+	}
+	errs := make([]error, len(probes))
+	for i, probe := range probes {
+		group.Go(func() error {
+			errs[i] = p.lanesFor(probe).wait(ctx)
+			if errors.Is(errs[i], cluster.ErrUnconfirmed) {
+				return nil // the other probes go on
+			}
+			return errs[i]
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return cmp.Or(errs...)
+}
+
+// Close stops all rounds. The sentinels stay. It may be called more than once.
+func (p *Prober) Close() {
+	p.mu.Lock()
+	p.cancel()
+	p.mu.Unlock()
+	p.rounds.Wait()
+}

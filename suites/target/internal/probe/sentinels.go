@@ -1,0 +1,162 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/discovery/cached/memory"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/restmapper"
+	"k8s.io/client-go/util/retry"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+)
+
+const (
+	// laneLabel holds the name of a lane's sentinel. A sentinel matches only requests of its own lane.
+	laneLabel = "settle.gatehouse.dev/lane"
+	// roundLabel holds the token of the round.
+	roundLabel = "settle.gatehouse.dev/round"
+)
+
+// sentinels writes the objects of a prober, and sends the requests that they match.
+type sentinels struct {
+	client dynamic.Interface
+	mapper *restmapper.DeferredDiscoveryRESTMapper
+	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
+	labels map[string]string // of all objects
+	// namespaceLabels are the further labels of the namespace. Set them before the first wait.
+	namespaceLabels labels.Set
+	// undeletable has the kinds that must not be created. Set it before the first wait.
+	undeletable []reports.Undeletable
+
+	hasMatchConditions bool // whether the server supports the match conditions of webhooks
+
+	hasNamespace atomic.Bool
+}
+
+func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*sentinels, error) {
+	release, err := server.Release()
+	if err != nil {
+		return nil, fmt.Errorf("parse the server's version: %w", err)
+	}
+	client, err := dynamic.NewForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("create a client for the prober: %w", err)
+	}
+	discoveryClient, err := discovery.NewDiscoveryClientForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("create a client for the prober: %w", err)
+	}
+	return &sentinels{
+		client: client,
+		mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discoveryClient)),
+		// The server calls webhooks of different configurations in the order of their names. The
+		// name starts with a digit, so that a sentinel rejects the dry-run request before other
+		// webhooks are called.
+		name:   "0-gatehouse-settle-" + utilrand.String(8),
+		labels: cluster.RunLabels(run),
+
+		namespaceLabels: server.Cluster.NamespaceLabels, undeletable: server.Cluster.Undeletable,
+		hasMatchConditions: release.Emulated.AtLeast(version.MajorMinor(1, 28)),
+	}, nil
+}
+
+// namespace returns the prober's namespace. Servers before v1.21 do not add the label with its name.
+func (s *sentinels) namespace() *unstructured.Unstructured {
+	namespace := s.object("v1", "Namespace", "", s.name, nil)
+	namespace.SetLabels(labels.Merge(s.namespaceLabels, s.labels))
+	setLabel(namespace, corev1.LabelMetadataName, s.name)
+	return namespace
+}
+
+// createNamespace creates the prober's namespace, unless an earlier call has done that.
+func (s *sentinels) createNamespace(ctx context.Context) error {
+	if s.hasNamespace.Load() {
+		return nil
+	}
+	if err := s.store(ctx, namespaces, s.namespace()); err != nil && !apierrors.IsAlreadyExists(err) {
+		return err
+	}
+	s.hasNamespace.Store(true)
+	return nil
+}
+
+// write creates or updates an object with this content.
+func (s *sentinels) write(
+	ctx context.Context, gvr schema.GroupVersionResource, kind, namespace, name string, content map[string]any,
+) error {
+	return s.store(ctx, gvr, s.object(gvr.GroupVersion().String(), kind, namespace, name, content))
+}
+
+// store creates an object, or updates it. It needs no kind of patch, which an unfinished server may lack.
+func (s *sentinels) store(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
+	if err := cluster.CheckDeletable(s.undeletable, object.GetKind()); err != nil {
+		return err
+	}
+	// A mutating policy of the cluster's owner is unavailable for some seconds if the kind is new.
+	forNewKinds := wait.Backoff{Duration: time.Second, Steps: 30}
+	// Controllers write the status of policies and CRDs.
+	forConflicts := wait.Backoff{Duration: probePauseMax, Jitter: 1, Steps: 30}
+	return retry.OnError(forNewKinds, cluster.IsUnknownKind, func() error {
+		return retry.RetryOnConflict(forConflicts, func() error { return s.storeOnce(ctx, gvr, object) })
+	})
+}
+
+// storeOnce is one attempt of store. An update keeps the metadata that others have added.
+func (s *sentinels) storeOnce(
+	ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured,
+) error {
+	resource := s.client.Resource(gvr).Namespace(object.GetNamespace())
+	verb := "get"
+	stored, err := resource.Get(ctx, object.GetName(), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		verb = "create"
+		_, err = resource.Create(ctx, object, metav1.CreateOptions{})
+	} else if err == nil {
+		verb = "update"
+		stored.SetLabels(labels.Merge(stored.GetLabels(), object.GetLabels()))
+		stored.Object = merged(stored.Object, object.Object, map[string]any{"metadata": stored.Object["metadata"]})
+		_, err = resource.Update(ctx, stored, metav1.UpdateOptions{})
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s %s: %w", verb, gvr.GroupResource(), object.GetName(), err)
+	}
+	return nil
+}
+
+// object returns an object with the prober's labels.
+func (s *sentinels) object(apiVersion, kind, namespace, name string, content map[string]any) *unstructured.Unstructured {
+	object := &unstructured.Unstructured{Object: map[string]any{}}
+	maps.Copy(object.Object, content)
+	object.SetAPIVersion(apiVersion)
+	object.SetKind(kind)
+	object.SetNamespace(namespace)
+	object.SetName(name)
+	object.SetLabels(s.labels)
+	return object
+}
+
+func setLabel(object *unstructured.Unstructured, key, value string) {
+	labels := object.GetLabels()
+	labels[key] = value
+	object.SetLabels(labels)
+}
+
+// sentinel returns the name of a lane's sentinel.
+func (s *sentinels) sentinel(lane string) string { return s.name + "-" + lane }
