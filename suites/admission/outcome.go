@@ -46,7 +46,7 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 			r, stop = r.WithLongWaits()
 		}
 		defer stop()
-		return runner.Observe(ctx, r, c, runs...)
+		return runner.Observe(ctx, r, c, s.ownerOf(c), runs...)
 	}
 	for {
 		last := observe(known.hasLongWaits || len(runs) > 0)

@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/owner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -47,6 +48,8 @@ type servers struct {
 	// target is one of them. They differ only in the API versions that they serve.
 	target  target.Target
 	runners map[*format.LoadedCase]*runner.Runner
+	// ownerOf returns the rules that the server has of its own.
+	ownerOf func(*format.LoadedCase) runner.Owner
 	stops   []func() error
 	listen  func(network, address string) (net.Listener, error)
 
@@ -113,6 +116,11 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 	for _, c := range cases {
 		s.runners[c] = r
 	}
+	if !s.target.IsExistingCluster() {
+		s.ownerOf = func(*format.LoadedCase) runner.Owner { return runner.NoOwner{} }
+		return nil
+	}
+	s.ownerOf = owner.New(r, s.target.Labels()[RunLabel], s.target.Info().Cluster).For
 	if o.Target.Needs.Has(format.NeedHooks) {
 		return r.FindRoutes(ctx)
 	}

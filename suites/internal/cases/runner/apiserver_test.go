@@ -254,3 +254,7 @@ func (f *fakeTarget) StoreRaw(_ context.Context, data []byte) error {
 	f.api.objects[fmt.Sprintf("/api/v1/namespaces/%s/configmaps/%s", metadata["namespace"], metadata["name"])] = object
 	return nil
 }
+
+func runFixture(ctx context.Context, s *Runner, c *format.LoadedCase) reports.Case {
+	return Observe(ctx, s, c, NoOwner{}).Case
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
@@ -27,12 +28,12 @@ var (
 
 // causeOf returns the value of Failure.Cause for the first failure of a fixture. rejection is the error of its
 // request, or "".
-func (r *run) causeOf(f reports.Failure, rejection string) string {
-	if r.isOfUserTable() || r.secretParts.Has(r.part) {
+func causeOf(r *run, f reports.Failure, rejection string) string {
+	if r.journal.secretParts.Has(r.journal.part) {
 		return ""
 	}
-	if r.last == nil || r.last.got == nil || len(r.failures) == 0 {
-		return r.withoutNames(rejection)
+	if r.last == nil || r.last.got == nil || len(r.journal.failures) == 0 {
+		return WithoutNames(rejection, r.vars)
 	}
 	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
 	isDenial := compare.IsDenial(rejection) && !compare.IsPolicyFailure(rejection)
@@ -45,15 +46,15 @@ func (r *run) causeOf(f reports.Failure, rejection string) string {
 		return "the review has a wrong " + field[1]
 	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
 		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
-	case f.Path == "expect.error.code" && r.kindOfMismatch() != InternalError, f.Path == "expect.error.reason":
+	case f.Path == "expect.error.code" && kindOfMismatch(r.last) != InternalError, f.Path == "expect.error.reason":
 		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
 	case isUnexpected(r.last.expect, got) && !isDenial:
 		// Most errors have the same code and reason, so errors with different messages stay apart too.
 		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code,
-			uniqueID.ReplaceAllString(r.withoutNames(rejection), "N"))
+			uniqueID.ReplaceAllString(WithoutNames(rejection, r.vars), "N"))
 	}
 	// Many different mistakes lead to a missing call or to a wrong object.
-	return fmt.Sprintf("%s with code %d in %s", r.withoutNames(f.Path), got.Code, strings.Join(r.c.Behaviors, ", "))
+	return fmt.Sprintf("%s with code %d in %s", WithoutNames(f.Path, r.vars), got.Code, strings.Join(r.c.Behaviors, ", "))
 }
 
 // absentField returns a field that each AdmissionRequest has, but that a call lacks, if the failed expectation
@@ -104,4 +105,15 @@ func (a *action) shape() string {
 		words = append(words, "as another user")
 	}
 	return strings.Join(append(words, slices.Sorted(maps.Keys(a.request.Query))...), " ")
+}
+
+// objectInMessage matches the part of an error that names the object of the request.
+var objectInMessage = regexp.MustCompile(`\S+ "[^"]*" is (forbidden|invalid): `)
+
+// WithoutNames returns a message in a form that is the same for all cases.
+func WithoutNames(message string, vars format.Vars) string {
+	for _, address := range vars.Webhooks {
+		message = strings.ReplaceAll(message, cmp.Or(address.URL, address.Path), "${webhook}")
+	}
+	return strings.ReplaceAll(objectInMessage.ReplaceAllString(message, ""), vars.Case, "${case}")
 }

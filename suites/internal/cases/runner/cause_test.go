@@ -17,17 +17,17 @@ func TestCauses(t *testing.T) {
 		code             int
 		message, path    string
 	}
-	causeOf := func(s seen) string {
+	causeFor := func(s seen) string {
 		request := &client.Request{Method: s.method, Path: "/api/v1/namespaces/" + s.behavior + "/configmaps/a"}
 		a := &action{request: request}
 		if err := a.readPath(); err != nil {
 			t.Fatal(err)
 		}
 		r := &run{
-			c: &format.LoadedCase{Behaviors: []string{s.behavior}}, failures: []reports.Failure{{Path: s.path}},
+			c: &format.LoadedCase{Behaviors: []string{s.behavior}}, journal: &journal{failures: []reports.Failure{{Path: s.path}}},
 			last: &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.behavior},
 		}
-		return r.causeOf(r.failures[0], s.message)
+		return causeOf(r, r.journal.failures[0], s.message)
 	}
 	const denied = `admission webhook "a" denied the request: no`
 	// Each row is one cause.
@@ -47,11 +47,11 @@ func TestCauses(t *testing.T) {
 	all := sets.New[string]()
 	for _, row := range rows {
 		for _, other := range row {
-			if got, want := causeOf(other), causeOf(row[0]); got != want || all.Has(got) {
+			if got, want := causeFor(other), causeFor(row[0]); got != want || all.Has(got) {
 				t.Errorf("%v has the cause %q; want %q, and only in this row", other, got, want)
 			}
 		}
-		all.Insert(causeOf(row[0]))
+		all.Insert(causeFor(row[0]))
 	}
 }
 

@@ -18,7 +18,7 @@ func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID stri
 		return nil, nil
 	}
 	if reason := r.runner.missingNeeds([]format.Need{format.NeedAudit}); reason != "" { // see NeedsIn
-		r.leftOut = append(r.leftOut, r.part+".expect: "+reason)
+		r.journal.leftOut = append(r.journal.leftOut, r.journal.part+".expect: "+reason)
 		return nil, nil
 	}
 	if auditID == "" {
@@ -35,11 +35,11 @@ func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID stri
 }
 
 // readMetrics returns the current value of each metric.
-func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]float64, error) {
+func readMetrics(ctx context.Context, c *client.Client, metrics []format.Metric) ([]float64, error) {
 	if len(metrics) == 0 {
 		return nil, nil
 	}
-	got, err := s.client.Do(cluster.SendOnce(ctx), &client.Request{Method: http.MethodGet, Path: "/metrics",
+	got, err := c.Do(cluster.SendOnce(ctx), &client.Request{Method: http.MethodGet, Path: "/metrics",
 		Headers: map[string]string{"Accept": "text/plain"}})
 	if err != nil {
 		return nil, err
@@ -52,29 +52,26 @@ func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]fl
 
 // checkMetrics compares the current metrics with the expectations. before are their values before the
 // step.
-func (s *Runner) checkMetrics(
-	ctx context.Context, expected []format.Metric, before []float64,
+func checkMetrics(
+	ctx context.Context, c *client.Client, expected []format.Metric, before []float64,
 ) ([]reports.Failure, error) {
-	after, err := s.readMetrics(ctx, expected)
+	after, err := readMetrics(ctx, c, expected)
 	if err != nil {
 		return nil, err
 	}
 	return compare.Metrics(expected, before, after), nil
 }
 
-// checkSkipped checks that the named policy has not applied to a request. With an empty name, no
-// policy may have applied. With nil, it checks nothing.
-func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
-	if name == nil {
-		return nil
+// checkAnswer compares a response with the expectations, and checks by the server's records that the policy in
+// expect.skipped has not applied.
+func (r *run) checkAnswer(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
+	failures, err := compare.Answer(expect, got, r.runner.Strictness)
+	switch recorder, records := r.runner.target.(DecisionRecorder); {
+	case expect.Skipped == nil:
+	case records:
+		failures = append(failures, compare.Skipped(*expect.Skipped, recorder.Decisions(got.AuditID))...)
+	default:
+		r.journal.leftOut = append(r.journal.leftOut, r.journal.part+".expect.skipped: this API server does not record which policies apply")
 	}
-	if r.runner.Tested != nil {
-		return r.answers.checkSkipped(*name)
-	}
-	recorder, records := r.runner.target.(DecisionRecorder)
-	if !records {
-		r.leftOut = append(r.leftOut, r.part+".expect.skipped: this API server does not record which policies apply")
-		return nil
-	}
-	return compare.Skipped(*name, recorder.Decisions(auditID))
+	return failures, err
 }

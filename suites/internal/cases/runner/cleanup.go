@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -126,4 +127,11 @@ func finalizeNamespace(ctx context.Context, c *client.Client, path string) error
 		err = a.CodeErr()
 	}
 	return err
+}
+
+// configurations returns the paths of the webhook configurations, the policies and the bindings of the case.
+func (l *leftovers) configurations() []string {
+	return slices.DeleteFunc(l.all(), func(path string) bool {
+		return !strings.HasPrefix(path, "/apis/"+admissionregistrationv1.GroupName+"/")
+	})
 }

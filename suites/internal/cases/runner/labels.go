@@ -13,7 +13,7 @@ import (
 func (r *run) addLabels(a *action) error {
 	runLabels := r.runner.target.Labels()
 	isOfNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
-	if !r.runner.target.IsExistingCluster() || a.object == nil || (!a.writes && !isOfNamespace) {
+	if len(runLabels) == 0 || a.object == nil || (!a.writes && !isOfNamespace) {
 		return nil
 	}
 	if isOfNamespace {

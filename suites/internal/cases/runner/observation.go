@@ -4,12 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"net/http"
-	"slices"
-	"strings"
-	"time"
 
 	"golang.org/x/net/http2"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
@@ -17,7 +12,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
@@ -81,64 +75,71 @@ const (
 	ControlFailed
 )
 
-// Observe is like Run, but also returns how the case has ended, and the evidence on the cause.
+// Observe is like UserTables.Run, for a fixture. It also returns how the case has ended, and the evidence on the cause.
 // earlier are the earlier runs of the case. An unexpected 503 is an error, but a failure if the
 // same request has got it before.
-func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Observation) Observation {
-	o := Observation{Case: Describe(c), Ending: Skipped}
-	o.Start, o.Outcome = time.Now(), reports.NotRun
-	o.Cause, o.Reason = s.whyNotRun(ctx, c)
-	if o.Reason != "" {
-		return o
-	}
-	o.Missing, o.Failures = s.missingMechanisms(c)
+func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner, earlier ...Observation) Observation {
+	result, canRun := s.begin(ctx, c, owner.Denial())
+	o := Observation{Case: result, Ending: Skipped}
 	if len(o.Missing) > 0 {
-		o.Outcome, o.Ending, o.IsLast = reports.Fail, Mismatch, true
+		o.Ending, o.IsLast = Mismatch, true
+	}
+	if !canRun {
 		return o
 	}
 	r := newRun(s, c)
-	r.earlier, r.hasSeenOutage = earlier, s.monitor.WatchOutages(ctx)
-	err := r.execute(ctx)
-	rejection := r.rejection(err)
-	fatal := r.waitForServer(ctx, err)
-	if len(r.failures) > 0 || err != nil {
-		r.addDecisions()
-		o.Owner, o.Control = r.findOwner(ctx, err), r.controlAbortion(ctx, err)
+	defer r.close()
+	f := &fixture{run: r, owner: owner, earlier: earlier, hasSeenOutage: s.monitor.WatchOutages(ctx)}
+	r.dialect = f
+	var err, left error
+	if c.Serial {
+		err = s.WaitForConfigurations(ctx)
+	}
+	if err == nil {
+		err = r.execute(ctx)
+	}
+	rejection := r.journal.rejection(err)
+	fatal := f.waitForServer(ctx, err)
+	if len(r.journal.failures) > 0 || err != nil {
+		r.journal.addDecisions(s.target)
+		o.Owner, o.Control = f.findOwner(ctx, err), f.controlAbortion(ctx, err)
 	}
 	err = explainError(ctx, err, fatal)
-	left := r.cleanUp(ctx, err)
+	if !isLost(err) {
+		left = r.cleanUp(ctx)
+	}
 	if left != nil {
 		o.Owner = "" // no rule explains that
 	}
-	o.HasSeenOutage, o.IsCutOff = r.hasSeenOutage(), s.monitor.Err() != nil
-	if o.HasSeenOutage && len(r.failures) == 0 && !errors.Is(err, cluster.ErrOutage) {
+	o.HasSeenOutage, o.IsCutOff = f.hasSeenOutage(), s.monitor.Err() != nil
+	if o.HasSeenOutage && len(r.journal.failures) == 0 && !errors.Is(err, cluster.ErrOutage) {
 		err = cluster.JoinErrors(err, cluster.ErrOutage) // even a pass does not count: the case may have caused the outage
 	}
 	o.Err = cluster.JoinErrors(err, left)
-	isIncomplete := errors.Is(err, errUnchecked) || (err != nil && len(r.failures) > 0)
-	isExplained := o.HasSeenOutage || errors.Is(err, cluster.ErrRenewed) || r.ending(err) == InternalError
+	isIncomplete := errors.Is(err, errUnchecked) || (err != nil && len(r.journal.failures) > 0)
+	isExplained := o.HasSeenOutage || errors.Is(err, cluster.ErrRenewed) || f.ending(err) == InternalError
 	o.IsLast = left != nil || (isIncomplete && !isExplained)
 	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
-	o.Duration = time.Since(o.Start)
-	o.LeftOut, o.Retries, o.Wording = append(r.leftOut, r.effects.unconfirmed...), r.retries, r.wording
 	if r.last != nil && r.last.got != nil && is503OfServer(r.last.got) {
-		o.unavailableAt = r.part
+		o.unavailableAt = r.journal.part
 	}
-	if missing := r.missingBuiltInKind(err); missing != nil && left == nil && !o.HasSeenOutage {
+	if missing := f.missingBuiltInKind(err); missing != nil && left == nil && !o.HasSeenOutage {
 		o.Cause, o.Reason = reports.CauseKind, missing.Error()
 		return o
 	}
-	o.Outcome, o.Ending = reports.Pass, r.ending(o.Err)
-	if o.Ending != Passed {
-		r.addProblems(&o.Case, o.Err, rejection)
+	o.Ending = f.ending(o.Err)
+	r.addTo(&o.Case, o.Err)
+	if o.Ending != Passed && o.Failures[0].Cause == "" {
+		o.Failures[0].Cause = causeOf(r, o.Failures[0], cmp.Or(rejection, r.journal.rejection(o.Err)))
 	}
 	return o
 }
 
 // missingBuiltInKind returns the error if it means that an existing cluster does not serve a built-in kind.
-func (r *run) missingBuiltInKind(err error) error {
+func (f *fixture) missingBuiltInKind(err error) error {
+	r := f.run
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
-	if !isMissing || len(r.failures) > 0 || !r.runner.target.IsExistingCluster() || errors.Is(err, ErrCannotWait) {
+	if !isMissing || len(r.journal.failures) > 0 || !r.runner.target.IsExistingCluster() || errors.Is(err, ErrCannotWait) {
 		return nil
 	}
 	if scheme.Scheme.IsGroupRegistered(missing.Group) || missing.Group == customResourceDefinitions.Group {
@@ -148,33 +149,24 @@ func (r *run) missingBuiltInKind(err error) error {
 }
 
 // waitForServer gives the server time to recover from what has ended a run. Its error is that of CheckAlive.
-func (r *run) waitForServer(ctx context.Context, err error) error {
+func (f *fixture) waitForServer(ctx context.Context, err error) error {
+	r := f.run
 	if err != nil && r.last != nil && r.last.got != nil {
 		cluster.Sleep(ctx, r.last.got.RetryAfter)
 	}
-	mayBeOutage := len(r.failures) > 0 && r.runner.target.IsExistingCluster()
+	mayBeOutage := len(r.journal.failures) > 0 && r.runner.target.IsExistingCluster()
 	if err == nil && !mayBeOutage {
 		return nil
 	}
 	return r.runner.CheckAlive(ctx)
 }
 
-// explainError adds the reason to an error if the run was interrupted or has lost the server.
-func explainError(ctx context.Context, err, fatal error) error {
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
-	case errors.Is(err, fatal):
-		return err
-	}
-	return cluster.JoinErrors(err, fatal)
-}
-
 // ending returns how the run has ended. err is the error of its steps or of its cleanup.
-func (r *run) ending(err error) Ending {
+func (f *fixture) ending(err error) Ending {
+	r := f.run
 	switch {
-	case len(r.failures) > 0:
-		return r.kindOfMismatch()
+	case len(r.journal.failures) > 0:
+		return kindOfMismatch(r.last)
 	case err == nil:
 		return Passed
 	case errors.Is(err, cluster.ErrOutage), errors.Is(err, cluster.ErrRenewed), errors.Is(err, cluster.ErrLoggedOut):
@@ -187,8 +179,7 @@ func (r *run) ending(err error) Ending {
 	return OtherError
 }
 
-func (r *run) kindOfMismatch() Ending {
-	last := r.last
+func kindOfMismatch(last *lastRequest) Ending {
 	if last == nil || last.got == nil || !isUnexpected(last.expect, last.got) {
 		return Mismatch
 	}
@@ -199,78 +190,4 @@ func (r *run) kindOfMismatch() Ending {
 		return CallFailure
 	}
 	return InternalError
-}
-
-// checkEnvironment returns an error if a request of a fixture has failed because of the
-// environment: the server is unavailable, or cannot connect to a webhook server that listens. Other
-// failed calls of webhooks are answers.
-func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *client.Response) error {
-	if got.Succeeded() || r.isOfUserTable() || r.mayShowFault() || compare.IsDenial(got.Problem()) {
-		return nil
-	}
-	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())
-	if isUnreachable || (cluster.IsUnavailable(got.Code) && !isAskedFor(expect, got) && !r.isRepeated503(ctx, got)) {
-		return fmt.Errorf("the request failed with %w", got.CodeErr())
-	}
-	return nil
-}
-
-// is503OfServer reports whether a response is a 503 of the API server itself. A proxy sends no Status.
-func is503OfServer(got *client.Response) bool {
-	return got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
-}
-
-// isRepeated503 reports whether the server has answered the same request with 503 as in an earlier run, although
-// it answers other requests. A mutating policy that still lacks the schema of a new kind is only late.
-func (r *run) isRepeated503(ctx context.Context, got *client.Response) bool {
-	isSameRequest := func(o Observation) bool { return o.unavailableAt == r.part }
-	if !is503OfServer(got) || !slices.ContainsFunc(r.earlier, isSameRequest) ||
-		strings.Contains(got.Problem(), cluster.UnknownKind) {
-		return false
-	}
-	answersOthers, _ := r.runner.exists(cluster.SendOnce(ctx), "/api/v1/namespaces/"+r.vars.Namespace) // false after an error
-	return answersOthers
-}
-
-// isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An
-// expectation without a code matches almost any error. It counts only if its exact wording matches too.
-func isAskedFor(expect format.Expect, got *client.Response) bool {
-	if expect.Error == nil || expect.Error.Code != 0 {
-		return !isUnexpected(expect, got)
-	}
-	differences, _ := compare.Error(expect.Error, got, format.Exact) // the step reports an invalid expectation
-	return len(differences) == 0 || is503OfServer(got)
-}
-
-// mayShowFault reports whether the running step may show a known fault of the server, which can have any code.
-func (r *run) mayShowFault() bool {
-	isInStep := func(place string) bool { return strings.HasPrefix(place, r.part) }
-	return slices.ContainsFunc(r.c.FaultAt, isInStep) && r.runner.target.Info().Excuses(*r.c.Fault)
-}
-
-// isUnexpected reports whether a request has failed in another way than it should.
-func isUnexpected(expect format.Expect, got *client.Response) bool {
-	switch {
-	case got.Succeeded():
-		return false
-	case cluster.IsPanic(got):
-		return true
-	case expect.Denied != nil:
-		return !compare.IsDenial(got.Problem())
-	case expect.Error != nil:
-		return cmp.Or(expect.Error.Code, got.Code) != got.Code
-	}
-	return true
-}
-
-// namesOpenPort reports whether an error is that of a connection to a webhook server that listens.
-func (r *run) namesOpenPort(message string) bool {
-	webhooks, _ := r.c.ResolveWebhooks(r.vars) // openWebhookServers has reported any error
-	for name, address := range r.vars.Webhooks {
-		dial := "dial tcp " + net.JoinHostPort(address.Host, fmt.Sprint(address.Port)) + ":"
-		if !webhooks[name].Refuse && strings.Contains(message, dial) {
-			return true
-		}
-	}
-	return false
 }

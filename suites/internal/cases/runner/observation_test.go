@@ -28,7 +28,7 @@ func TestEndingOfErrors(t *testing.T) {
 		ofRequest(errors.New("malformed HTTP response")): OtherError,
 		ofCode(http.StatusInternalServerError):           OtherError,
 	} {
-		if got := new(run).ending(err); got != want {
+		if got := (&fixture{run: &run{journal: &journal{}}}).ending(err); got != want {
 			t.Errorf("%v: got %s, want %s", err, got, want)
 		}
 	}
@@ -38,7 +38,7 @@ func TestEndingOfErrors(t *testing.T) {
 func TestPanicIsACrash(t *testing.T) {
 	got := &client.Response{Code: 500, Body: []byte("panic: nil pointer dereference")}
 	last := &lastRequest{expect: format.Expect{Error: &format.ExpectError{Code: 500}}, got: got}
-	if ending := (&run{last: last}).kindOfMismatch(); ending != InternalError {
+	if ending := kindOfMismatch(last); ending != InternalError {
 		t.Errorf("got the ending %q", ending)
 	}
 }

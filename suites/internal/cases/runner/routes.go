@@ -51,7 +51,7 @@ type routes struct {
 
 // FindRoutes tries the ways to the webhook servers on an existing cluster. It returns an error if none works.
 func (s *Runner) FindRoutes(ctx context.Context) error {
-	if s.webhooks == nil || !s.target.IsExistingCluster() {
+	if s.webhooks == nil {
 		return nil
 	}
 	_, err := s.routes(ctx)
@@ -236,7 +236,7 @@ func (t routeTest) webhook(way string, to webhookserver.ClientConfig) admissionr
 		}
 	}
 	return admissionregistrationv1.ValidatingWebhook{
-		Name: way + ownDomain, ClientConfig: config, TimeoutSeconds: new(int32(3)),
+		Name: way + OwnDomain, ClientConfig: config, TimeoutSeconds: new(int32(3)),
 		SideEffects: new(admissionregistrationv1.SideEffectClassNone), AdmissionReviewVersions: []string{"v1"},
 		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: t.namespace}},
 		ObjectSelector:    &metav1.LabelSelector{MatchLabels: map[string]string{t.namespace: way}},
@@ -263,9 +263,12 @@ func (t routeTest) call(ctx context.Context, c *client.Client, way string) error
 	}
 	_, rule := cluster.RuleIn(err.Error())
 	isNameless := rule == "" && cluster.CodeOf(err) >= http.StatusInternalServerError
-	if !isNameless && !strings.Contains(err.Error(), way+ownDomain) {
+	if !isNameless && !strings.Contains(err.Error(), way+OwnDomain) {
 		return nil
 	}
 	parts := strings.Split(err.Error(), `": `) // the reason follows the name and the URL
 	return errors.New(parts[len(parts)-1])
 }
+
+// OwnDomain is the suffix in the names of the webhooks that the suite creates for its probes.
+const OwnDomain = ".settle.gatehouse.dev"

@@ -227,7 +227,7 @@ steps:
 			if err != nil {
 				t.Fatal(err)
 			}
-			result := Run(t.Context(), s, caseOf(t, test.file))
+			result := runFixture(t.Context(), s, caseOf(t, test.file))
 			checkResult(t, result, test.outcome, test.at, test.message)
 			var steps []string
 			for _, step := range result.Transcript {
@@ -262,7 +262,7 @@ func TestPanicIsAnErrorOfTheCase(t *testing.T) {
 	}
 	s.OnAnswer = func(string, reports.Step) { panic("a bug") }
 	c := caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]")
-	got := Observe(t.Context(), s, c)
+	got := Observe(t.Context(), s, c, NoOwner{})
 	checkResult(t, got.Case, reports.Error, []string{"steps[0]  2"}, "please report it: a bug")
 	if !got.IsLast {
 		t.Error("the case may run again, which could hide a mismatch")
@@ -277,7 +277,7 @@ func TestErrorsOfWaits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := Observe(t.Context(), s, caseOf(t, "steps: [{create: "+webhookConfiguration+"}]"))
+		got := Observe(t.Context(), s, caseOf(t, "steps: [{create: "+webhookConfiguration+"}]"), NoOwner{})
 		if !errors.Is(got.Err, want) {
 			t.Errorf("%v: got %v, want %v", waitErr, got.Err, want)
 		}
@@ -332,7 +332,7 @@ func TestSerialCaseWaitsForDeletions(t *testing.T) {
 			t.Errorf("got %s before the wait ended", line)
 		}
 	}
-	Run(t.Context(), s, c)
+	runFixture(t.Context(), s, c)
 	want := []string{"validatingadmissionpolicies.admissionregistration.k8s.io " +
 		"validatingwebhookconfigurations.admissionregistration.k8s.io"}
 	if diff := cmp.Diff(want, apiTarget.waited); diff != "" {
@@ -352,7 +352,7 @@ func TestRunInterrupted(t *testing.T) {
 			cancel(errors.New("enough"))
 		}
 	}
-	result := Run(ctx, s, caseOf(t, `
+	result := runFixture(ctx, s, caseOf(t, `
 steps:
 - create: {apiVersion: v1, kind: Node, metadata: {name: "${case}", labels: "${caseLabels}"}}
 - create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}
@@ -389,7 +389,7 @@ func TestRunWithFailedCleanup(t *testing.T) {
 					server.die()
 				}
 			}
-			result := Run(t.Context(), s, caseOf(t, `
+			result := runFixture(t.Context(), s, caseOf(t, `
 steps:
 - create: {apiVersion: v1, kind: Node, metadata: {name: "${case}", labels: "${caseLabels}"}}
   expect: `+test.expect+`

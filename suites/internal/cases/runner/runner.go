@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -39,13 +38,6 @@ type Runner struct {
 	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
 	// a namespace costs a server more than most cases do.
 	KeepNamespaces bool
-	// AddsTokens adds the volume of a token to each pod, like the admission plugin ServiceAccount.
-	// Expectations do not see that volume.
-	AddsTokens bool
-	// User, if not nil, sends the requests that name no user, in place of the administrator. See GrantAll.
-	User *client.User
-	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
-	Tested Tested
 	// Mechanisms are those that WaitForConfigurations waits for. New sets all.
 	Mechanisms []model.Mechanism
 
@@ -61,7 +53,6 @@ type Runner struct {
 	waitsLong          bool
 
 	hasChangedOthers *atomic.Bool
-	ownRules         *sync.Map // has the names of all webhooks, policies and bindings of cases
 
 	// defaultObjects returns the objects that the server's controllers create in every namespace.
 	defaultObjects func(context.Context) ([]string, error)
@@ -101,7 +92,7 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 		Mechanisms: model.Mechanisms(),
 		target:     t, webhooks: pool, client: c, monitor: monitor, can: t.Abilities().Clone(), release: release,
 		waitUntilEffective: t.WaitUntilEffective,
-		hasChangedOthers:   &atomic.Bool{}, ownRules: &sync.Map{},
+		hasChangedOthers:   &atomic.Bool{},
 	}
 	if pool == nil {
 		s.can.Delete(format.NeedHooks)
@@ -112,6 +103,9 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	s.routes = cached(s.openRoutes)
 	return s, nil
 }
+
+// Client returns the client of the administrator.
+func (s *Runner) Client() *client.Client { return s.client }
 
 // HasChangedOthers reports whether a case has changed or deleted an object that it has not created.
 func (s *Runner) HasChangedOthers() bool { return s.hasChangedOthers.Load() }
@@ -130,17 +124,29 @@ func (s *Runner) checkDeletable(kinds ...string) error {
 	return cluster.CheckDeletable(s.target.Info().Cluster.Undeletable, kinds...)
 }
 
+// begin returns the result of a case without an outcome, or else the result of a case that cannot run.
+func (s *Runner) begin(ctx context.Context, c *format.LoadedCase, denial string) (_ reports.Case, canRun bool) {
+	result := Describe(c)
+	result.Start, result.Outcome = time.Now(), reports.NotRun
+	if result.Cause, result.Reason = s.whyNotRun(ctx, c, denial); result.Reason != "" {
+		return result, false
+	}
+	result.Missing, result.Failures = missingMechanisms(c, s.target.Info().Probes)
+	if len(result.Missing) > 0 {
+		result.Outcome = reports.Fail
+	}
+	return result, len(result.Missing) == 0
+}
+
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
-// are empty if the case can run.
-func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.NotRunCause, string) {
+// are empty if the case can run. denial is that of Owner.
+func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial string) (reports.NotRunCause, string) {
 	if versions, isExcluded := c.Excludes(s.release); isExcluded {
 		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
 			s.target.Info().VersionText())
 	}
-	denial := s.target.Info().Cluster.PodDenial
-	usesPods := slices.Contains(c.WorkloadResources, corev1.Resource("pods"))
-	if denial != "" && usesPods && c.Origin == format.OriginBuiltin {
-		return reports.CauseClusterRule, "the cluster denies pods: " + denial
+	if denial != "" {
+		return reports.CauseClusterRule, denial
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
@@ -162,9 +168,11 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 }
 
 // missingMechanisms returns the mechanisms that a case needs and the server lacks, with a failure for each.
-func (s *Runner) missingMechanisms(c *format.LoadedCase) (missing []model.Mechanism, failures []reports.Failure) {
+func missingMechanisms(
+	c *format.LoadedCase, probes map[model.Mechanism]reports.Probe,
+) (missing []model.Mechanism, failures []reports.Failure) {
 	for _, m := range c.Mechanisms {
-		probe := s.target.Info().Probes[m]
+		probe := probes[m]
 		if !probe.IsMissing() || (probe.Effect == reports.EffectNone && !c.NeedsEffect) {
 			continue
 		}

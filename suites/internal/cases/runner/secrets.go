@@ -47,24 +47,21 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 
 // redact leaves the values of Secrets out of the transcript and the failures of a case. They may be
 // those of other users: a list can contain them, and a webhook can get reviews of other requests.
-func (r *run) redact(result *reports.Case) {
-	redactor := Redactor(r.c)
-	if slices.ContainsFunc(ObjectsOf(r.c), secrets.Is) { // the excerpt of the table would show the values
+func (j *journal) redact(result *reports.Case) {
+	redactor := Redactor(j.c)
+	if slices.ContainsFunc(ObjectsOf(j.c), secrets.Is) { // the excerpt of the table would show the values
 		result.Fixture = nil
 	}
 	for i, step := range result.Transcript {
-		isSecret := r.secretParts.Has(step.Step)
+		isSecret := j.secretParts.Has(step.Step)
 		redacted := withoutSecrets(redactor, step, isSecret)
 		result.Transcript[i] = redacted
 		hasSecret := isSecret || !reflect.DeepEqual(redacted, step)
-		for j, f := range result.Failures {
+		for k, f := range result.Failures {
 			if f.Step == step.Step && hasSecret {
-				result.Failures[j] = failureWithoutSecrets(redactor, f, step, redacted)
+				result.Failures[k] = failureWithoutSecrets(redactor, f, step, redacted)
 			}
 		}
-	}
-	if r.runner.Tested != nil {
-		redactTexts(r.runner.Tested.Redactor(), result)
 	}
 }
 

@@ -13,7 +13,7 @@ func TestRunHidesSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	result := Run(t.Context(), s, caseOf(t, "steps: [{http: {path: /secret}, expect: {object: {data: null}}}]"))
+	result := runFixture(t.Context(), s, caseOf(t, "steps: [{http: {path: /secret}, expect: {object: {data: null}}}]"))
 	if got := fmt.Sprint(result); strings.Contains(got, "c2VzYW1l") || !strings.Contains(got, `"a":"redacted"`) {
 		t.Errorf("got %s", got)
 	}

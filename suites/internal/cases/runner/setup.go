@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +20,8 @@ import (
 
 // setUp creates the case's objects and waits until they are in effect. It creates policies and
 // other manifests that affect admission last, so that they do not affect the setup.
-func (r *run) setUp(ctx context.Context) error {
-	r.part = "setup"
+func (r *run) setUp(ctx context.Context, namespace format.Namespace) error {
+	r.journal.part = "setup"
 	objects, err := r.c.ResolveSetup(r.vars)
 	if err != nil {
 		return err
@@ -44,43 +43,17 @@ func (r *run) setUp(ctx context.Context) error {
 	for i, object := range objects {
 		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
 	}
-	if r.isOfUserTable() {
-		if err := cmp.Or(r.addDefaultObjects(ctx, r.usedNamespaces()...), r.labelNamespaces(ctx)); err != nil {
-			return err
-		}
+	if err := r.dialect.beforeSetup(ctx, namespace); err != nil {
+		return err
 	}
 	for _, e := range append(entries, configurations...) {
-		r.part = e.part
-		if err := r.create(ctx, e.object, e.manifest); err != nil || len(r.failures) > 0 {
-			return err
-		}
-		if e.object["kind"] != "Namespace" {
-			continue
-		}
-		if err := r.labelNamespaces(ctx); err != nil {
+		r.journal.part = e.part
+		if err := r.create(ctx, e.object, e.manifest); err != nil || len(r.journal.failures) > 0 {
 			return err
 		}
 	}
-	r.part = "setup"
+	r.journal.part = "setup"
 	return r.waitForEffects(ctx)
-}
-
-// Install creates manifests that several cases use, and waits until they are in effect. It returns
-// the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
-// the API server rejects.
-func Install(ctx context.Context, s *Runner, manifests []*manifest.Object) (paths []string, _ error) {
-	r := newRun(s, &format.LoadedCase{Origin: format.OriginUserTable})
-	var rejected []error
-	for _, m := range manifests {
-		r.part, r.failures = m.Position.String(), nil
-		if err := r.create(ctx, m.Object, m); err != nil {
-			return r.left.paths, err
-		}
-		if len(r.failures) > 0 {
-			rejected = append(rejected, Rejection(m, r.failures[0]))
-		}
-	}
-	return r.left.paths, errors.Join(append(rejected, r.waitForEffects(ctx))...)
 }
 
 // Rejection returns the error for a manifest that has caused a failure.
@@ -104,41 +77,24 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 	got, err := r.send(ctx, a)
 	r.last = &lastRequest{action: a, got: got}
 	if err == nil {
-		err = r.checkEnvironment(ctx, format.Expect{}, got)
+		err = r.dialect.checkEnvironment(ctx, format.Expect{}, got)
 	}
 	if err != nil {
 		return err
 	}
 	switch {
 	case !got.Succeeded():
-		r.fail(Rejected(m, got))
+		r.journal.fail(Rejected(m, got))
 	case m != nil && m.IsCRD():
 		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
 		if reason != "" {
-			r.fail(reports.Failure{Message: "the CRD is not served: " + reason})
+			r.journal.fail(reports.Failure{Message: "the CRD is not served: " + reason})
 		}
 		return err
-	case r.isOfUserTable() && (m == nil || !m.IsAdmissionConfiguration()):
-		return r.writeStatus(ctx, a, object)
+	default:
+		return r.dialect.afterSetupOf(ctx, a, m)
 	}
 	return nil
-}
-
-// writeStatus writes the status that an object has in the table. API servers ignore it in a create.
-func (r *run) writeStatus(ctx context.Context, created *action, object format.Object) error {
-	if status, _ := object["status"].(map[string]any); len(status) == 0 || !created.resource.Has("status") {
-		return nil
-	}
-	step := format.Step{Patch: object, Subresource: "status", Merge: format.Object{"status": object["status"]}}
-	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
-	if err != nil {
-		return err
-	}
-	got, err := r.send(ctx, a)
-	if err == nil && !got.Succeeded() {
-		r.fail(Rejected(nil, got))
-	}
-	return err
 }
 
 // Rejected returns the failure for an object that was not created. m is its manifest, or nil.

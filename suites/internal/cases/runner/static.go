@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -25,7 +24,7 @@ const reloadTimeout = 90 * time.Second
 
 // changeStaticFile runs a step with a staticFile, and waits until the metrics are as expected.
 func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
-	before, err := r.runner.readMetrics(ctx, step.Expect.Metrics)
+	before, err := readMetrics(ctx, r.runner.client, step.Expect.Metrics)
 	if err != nil {
 		return err
 	}
@@ -34,27 +33,26 @@ func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
 		content += "---\n" + compare.YAML(object) + "\n"
 	}
 	name := filepath.Join(string(step.StaticFile.Directory), r.vars.Case+".yaml")
-	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(file) " + name, Body: content,
-		Code: http.StatusOK})
+	r.journal.addAction("(file) "+name, content)
 	r.staticFiles.Insert(name)
-	if err := r.runner.writeStaticFile(name, content); err != nil {
+	if err := writeStaticFile(r.runner.target.StaticDir(), name, content); err != nil {
 		return fmt.Errorf("change the static manifests: %w", err)
 	}
 	var failures []reports.Failure
 	deadline := time.Now().Add(reloadTimeout)
 	err = wait.PollUntilContextCancel(ctx, eventuallyInterval, true, func(ctx context.Context) (_ bool, err error) {
-		failures, err = r.runner.checkMetrics(ctx, step.Expect.Metrics, before)
+		failures, err = checkMetrics(ctx, r.runner.client, step.Expect.Metrics, before)
 		return len(failures) == 0 || time.Now().After(deadline), err
 	})
 	if err == nil {
-		r.fail(failures...)
+		r.journal.fail(failures...)
 	}
 	return err
 }
 
 // writeStaticFile replaces a file below the target's StaticDir, or removes it if the content is empty.
-func (s *Runner) writeStaticFile(name, content string) error {
-	path := filepath.Join(s.target.StaticDir(), name)
+func writeStaticFile(dir, name, content string) error {
+	path := filepath.Join(dir, name)
 	if content == "" {
 		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -62,7 +60,7 @@ func (s *Runner) writeStaticFile(name, content string) error {
 		return nil
 	}
 	// The server must not read a part of the file, so write it outside the directories that it watches.
-	temporary := filepath.Join(s.target.StaticDir(), filepath.Base(name))
+	temporary := filepath.Join(dir, filepath.Base(name))
 	if err := os.WriteFile(temporary, []byte(content), 0o600); err != nil {
 		return err
 	}
@@ -70,9 +68,9 @@ func (s *Runner) writeStaticFile(name, content string) error {
 }
 
 // removeStaticFiles removes the files of a case.
-func (s *Runner) removeStaticFiles(names sets.Set[string]) (err error) {
+func removeStaticFiles(dir string, names sets.Set[string]) (err error) {
 	for name := range names {
-		err = cluster.JoinErrors(err, s.writeStaticFile(name, ""))
+		err = cluster.JoinErrors(err, writeStaticFile(dir, name, ""))
 	}
 	return err
 }

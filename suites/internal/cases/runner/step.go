@@ -1,19 +1,14 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -36,16 +31,15 @@ func (r *run) step(ctx context.Context, index int) error {
 	r.last = nil
 	step, err := r.c.ResolveStep(index, r.vars)
 	if err != nil {
-		r.fail(reports.Failure{Message: err.Error()})
+		r.journal.fail(reports.Failure{Message: err.Error()})
 		return nil
 	}
 	if reason := r.runner.missingNeeds(step.Needs); reason != "" {
-		r.leftOut = append(r.leftOut, r.part+": "+reason)
+		r.journal.leaveOut("%s", reason)
 		return nil
 	}
 	if step.Restart {
-		r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(restart of the API server)",
-			Code: http.StatusOK})
+		r.journal.addAction("(restart of the API server)", "")
 		return r.runner.target.Restart(ctx)
 	}
 	if step.StaticFile != nil {
@@ -57,24 +51,9 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err := r.users.grant(ctx, step.User); err != nil {
 		return err
 	}
-	if err := cmp.Or(r.labelNamespaces(ctx), r.effects.wait(ctx)); err != nil {
-		return err
-	}
-	if r.runner.Tested != nil {
-		r.runner.Tested.WaitForCaches(ctx)
-	}
-	if r.isOfUserTable() {
-		if err := r.adaptLikeKubectl(ctx, &step); err != nil {
-			return r.failUnlessServed(err)
-		}
-	}
-	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
+	a, err := r.dialect.prepare(ctx, step)
 	if err != nil {
 		return r.failUnlessServed(err)
-	}
-	if r.hasNamespaceSettings() && !a.resource.IsNamespaced {
-		r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the field namespace, because %s are cluster-scoped", r.part,
-			a.resource.Resource))
 	}
 	a.noWait = step.NoWait
 	if r.webhooks != nil {
@@ -86,7 +65,7 @@ func (r *run) step(ctx context.Context, index int) error {
 		got, failures, err = r.retry(ctx, step, a, got, failures, err)
 	}
 	if err == nil || !step.Eventually { // a later attempt might have met the expectations
-		r.fail(failures...)
+		r.journal.fail(failures...)
 	}
 	if err != nil {
 		return err
@@ -101,7 +80,7 @@ func (r *run) step(ctx context.Context, index int) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUnchecked, err)
 		}
-		r.fail(failures...)
+		r.journal.fail(failures...)
 	}
 	if step.ID != "" {
 		r.vars.Steps[step.ID] = compare.Variables(got)
@@ -116,45 +95,15 @@ func (r *run) noteWording(expect format.Expect, got *client.Response) error {
 	}
 	differences, err := compare.Answer(expect, got, format.Exact)
 	for _, d := range differences {
-		r.wording = append(r.wording, r.failure(d))
+		r.journal.wording = append(r.journal.wording, r.journal.failure(d))
 	}
 	return err
-}
-
-// adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without
-// a resourceVersion gets that of the stored object.
-func (r *run) adaptLikeKubectl(ctx context.Context, step *format.Step) error {
-	const validation = "fieldValidation"
-	if (step.Create != nil || step.Update != nil || step.Patch != nil) && step.Options[validation] == nil {
-		step.Options = maps.Clone(step.Options)
-		if step.Options == nil {
-			step.Options = format.Object{}
-		}
-		step.Options[validation] = metav1.FieldValidationStrict
-	}
-	object := step.Update.Unstructured()
-	if step.Update == nil || object.GetResourceVersion() != "" {
-		return nil
-	}
-	get := format.Step{Get: step.Update, Resource: step.Resource, Namespace: step.Namespace}
-	read, err := prepare(ctx, r.runner.client, get, r.vars.Namespace)
-	if err != nil {
-		return err
-	}
-	stored, err := r.runner.client.Do(ctx, read.request)
-	if err != nil || !stored.Succeeded() {
-		return err // without a stored object, the update fails
-	}
-	object = object.DeepCopy()
-	object.SetResourceVersion(stored.Field("metadata", "resourceVersion"))
-	step.Update = object.Object
-	return nil
 }
 
 // attempt sends the step's request once and compares the result with the expectations. It also
 // returns the failures that it found before an error.
 func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client.Response, []reports.Failure, error) {
-	metrics, err := r.runner.readMetrics(ctx, step.Expect.Metrics)
+	metrics, err := readMetrics(ctx, r.runner.client, step.Expect.Metrics)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -165,11 +114,11 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	// does so several times in a row.
 	const maxResent = 4
 	for resent := 0; resent < maxResent && cluster.IsAborted(err) && isOverdue(a.request, time.Since(start)); resent++ {
-		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
+		r.journal.addRetry(err.Error())
 		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err
 		}
-		r.transcript = r.transcript[:len(r.transcript)-1]
+		r.journal.dropRequest()
 		start = time.Now()
 		got, err = r.send(ctx, a)
 	}
@@ -181,43 +130,24 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := r.checkEnvironment(ctx, step.Expect, got); err != nil && !step.Eventually {
+	if err := r.dialect.checkEnvironment(ctx, step.Expect, got); err != nil && !step.Eventually {
 		return nil, nil, err
 	}
 	calls, conversions, err := r.drain(ctx, step.User)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
-	if r.isOfUserTable() && step.Connect != nil && step.Expect.Error == nil {
-		got = withoutConnectionError(got)
-	}
-	got = r.withoutAdditions(ctx, step.Expect, got)
+	got, failures, err := r.dialect.check(ctx, step, got)
 	r.last.got, r.last.calls = got, calls
 	var found compare.Results
 	found.Add(compare.Reviews(slices.Concat(calls, conversions)), nil)
-	found.Add(r.checkResponse(step.Expect, got))
+	found.Add(failures, err)
 	found.Add(compare.Calls(step.Expect.Calls, compare.LastAttempts(calls)))
 	found.Add(compare.Conversions(step.Expect.Conversions, conversions))
-	found.Add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
 	found.Add(r.checkStored(ctx, step.Expect.Stored, a, got))
 	found.Add(r.checkAudit(ctx, step.Expect, got.AuditID))
-	found.Add(r.runner.checkMetrics(ctx, step.Expect.Metrics, metrics))
+	found.Add(checkMetrics(ctx, r.runner.client, step.Expect.Metrics, metrics))
 	return got, found.Failures, found.Err
-}
-
-// nothingRuns matches the errors of a connect request that has passed admission, but finds no node and no running
-// container. Their codes and reasons are also those of denials.
-var nothingRuns = regexp.MustCompile(`^(pod \S+ does not have a host assigned$|no preferred addresses found;|` +
-	`address not allowed$|no endpoints available for service |error trying to reach service: )`)
-
-// withoutConnectionError returns a successful response for a connect request that only lacks a node or a container.
-func withoutConnectionError(got *client.Response) *client.Response {
-	if got.Succeeded() || !nothingRuns.MatchString(got.Problem()) {
-		return got
-	}
-	allowed := *got
-	allowed.Code, allowed.Object, allowed.Body = http.StatusOK, nil, nil
-	return &allowed
 }
 
 // isOverdue reports whether a request has taken longer than its own parameter timeout allows.
@@ -240,7 +170,7 @@ func (r *run) retry(
 			return nil, nil, ctx.Err()
 		case <-time.After(eventuallyInterval):
 		}
-		r.transcript = r.transcript[:len(r.transcript)-1]
+		r.journal.dropRequest()
 		got, failures, err = r.attempt(ctx, step, a)
 	}
 	for i := range failures {
@@ -267,14 +197,14 @@ func (r *run) checkStored(
 		return nil, fmt.Errorf("expect.stored: the step does not have an object with a name")
 	}
 	get := &client.Request{Method: http.MethodGet, Path: path}
-	stored, err := r.exchange(ctx, &action{request: get, resource: a.resource})
+	stored, answers, err := r.dialect.exchange(ctx, &action{request: get, resource: a.resource})
 	if err != nil {
 		return nil, err
 	}
-	if r.answers.Problem != "" {
-		return []reports.Failure{{Path: "expect.stored", Message: r.answers.Problem}}, nil
+	if answers.Problem != "" {
+		return []reports.Failure{{Path: "expect.stored", Message: answers.Problem}}, nil
 	}
-	stored.Object = r.withoutForeignKeys(stored.Object)
+	stored.Object = r.dialect.assertedIn(stored.Object)
 	return compare.Stored(path, expected, stored)
 }
 
@@ -295,8 +225,7 @@ func (r *run) storeRaw(ctx context.Context, step format.Step) error {
 		return err
 	}
 	path := a.objectPath(nil)
-	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(store) " + path, Body: string(body),
-		Code: http.StatusOK})
+	r.journal.addAction("(store) "+path, string(body))
 	forget := r.left.addExpected(path)
 	if err := r.runner.target.StoreRaw(ctx, body); err != nil {
 		return fmt.Errorf("write to the store: %w", err)

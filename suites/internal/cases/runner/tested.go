@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
@@ -63,56 +64,60 @@ type Answers struct {
 }
 
 // deliver sends a request, if necessary through the webhooks under test.
-func (r *run) deliver(ctx context.Context, a *action) (*client.Response, error) {
-	a.request.User = cmp.Or(a.request.User, r.runner.User)
-	if r.runner.Tested == nil {
-		return r.runner.doWhenKindIsKnown(ctx, a.request)
+func (u *userCase) deliver(ctx context.Context, a *action) (*client.Response, error) {
+	a.request.User = cmp.Or(a.request.User, u.tables.User)
+	if u.tables.Tested == nil {
+		return u.tables.client.Do(cluster.SendOnce(ctx), a.request)
 	}
-	request := Request{Request: *a.request, Part: r.part, IsSetup: !r.isSetUp, Resource: a.resource, Stores: a.writes}
-	request.Case, request.Object = r.vars.Case, a.objectPath(nil)
-	request.IsForeign = request.Object != "" && !r.left.owns(request.Object)
-	got, answers := r.runner.Tested.Send(ctx, request)
+	request := Request{
+		Request: *a.request, Case: u.run.vars.Case, Part: u.run.journal.part, IsSetup: !u.isSetUp,
+		Resource: a.resource, Stores: a.writes, Object: a.objectPath(nil),
+	}
+	request.IsForeign = request.Object != "" && !u.run.left.owns(request.Object)
+	got, answers := u.tables.Tested.Send(ctx, request)
 	if got.Code == 0 {
 		return nil, got.Err()
 	}
-	r.answers = answers
+	u.answers = answers
 	return got, nil
 }
 
-// checkResponse is like checkAnswer. If webhooks are under test, only they can deny a request.
-func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
+// check is like compare.Answer, but only the webhooks under test can deny a request.
+func (a Answers) check(expect format.Expect, got *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	const path = "expect.denied"
-	hasText := func(s metav1.Status) bool { return strings.Contains(s.Message, *expect.Denied) }
-	isDeliberate := func(s metav1.Status) bool { return s.Code < http.StatusInternalServerError }
+	hasText := func(d metav1.Status) bool { return strings.Contains(d.Message, *expect.Denied) }
+	isDeliberate := func(d metav1.Status) bool { return d.Code < http.StatusInternalServerError }
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
-	switch answers := r.answers; {
-	case r.runner.Tested == nil:
-	case answers.Problem != "" && expect.Error == nil:
-		return []reports.Failure{{Path: "expect", Message: answers.Problem}}, nil
-	case expect.Warned != "" && got.Succeeded() && !slices.ContainsFunc(answers.Warnings, isExpected):
+	switch {
+	case a.Problem != "" && expect.Error == nil:
+		return []reports.Failure{{Path: "expect", Message: a.Problem}}, nil
+	case expect.Warned != "" && got.Succeeded() && !slices.ContainsFunc(a.Warnings, isExpected):
 		return []reports.Failure{compare.Difference("expect.warned", "no warning of a webhook contains this text",
-			expect.Warned, answers.Warnings)}, nil
+			expect.Warned, a.Warnings)}, nil
 	case expect.Denied == nil, got.Succeeded():
-	case len(answers.Denials) == 0:
+	case len(a.Denials) == 0:
 		message := fmt.Sprintf("no webhook denied the request. It failed with code %d: %s", got.Code, got.Problem())
 		return []reports.Failure{{Path: path, Message: message}}, nil
-	case *expect.Denied == "" && !slices.ContainsFunc(answers.Denials, isDeliberate):
+	case *expect.Denied == "" && !slices.ContainsFunc(a.Denials, isDeliberate):
 		return []reports.Failure{{
 			Path: path, Message: fmt.Sprintf("the webhook answers with the error %d: %s", got.Code, got.Problem()),
 			Advice: "if it denies the request on purpose, let it use the code 403, or expect {denied: TEXT}",
 		}}, nil
-	case slices.ContainsFunc(answers.Denials, hasText):
+	case slices.ContainsFunc(a.Denials, hasText):
 		expect.Denied = new("") // the response has only one of several denials
 	}
-	return compare.Answer(expect, got, r.runner.Strictness)
+	return compare.Answer(expect, got, s)
 }
 
 // checkSkipped checks that the named webhook was not called. If no webhook has the name, for
 // example because it is that of a policy, none may have been called.
-func (a Answers) checkSkipped(name string) []reports.Failure {
-	_, isWebhook := a.IsCalled[name]
+func (a Answers) checkSkipped(name *string) []reports.Failure {
+	if name == nil {
+		return nil
+	}
+	_, isWebhook := a.IsCalled[*name]
 	for _, other := range slices.Sorted(maps.Keys(a.IsCalled)) {
-		if a.IsCalled[other] && (other == name || !isWebhook) {
+		if a.IsCalled[other] && (other == *name || !isWebhook) {
 			return []reports.Failure{{Path: "expect.skipped", Message: "the webhook " + other + " is called"}}
 		}
 	}

@@ -3,7 +3,6 @@ package runner
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"reflect"
 	"strings"
@@ -18,30 +17,31 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// exchange sends a request of the case. See Runner.AddsTokens for pods.
-func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error) {
-	if !r.runner.AddsTokens || a.resource.GroupResource() != corev1.Resource("pods") {
-		return r.deliver(ctx, a)
+// exchange gives each pod the volume of a token, like the admission plugin ServiceAccount.
+func (u *userCase) exchange(ctx context.Context, a *action) (*client.Response, Answers, error) {
+	if a.resource.GroupResource() != corev1.Resource("pods") {
+		got, err := u.deliver(ctx, a)
+		return got, u.answers, err
 	}
 	inCluster := *a
-	inCluster.request = r.withToken(ctx, *a.request, a.objectPath(nil))
-	got, err := r.deliver(ctx, &inCluster)
+	inCluster.request = withToken(ctx, u.tables.client, *a.request, a.objectPath(nil))
+	got, err := u.deliver(ctx, &inCluster)
 	if err == nil && got.Fields() != nil {
 		names := workloads.AddedWithoutToken(a.object, got.Fields())
-		if len(names) > 0 && got.Code == http.StatusCreated && r.runner.Tested == nil { // or the webhook check notes it
-			r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the token mount that a cluster gives to the added "+
-				"container %s", r.part, strings.Join(names, ", ")))
+		if len(names) > 0 && got.Code == http.StatusCreated && u.tables.Tested == nil { // or the webhook check notes it
+			u.run.journal.leaveOut("the token mount that a cluster gives to the added container %s",
+				strings.Join(names, ", "))
 		}
 		got.Object = workloads.WithoutToken(got.Fields())
 	}
-	return got, err
+	return got, u.answers, err
 }
 
 // withToken adds the volume of the service account token to the pod in a request. path is that of
 // the pod. It returns an invalid request unchanged, so that the API server reports the mistake.
-func (r *run) withToken(ctx context.Context, request client.Request, path string) *client.Request {
+func withToken(ctx context.Context, c *client.Client, request client.Request, path string) *client.Request {
 	read := func(path string) edit.Object {
-		return r.runner.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()
+		return c.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()
 	}
 	var pod, stored edit.Object
 	if request.Method == http.MethodPut || request.Method == http.MethodPatch {

@@ -33,7 +33,7 @@ type Installer struct {
 
 	// Target and Runner are set by Install.
 	Target target.Target
-	Runner *runner.Runner
+	Runner *runner.UserTables
 
 	webhooks  *webhookserver.Pool // nil if no case needs webhook servers
 	manifests []*manifest.Object  // those of the last Install
@@ -61,13 +61,14 @@ func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (
 	if err == nil && s.Target == nil {
 		err = s.open(ctx)
 	}
-	if err == nil {
-		s.Runner, err = runner.New(s.Target, s.webhooks)
-	}
 	if err != nil {
 		return err
 	}
-	s.Runner.AddsTokens, s.Runner.User = true, &client.User{Username: format.DefaultUser}
+	r, err := runner.New(s.Target, s.webhooks)
+	if err != nil {
+		return err
+	}
+	s.Runner = &runner.UserTables{Runner: r, User: &client.User{Username: format.DefaultUser}}
 	if err := s.Runner.GrantAll(ctx, rbacv1.Subject{Kind: rbacv1.UserKind, Name: format.DefaultUser}); err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (
 		}
 	}
 	s.manifests = manifests
-	s.paths, err = runner.Install(ctx, s.Runner, shared)
+	s.paths, err = s.Runner.Install(ctx, shared)
 	return err
 }
 
@@ -140,7 +141,7 @@ func (s *Installer) Run(ctx context.Context, c *format.LoadedCase) (reports.Case
 	own.Manifests = slices.DeleteFunc(own.Manifests, s.Omits)
 	var left []string // the last one is the namespace of the case
 	s.Runner.OnLeftovers = func(_ string, all []string) { left = all }
-	result := runner.Run(ctx, s.Runner, &own)
+	result := s.Runner.Run(ctx, &own)
 	ctx = context.WithoutCancel(ctx)
 	err := s.Runner.WaitUntilGone(ctx, left[:max(0, len(left)-1)])
 	isConfiguration := func(path string) bool {

@@ -135,10 +135,10 @@ func (w *Webhook) expectedLike(step check.Step) (results []*check.Result) {
 }
 
 func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult {
-	c.webhook.runner.Tested, c.webhook.runner.AddsTokens = c, true
+	c.webhook.runner.Tested = c
 	c.webhook.runner.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
 	c.result.ID = loaded.ID
-	c.result.Case = runner.Run(ctx, c.webhook.runner, loaded)
+	c.result.Case = c.webhook.runner.Run(ctx, loaded)
 	c.webhook.Registration.forwarder.turnOn()
 	for i := range c.result.Failures {
 		if f := &c.result.Failures[i]; f.Path == "expect" {

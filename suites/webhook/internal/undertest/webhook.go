@@ -50,7 +50,7 @@ type Webhook struct {
 	api      *api
 	storage  *storage
 	sender   *sender
-	runner   *runner.Runner
+	runner   *runner.UserTables
 	counts   *counts
 	cleanups []func() error
 	// postponed are the objects that the API server has not accepted without the webhook.
@@ -152,11 +152,12 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 		return err
 	}
 	w.assemble(authority, forwarder)
-	if w.runner, err = runner.New(unobserved{opened, w.api.writes}, scripted); err != nil {
+	r, err := runner.New(unobserved{opened, w.api.writes}, scripted)
+	if err != nil {
 		return err
 	}
 	user, subject := w.defaultUser()
-	w.api.user, w.runner.User = user, user
+	w.api.user, w.runner = user, &runner.UserTables{Runner: r, User: user}
 	return w.runner.GrantAll(ctx, subject)
 }
 

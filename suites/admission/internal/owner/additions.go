@@ -1,4 +1,4 @@
-package runner
+package owner
 
 import (
 	"context"
@@ -13,7 +13,9 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -27,9 +29,9 @@ import (
 // label or an annotation whose key is not among them is the owner's.
 type vocabulary string
 
-func newVocabulary(c *format.LoadedCase, vars format.Vars) vocabulary {
+func newVocabulary(c *format.LoadedCase) vocabulary {
 	var lines []string
-	for _, text := range slices.AppendSeq(c.Texts(), maps.Keys(vars.CaseLabels())) {
+	for _, text := range slices.AppendSeq(c.Texts(), maps.Keys(format.Vars{}.CaseLabels())) {
 		lines = append(lines, asWords(text))
 	}
 	return vocabulary(strings.Join(lines, "\n"))
@@ -44,50 +46,40 @@ var betweenWords = regexp.MustCompile(`(~1|[^\pL\pN])+`)
 // asWords returns the words of a text, with a space before and after each one.
 func asWords(text string) string { return betweenWords.ReplaceAllString(" "+text+" ", " ") }
 
-// withoutAdditions returns a response without the labels, annotations and warnings that the
-// cluster's owner has added.
-func (r *run) withoutAdditions(ctx context.Context, expect format.Expect, got *client.Response) *client.Response {
-	if !r.isAmongOthers() {
-		return got
-	}
-	got = withoutWarnings(got, func(warning string) bool { return r.isWarningOfOwner(ctx, expect, warning) })
-	got.Object = r.withoutForeignKeys(got.Object)
-	return got
+func (b builtinCase) WithoutWarnings(ctx context.Context, e runner.Evidence) *client.Response {
+	return withoutWarnings(e.Got, func(warning string) bool { return b.isWarningOfOwner(ctx, e, warning) })
 }
 
-// withoutForeignKeys returns a value without the labels and annotations whose keys do not occur in the case.
-func (r *run) withoutForeignKeys(value any) any {
-	if !r.isAmongOthers() {
-		return value
-	}
+// WithoutKeys returns a value without the labels and annotations whose keys do not occur in the case.
+func (b builtinCase) WithoutKeys(value any, vars format.Vars) any {
 	switch value := value.(type) {
 	case []any:
 		items := make([]any, len(value))
 		for i, item := range value {
-			items[i] = r.withoutForeignKeys(item)
+			items[i] = b.WithoutKeys(item, vars)
 		}
 		return items
 	case edit.Object:
 		fields := maps.Clone(value)
 		for name, field := range value {
-			fields[name] = r.withoutForeignKeys(field)
+			fields[name] = b.WithoutKeys(field, vars)
 		}
 		if metadata, hasMetadata := fields["metadata"].(edit.Object); hasMetadata {
-			r.deleteForeignKeys(metadata, "labels")
-			r.deleteForeignKeys(metadata, "annotations")
+			b.deleteForeignKeys(metadata, vars.Case, "labels")
+			b.deleteForeignKeys(metadata, vars.Case, "annotations")
 		}
 		return fields
 	}
 	return value
 }
 
-func (r *run) deleteForeignKeys(metadata edit.Object, field string) {
+func (b builtinCase) deleteForeignKeys(metadata edit.Object, caseName, field string) {
 	entries, _ := metadata[field].(edit.Object)
 	if len(entries) == 0 {
 		return
 	}
 	maps.DeleteFunc(entries, func(key string, _ any) bool {
-		return !r.vocabulary().has(strings.ReplaceAll(key, r.vars.Case, "${case}"))
+		return !b.vocabulary().has(strings.ReplaceAll(key, caseName, "${case}"))
 	})
 	if len(entries) == 0 {
 		delete(metadata, field)
@@ -96,14 +88,14 @@ func (r *run) deleteForeignKeys(metadata edit.Object, field string) {
 
 // isWarningOfOwner reports whether a rule of the owner can have caused a warning. It is false for
 // each warning that the case itself can cause.
-func (r *run) isWarningOfOwner(ctx context.Context, expect format.Expect, warning string) bool {
-	if r.mayCause(expect, warning) {
+func (b builtinCase) isWarningOfOwner(ctx context.Context, e runner.Evidence, warning string) bool {
+	if b.mayCause(e, warning) {
 		return false
 	}
 	if _, name := cluster.RuleIn(warning); name != "" {
-		return r.runner.listedRule(ctx, warning) != ""
+		return b.listedRule(ctx, warning) != ""
 	}
-	return len(r.runner.listNames(ctx, "webhookconfigurations", "!"+cluster.RunLabel)) > 0
+	return len(b.listNames(ctx, "webhookconfigurations", "!"+cluster.RunLabel)) > 0
 }
 
 // aboutField matches the warnings of API servers about a field, which begin with its path or have it in quotes.
@@ -111,8 +103,8 @@ func (r *run) isWarningOfOwner(ctx context.Context, expect format.Expect, warnin
 var aboutField = regexp.MustCompile(`^(?:\S*\.|\w+ field "(?:[^"]*\.)?)(\w+)`)
 
 // mayCause reports whether a warning may be about a request of the case, or come from its webhooks or policies.
-func (r *run) mayCause(expect format.Expect, warning string) bool {
-	for _, pattern := range expect.Warnings {
+func (b builtinCase) mayCause(e runner.Evidence, warning string) bool {
+	for _, pattern := range e.Expect.Warnings {
 		matches := func(text string, s format.Strictness) bool {
 			failures, _ := compare.Warnings([]string{pattern}, []string{text}, s) // the step reports an error
 			return len(failures) == 0
@@ -122,28 +114,28 @@ func (r *run) mayCause(expect format.Expect, warning string) bool {
 			return true
 		}
 	}
-	if (expect.Warned != "" && strings.Contains(warning, expect.Warned)) || r.vocabulary().has(warning) {
+	if (e.Expect.Warned != "" && strings.Contains(warning, e.Expect.Warned)) || b.vocabulary().has(warning) {
 		return true
 	}
-	if field := aboutField.FindStringSubmatch(warning); field != nil && r.vocabulary().has(field[1]) {
+	if field := aboutField.FindStringSubmatch(warning); field != nil && b.vocabulary().has(field[1]) {
 		return true
 	}
-	names, messages := r.namesAndMessages()
+	names, messages := namesAndMessages(e.Sent)
 	// The name of the namespace contains that of the case, which its rules have too.
-	words := asWords(strings.ReplaceAll(warning, r.vars.Namespace, ""))
+	words := asWords(strings.ReplaceAll(warning, e.Vars.Namespace, ""))
 	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(words, asWords(name)) }) ||
-		slices.ContainsFunc(append(messages, r.warningsOfWebhooks()...), func(own string) bool {
+		slices.ContainsFunc(append(messages, warningsOfWebhooks(e.Transcript)...), func(own string) bool {
 			return isVersionOf(warning, own)
 		})
 }
 
 // namesAndMessages returns the names in the configurations of the case, and the messages of its validations.
-func (r *run) namesAndMessages() (names, messages []string) {
-	for _, a := range r.creations {
-		if a.resource.Group != admissionregistrationv1.GroupName {
+func namesAndMessages(sent []format.Object) (names, messages []string) {
+	for _, o := range sent {
+		if o.Unstructured().GroupVersionKind().Group != admissionregistrationv1.GroupName {
 			continue
 		}
-		object := edit.Object(a.object)
+		object := edit.Object(o)
 		names = append(names, namesIn(object)...)
 		validations, _ := edit.Path{"spec", "validations"}.Get(object).([]any)
 		for _, validation := range validations {
@@ -156,8 +148,8 @@ func (r *run) namesAndMessages() (names, messages []string) {
 }
 
 // warningsOfWebhooks returns the warnings with which the webhooks of the case have answered so far.
-func (r *run) warningsOfWebhooks() (warnings []string) {
-	for _, step := range r.transcript {
+func warningsOfWebhooks(transcript []reports.Step) (warnings []string) {
+	for _, step := range transcript {
 		for _, call := range step.Calls {
 			var review admissionv1.AdmissionReview
 			if json.Unmarshal([]byte(call.Answer), &review) == nil && review.Response != nil {

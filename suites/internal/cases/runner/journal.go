@@ -1,0 +1,128 @@
+package runner
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+)
+
+// journal is what one run of a case has seen so far.
+type journal struct {
+	c          *format.LoadedCase
+	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
+	failures   []reports.Failure
+	retries    []reports.Failure // the errors after which a request was sent again
+	wording    []reports.Failure // the differences that are only in wording
+	leftOut    []string
+	transcript []reports.Step
+	// secretParts are the parts whose requests are about Secrets.
+	secretParts sets.Set[string]
+}
+
+// fail adds failures of the running part.
+func (j *journal) fail(failures ...reports.Failure) {
+	for _, f := range failures {
+		j.failures = append(j.failures, j.failure(f))
+	}
+}
+
+// failure adds the running part and its line in the fixture to a failure.
+func (j *journal) failure(f reports.Failure) reports.Failure {
+	f.Step = j.part
+	path := j.part
+	if f.Path != "" {
+		path += "." + f.Path
+	}
+	if j.c.ID != "" { // Install has no case
+		f.Line = j.c.PositionOf(path).Line
+	}
+	return f
+}
+
+// rejection returns the message with which the server has rejected the request of the failed part, or else the
+// error in which the case has ended, or "".
+func (j *journal) rejection(err error) string {
+	if len(j.failures) == 0 && err != nil {
+		return err.Error()
+	}
+	var status metav1.Status
+	if step := j.lastStep(); step.Code >= http.StatusBadRequest {
+		_ = json.Unmarshal([]byte(step.Answer), &status) // another answer has no message
+	}
+	return status.Message
+}
+
+// lastStep returns the request of the running part, or the zero value.
+func (j *journal) lastStep() reports.Step {
+	if n := len(j.transcript); n > 0 && j.transcript[n-1].Step == j.part {
+		return j.transcript[n-1]
+	}
+	return reports.Step{}
+}
+
+// leaveOut notes what the running part has not done or checked.
+func (j *journal) leaveOut(format string, args ...any) {
+	j.leftOut = append(j.leftOut, j.part+": "+fmt.Sprintf(format, args...))
+}
+
+// addRetry notes the error after which a request is sent again.
+func (j *journal) addRetry(message string) {
+	j.retries = append(j.retries, j.failure(reports.Failure{Message: message}))
+}
+
+// addAction adds something that is not a request to the transcript.
+func (j *journal) addAction(description, body string) {
+	j.transcript = append(j.transcript, reports.Step{Step: j.part, Request: description, Body: body, Code: http.StatusOK})
+}
+
+// dropRequest removes the last request from the transcript, because it is sent again.
+func (j *journal) dropRequest() { j.transcript = j.transcript[:len(j.transcript)-1] }
+
+// addDecisions adds the server's explanations of its decisions to the transcript.
+func (j *journal) addDecisions(server APIServer) {
+	for i, step := range j.transcript {
+		if step.AuditID != "" && !j.secretParts.Has(step.Step) { // the decision on a Secret shows parts of it
+			j.transcript[i].Decision = server.Explain(step.AuditID)
+		}
+	}
+}
+
+// addTo completes the result of a case that has run. err is the error in which it has ended, or nil.
+func (j *journal) addTo(result *reports.Case, err error) {
+	result.Outcome, result.Duration = reports.Pass, time.Since(result.Start)
+	result.LeftOut, result.Retries, result.Wording = j.leftOut, j.retries, j.wording
+	if len(j.failures) == 0 && err == nil {
+		return
+	}
+	result.Outcome, result.Transcript, result.Failures = reports.Fail, j.transcript, slices.Clone(j.failures)
+	if len(j.failures) == 0 {
+		result.Outcome = reports.Error
+	}
+	if err != nil {
+		failure := j.failure(reports.Failure{Message: err.Error()})
+		if crash, isCrash := errors.AsType[*panicError](err); isCrash {
+			failure.Actual = crash.stack
+		}
+		if dead, isDead := errors.AsType[*cluster.DeadError](err); isDead {
+			failure.Actual = dead.Log
+		}
+		result.Failures = append(result.Failures, failure)
+	}
+	var parts []string
+	var lines []int
+	for _, failure := range result.Failures {
+		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
+	}
+	result.Fixture = j.c.Excerpts(parts, lines)
+	j.redact(result)
+}

@@ -1,0 +1,234 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"regexp"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+)
+
+// UserTables runs the cases with which a user tests a webhook, a policy or a CRD. Their requests are like those of
+// kubectl in a cluster: namespaces have their default objects, and pods the volume of a token, which expectations do
+// not see.
+type UserTables struct {
+	*Runner
+	// User sends the requests that name no user. See GrantAll.
+	User *client.User
+	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
+	Tested Tested
+}
+
+// Run runs one case on the server and deletes its objects, even if the case failed or ctx was
+// canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
+// a fault before that, the outcome is reports.Fail, and the last failure is the error.
+func (t *UserTables) Run(ctx context.Context, c *format.LoadedCase) reports.Case {
+	result, canRun := t.begin(ctx, c, "")
+	if !canRun {
+		return result
+	}
+	u := t.newCase(c)
+	defer u.run.close()
+	err := u.run.execute(ctx)
+	if err != nil {
+		err = explainError(ctx, err, t.CheckAlive(ctx))
+	}
+	if t.Tested == nil && (err != nil || len(u.run.journal.failures) > 0) {
+		u.run.journal.addDecisions(t.target)
+	}
+	if !isLost(err) {
+		err = cluster.JoinErrors(err, u.cleanUp(context.WithoutCancel(ctx)))
+	}
+	u.run.addTo(&result, err)
+	if t.Tested != nil && result.Outcome != reports.Pass {
+		redactTexts(t.Tested.Redactor(), &result)
+	}
+	return result
+}
+
+// Install creates manifests that several cases use, and waits until they are in effect. It returns
+// the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
+// the API server rejects.
+func (t *UserTables) Install(ctx context.Context, manifests []*manifest.Object) (paths []string, _ error) {
+	r := t.newCase(&format.LoadedCase{Origin: format.OriginUserTable}).run
+	var rejected []error
+	for _, m := range manifests {
+		r.journal.part, r.journal.failures = m.Position.String(), nil
+		if err := r.create(ctx, m.Object, m); err != nil {
+			return r.left.paths, err
+		}
+		if len(r.journal.failures) > 0 {
+			rejected = append(rejected, Rejection(m, r.journal.failures[0]))
+		}
+	}
+	return r.left.paths, errors.Join(append(rejected, r.waitForEffects(ctx))...)
+}
+
+// userCase is the dialect of one run of a user's case.
+type userCase struct {
+	tables *UserTables
+	run    *run
+	// namespace has the labels and the annotations of the case's namespace.
+	namespace format.Namespace
+	// undoLabels has a patch for the path of each other namespace that has got them.
+	undoLabels map[string]*client.Request
+	isSetUp    bool
+	// answers are those to the last request.
+	answers Answers
+}
+
+func (t *UserTables) newCase(c *format.LoadedCase) *userCase {
+	u := &userCase{tables: t, run: newRun(t.Runner, c), undoLabels: map[string]*client.Request{}}
+	u.run.dialect = u
+	return u
+}
+
+func (u *userCase) beforeSetup(ctx context.Context, namespace format.Namespace) error {
+	u.namespace = namespace
+	return cmp.Or(u.addDefaultObjects(ctx, usedNamespaces(u.run.c, u.run.vars)...), u.labelNamespaces(ctx))
+}
+
+func (u *userCase) afterSetupOf(ctx context.Context, created *action, m *manifest.Object) error {
+	if m != nil && m.IsAdmissionConfiguration() {
+		return nil
+	}
+	if err := u.writeStatus(ctx, created); err != nil || created.object["kind"] != "Namespace" {
+		return err
+	}
+	return u.labelNamespaces(ctx)
+}
+
+// writeStatus writes the status that an object has in the table. API servers ignore it in a create.
+func (u *userCase) writeStatus(ctx context.Context, created *action) error {
+	status, _ := created.object["status"].(map[string]any)
+	if len(status) == 0 || !created.resource.Has("status") {
+		return nil
+	}
+	step := format.Step{Patch: created.object, Subresource: "status", Merge: format.Object{"status": status}}
+	a, err := prepare(ctx, u.tables.client, step, u.run.vars.Namespace)
+	if err != nil {
+		return err
+	}
+	got, err := u.run.send(ctx, a)
+	if err == nil && !got.Succeeded() {
+		u.run.journal.fail(Rejected(nil, got))
+	}
+	return err
+}
+
+func (u *userCase) prepare(ctx context.Context, step format.Step) (*action, error) {
+	u.isSetUp = true
+	if err := cmp.Or(u.labelNamespaces(ctx), u.run.effects.wait(ctx)); err != nil {
+		return nil, err
+	}
+	if u.tables.Tested != nil {
+		u.tables.Tested.WaitForCaches(ctx)
+	}
+	if err := adaptLikeKubectl(ctx, u.tables.client, &step, u.run.vars.Namespace); err != nil {
+		return nil, err
+	}
+	a, err := prepare(ctx, u.tables.client, step, u.run.vars.Namespace)
+	if err == nil && u.hasNamespaceSettings() && !a.resource.IsNamespaced {
+		u.run.journal.leaveOut("the field namespace, because %s are cluster-scoped", a.resource.Resource)
+	}
+	return a, err
+}
+
+// adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without
+// a resourceVersion gets that of the stored object.
+func adaptLikeKubectl(ctx context.Context, c *client.Client, step *format.Step, namespace string) error {
+	const validation = "fieldValidation"
+	if (step.Create != nil || step.Update != nil || step.Patch != nil) && step.Options[validation] == nil {
+		step.Options = maps.Clone(step.Options)
+		if step.Options == nil {
+			step.Options = format.Object{}
+		}
+		step.Options[validation] = metav1.FieldValidationStrict
+	}
+	object := step.Update.Unstructured()
+	if step.Update == nil || object.GetResourceVersion() != "" {
+		return nil
+	}
+	get := format.Step{Get: step.Update, Resource: step.Resource, Namespace: step.Namespace}
+	read, err := prepare(ctx, c, get, namespace)
+	if err != nil {
+		return err
+	}
+	stored, err := c.Do(ctx, read.request)
+	if err != nil || !stored.Succeeded() {
+		return err // without a stored object, the update fails
+	}
+	object = object.DeepCopy()
+	object.SetResourceVersion(stored.Field("metadata", "resourceVersion"))
+	step.Update = object.Object
+	return nil
+}
+
+func (u *userCase) notServed(missing *client.NotServedError) (reports.Failure, bool) {
+	return reports.Failure{
+		Message: missing.Error(),
+		Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
+	}, true
+}
+
+func (u *userCase) afterCreate(ctx context.Context, path string, got *client.Response) error {
+	u.run.left.addExpected(path) // its namespace ends too late: the next case may need the same node port
+	if !cluster.IsNamespace(path) {
+		return nil
+	}
+	return u.addDefaultObjects(ctx, got.Field("metadata", "name"))
+}
+
+func (u *userCase) checkEnvironment(context.Context, format.Expect, *client.Response) error {
+	return nil
+}
+
+func (u *userCase) assertedIn(value any) any { return value }
+
+func (u *userCase) check(
+	_ context.Context, step format.Step, got *client.Response,
+) (_ *client.Response, failures []reports.Failure, err error) {
+	if step.Connect != nil && step.Expect.Error == nil {
+		got = withoutConnectionError(got)
+	}
+	if u.tables.Tested == nil {
+		failures, err = u.run.checkAnswer(step.Expect, got)
+		return got, failures, err
+	}
+	failures, err = u.answers.check(step.Expect, got, u.tables.Strictness)
+	return got, append(failures, u.answers.checkSkipped(step.Expect.Skipped)...), err
+}
+
+// nothingRuns matches the errors of a connect request that has passed admission, but finds no node and no running
+// container. Their codes and reasons are also those of denials.
+var nothingRuns = regexp.MustCompile(`^(pod \S+ does not have a host assigned$|no preferred addresses found;|` +
+	`address not allowed$|no endpoints available for service |error trying to reach service: )`)
+
+// withoutConnectionError returns a successful response for a connect request that only lacks a node or a container.
+func withoutConnectionError(got *client.Response) *client.Response {
+	if got.Succeeded() || !nothingRuns.MatchString(got.Problem()) {
+		return got
+	}
+	allowed := *got
+	allowed.Code, allowed.Object, allowed.Body = http.StatusOK, nil, nil
+	return &allowed
+}
+
+// cleanUp takes back all that the case has done.
+func (u *userCase) cleanUp(ctx context.Context) (err error) {
+	defer recoverAs(&err)
+	if u.tables.Tested != nil {
+		err = u.tables.Tested.Undo(ctx)
+	}
+	err = cluster.JoinErrors(err, u.run.cleanUp(ctx))
+	return cluster.JoinErrors(err, u.restoreNamespaces(ctx))
+}
