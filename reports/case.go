@@ -53,12 +53,15 @@ const (
 	// CauseUnstable: the server has given a wrong answer, and then passed the case. Reason, Failures and
 	// Transcript have the wrong answer.
 	CauseUnstable NotRunCause = "unstable"
-	// CauseShortWaits is like CauseUnstable, but only the later runs have waited for all API servers.
+	// CauseShortWaits is like CauseUnstable, but only the later runs had long waits.
 	CauseShortWaits NotRunCause = "short-waits"
-	// CauseUnconfirmed is like CauseUnstable, but the run lost the cluster before it could repeat the case.
+	// CauseUnconfirmed is like CauseUnstable, but the run lost the cluster or was interrupted before
+	// it could repeat the case.
 	CauseUnconfirmed NotRunCause = "unconfirmed"
 	// CauseKind: the target does not serve a built-in kind that the case needs.
 	CauseKind NotRunCause = "kind"
+	// CauseUsers: the case has a user, and the server does not let such users in.
+	CauseUsers NotRunCause = "users"
 	// CauseRoute: the case is about a URL or a Service, and the cluster cannot call the suite in this way.
 	CauseRoute NotRunCause = "route"
 	// CauseDeselected: the selection excludes the case.
@@ -72,7 +75,7 @@ const (
 // Values returns the closed list of causes.
 func (NotRunCause) Values() []string {
 	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseUnstable),
-		string(CauseShortWaits), string(CauseUnconfirmed), string(CauseKind), string(CauseRoute),
+		string(CauseShortWaits), string(CauseUnconfirmed), string(CauseKind), string(CauseUsers), string(CauseRoute),
 		string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
 }
 

@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -235,7 +236,10 @@ type excuse struct {
 
 func excuses() []excuse {
 	return []excuse{
-		{cause: CauseKind, remedy: "Enable these APIs, or accept the gap in a baseline."},
+		{cause: CauseKind, remedy: "If the server should have these APIs, enable them. If not, accept the gap in a " +
+			"baseline."},
+		{cause: CauseUsers, remedy: "Give the group system:authenticated the right to reach this server. The cases " +
+			"impersonate users in this group, and give them all other rights with ClusterRoles."},
 		{cause: CauseRoute, remedy: "With --enable-aggregator-routing, Services need a --webhook-address that is " +
 			"not loopback. If the cluster reaches webhooks only by URL or only through Services, accept the " +
 			"gap in a baseline."},
@@ -247,10 +251,11 @@ func excuses() []excuse {
 		},
 		{
 			cause: CauseShortWaits, reason: "the server is unstable: it passed only with long waits, after: ",
-			remedy: "If the cluster has several API servers, add --long-waits. If not, the server is sometimes wrong.",
+			remedy: "Add --long-waits if the cluster has several API servers, or applies changes late. Fewer --procs " +
+				"help a busy server. If neither helps, the server is sometimes wrong.",
 		},
 		{
-			cause: CauseUnconfirmed, reason: "the run lost the cluster before it could confirm a wrong answer: ",
+			cause: CauseUnconfirmed, reason: "the run ended before it could confirm a wrong answer: ",
 			remedy: "Run these cases again.",
 		},
 	}
@@ -260,7 +265,7 @@ func excuses() []excuse {
 func (e excuse) keyOf(c Case) string { return newKey(GapRule(), string(e.cause)+" "+c.ID) }
 
 // addExcusedCases adds a gap for each excused case. Those with the same cause have the same reason, so that people
-// see one gap.
+// see one gap. It begins with what costs the most cases.
 func (r *Result) addExcusedCases() {
 	const maxReasons = 3
 	notChecked := sets.New[string]()
@@ -271,15 +276,18 @@ func (r *Result) addExcusedCases() {
 	}
 	for _, e := range excuses() {
 		cases := slices.DeleteFunc(slices.Clone(r.Cases), func(c Case) bool { return c.Cause != e.cause })
-		reasons := sets.New[string]()
+		counts := map[string]int{} // by reason
 		for _, c := range cases {
 			if c.IsUnstable() {
-				reasons.Insert(c.ID + " (" + c.Reason + ")")
+				counts[c.ID+" ("+c.Reason+")"]++
 			} else {
-				reasons.Insert(c.Reason)
+				counts[c.Reason]++
 			}
 		}
-		reason := fmt.Sprintf("for %s, %s%s", Count(len(cases), KindCase), e.reason, Some(sets.List(reasons), maxReasons))
+		reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+			return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
+		})
+		reason := fmt.Sprintf("for %s, %s%s", Count(len(cases), KindCase), e.reason, Some(reasons, maxReasons))
 		for _, c := range cases {
 			gap := Gap{Key: e.keyOf(c), Reason: reason, Remedy: e.remedy}
 			for _, id := range c.Behaviors {

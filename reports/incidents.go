@@ -1,6 +1,10 @@
 package reports
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
 
 // Incident is something that happened during a conformance run, and that the suite has overcome.
 type Incident struct {
@@ -8,9 +12,11 @@ type Incident struct {
 	Kind IncidentKind
 	// Detail names the request, or the error.
 	Detail string
+	// Case is the id of the case that has sent the request of a Panic, or "".
+	Case string
 }
 
-// IncidentKind is the id of the rule whose note counts some incidents.
+// IncidentKind is the id of the rule that counts some incidents.
 type IncidentKind string
 
 const (
@@ -20,9 +26,12 @@ const (
 	Resent IncidentKind = "server.resent"
 	// LostUpdate means that a probe has repeated a write that had no effect.
 	LostUpdate IncidentKind = "server.lost-update"
+	// Panic means that the server has answered a request with a panic.
+	Panic IncidentKind = "server.panic"
 )
 
-// AddIncidents adds a note for each kind of incident, with their number and the first of them.
+// AddIncidents adds a note for each kind of incident, with their number and the first of them. Call it
+// after AddCases.
 func (r *Result) AddIncidents(incidents []Incident) {
 	details := map[string][]string{}
 	for _, incident := range incidents {
@@ -36,6 +45,28 @@ func (r *Result) AddIncidents(incidents []Incident) {
 	note(outageRule(), "the run waited %s until the cluster was ready; first after: %s", "time")
 	note(resentRule(), "the suite sent %s of its own again; first: %s", "request")
 	note(lostUpdateRule(), "probes repeated %s that had no effect in time; first for %s", "write")
+	r.addPanics(incidents)
+}
+
+// addPanics adds a warning for each case that has met a panic and has not failed, and one for the suite's own requests.
+func (r *Result) addPanics(incidents []Incident) {
+	byCase := map[string][]string{}
+	for _, incident := range incidents {
+		if incident.Kind == Panic {
+			byCase[incident.Case] = append(byCase[incident.Case], incident.Detail)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byCase)) {
+		c, all := r.Case(id), byCase[id]
+		if c != nil && (c.Outcome == Fail || c.Outcome == KnownFault) {
+			continue
+		}
+		f := Finding{Key: id, Message: fmt.Sprintf("the server panicked %s; first: %s", Count(len(all), "time"), all[0])}
+		if c != nil {
+			f.Item, f.Position = c.Item(), c.Item().Position
+		}
+		r.Add(panicRule(), f)
+	}
 }
 
 // AddUndeletable adds a note for each object that the run has left in an existing cluster.

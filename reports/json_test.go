@@ -78,7 +78,7 @@ func TestReadJSONRejects(t *testing.T) {
 		"an unknown outcome": {`"outcome": "pass"`, `"outcome": "flaky"`,
 			`cases[0].outcome: "flaky" is not supported: use one of ["pass" "fail" "known-fault" "optional" "not-run" "error"]`},
 		"an unknown cause": {`"cause": "target"`, `"cause": "moon"`,
-			`cases[2].cause: "moon" is not supported: use one of ["version" "target" "cluster-rule" "unstable" "short-waits" "unconfirmed" "kind" "route" "deselected" "manifest" "interrupted"]`},
+			`cases[2].cause: "moon" is not supported: use one of ["version" "target" "cluster-rule" "unstable" "short-waits" "unconfirmed" "kind" "users" "route" "deselected" "manifest" "interrupted"]`},
 		"an unknown level": {`"level": "failure"`, `"level": "fatal"`,
 			`findings[0].level: "fatal" is not supported: use one of ["failure" "warning" "note"]`},
 		"a mended verdict":     {`"verdict": "not conformant"`, `"verdict": "conformant"`, "but the result gives"},

@@ -260,6 +260,8 @@ type ClusterInfo struct {
 	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
 	// PodDenial is the error for a plain pod in a namespace of the run. It is empty if the pod is admitted.
 	PodDenial string `json:"podDenial,omitempty"`
+	// UserDenial is the error for an impersonated user who has a role. It is empty if such a user gets in.
+	UserDenial string `json:"userDenial,omitempty"`
 	// Undeletable has one object of each kind that the run may create, but not delete.
 	Undeletable []Undeletable `json:"undeletable,omitempty"`
 }

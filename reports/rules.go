@@ -4,7 +4,7 @@ package reports
 func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), unstableRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
-		probeRule(), outageRule(), resentRule(), lostUpdateRule(), undeletableRule(),
+		probeRule(), outageRule(), resentRule(), lostUpdateRule(), panicRule(), undeletableRule(),
 		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
@@ -111,6 +111,15 @@ func lostUpdateRule() Rule {
 		Statement: "An update of the suite's own webhook configuration takes effect within two seconds.",
 		Effect: "The server is slow, or has lost the update. kube-apiserver has such a race. It was seen only when " +
 			"several configurations changed at once, and the informer's resync repairs it within ten minutes.",
+	}
+}
+
+func panicRule() Rule {
+	return Rule{
+		ID: string(Panic), Level: LevelWarning, Source: suiteSource,
+		Statement: "The API server does not panic, also for a request that fails no case.",
+		Effect:    "A client gets the error 500 for a valid request.",
+		Change:    "Look for the stack trace in the log of the API server.",
 	}
 }
 

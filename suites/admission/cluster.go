@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
@@ -117,9 +116,6 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 		return err
 	}
 	leftovers, listErr := cluster.FindLeftovers(ctx, existing.Config, "")
-	if apierrors.IsForbidden(listErr) {
-		listErr = fmt.Errorf("the cleanup needs the role cluster-admin: %w", listErr)
-	}
 	terminating, err := cluster.TerminatingNamespaces(ctx, existing.Config)
 	listErr = cmp.Or(listErr, err)
 	stuck := showTerminating(terminating, out)

@@ -66,9 +66,7 @@ func rejecting(code int, matches func(*http.Request) bool) middleware {
 			next.ServeHTTP(w, r)
 			return
 		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(code)
-		fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": %d, "message": "no"}`, code)
+		respond(w, code, "no")
 	}
 }
 
@@ -107,4 +105,10 @@ func replaceIn(answer *httptest.ResponseRecorder, from, to string) {
 
 func isCreateOfConfigMap(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/configmaps")
+}
+
+func respond(w http.ResponseWriter, code int, message string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": %d, "message": %q}`, code, message)
 }

@@ -77,7 +77,7 @@ func TestLaggingServer(t *testing.T) {
 				t.Errorf("the runs use %q, want %d connections", connections, test.connections)
 			}
 			if test.verdict != reports.VerdictNotConformant {
-				expectTexts(t, "the output", got.stdout, "only with long waits", "add --long-waits", "succeeded with code 200")
+				expectTexts(t, "the output", got.stdout, "only with long waits", "Add --long-waits", "succeeded with code 200")
 				expectTexts(t, "junit.xml", readFile(t, got.out, "junit.xml"), "<flakyFailure", "succeeded with code 200")
 			}
 		})

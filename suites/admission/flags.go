@@ -51,7 +51,7 @@ func NewFlags(set *pflag.FlagSet) *Flags {
 	set.BoolVar(&o.Exact, "exact", false,
 		"also require the wording, the optional behaviors and the known faults of kube-apiserver")
 	set.BoolVar(&o.LongWaits, "long-waits", false,
-		"for a cluster with several API servers: wait seconds after each change, until all of them have it")
+		"for a cluster that has several API servers or applies changes late: wait seconds after each change")
 	set.IntVar(&o.Procs, "procs", 0,
 		"the number of cases that run at the same time; 0 chooses a number for the target and the machine")
 	return f

@@ -2,15 +2,14 @@ package admission
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // This file decides when a case runs again, and what excuses it. A wrong answer that a run has seen ends as
@@ -19,6 +18,8 @@ import (
 const (
 	// passesAfterFailure is how often a case must pass after a wrong answer to count as unstable, not as failed.
 	passesAfterFailure = 3
+	// A case ends after maxOutages runs with an outage, or after maxOthers other runs that are void or doubtful.
+	maxOutages, maxOthers = 3, 2
 	// maxConfirmed is the number of repeated failures after which a server is known to be broken.
 	maxConfirmed = 100
 )
@@ -37,129 +38,164 @@ type conditions struct {
 
 // runCase runs a case until its outcome is known. The error says why no other case can run either.
 func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.Case, fatal error) {
-	known := s.conditions
-	known.confirmed = int(s.confirmed.Load())
-	var runs []runner.Observation
-	observe := func(waitsLong bool) runner.Observation {
+	h := history{c: c, known: s.conditions}
+	h.known.confirmed = int(s.confirmed.Load())
+	for {
 		r, stop := s.runners[c], func() {}
-		if waitsLong {
+		if h.known.hasLongWaits || len(h.runs) > 0 {
 			r, stop = r.WithLongWaits()
 		}
-		defer stop()
-		return runner.Observe(ctx, r, c, s.ownerOf(c), runs...)
-	}
-	for {
-		last := observe(known.hasLongWaits || len(runs) > 0)
-		if last.Outcome == reports.Error || last.IsCutOff {
+		run := runner.Observe(ctx, r, c, s.ownerOf(c))
+		stop()
+		if run.Outcome == reports.Error || run.Outcome == reports.Fail {
 			fatal = s.runners[c].CheckAlive(ctx)
 		}
-		last.IsLast = last.IsLast || fatal != nil || ctx.Err() != nil
-		runs = append(runs, last)
-		if mustRunAgain(c, runs, known) {
+		h.runs, h.isCutOff = append(h.runs, run), fatal != nil || ctx.Err() != nil
+		result, isFinal := h.outcome()
+		if !isFinal {
 			continue
 		}
-		result := outcomeOf(c, runs, known)
-		if result.Outcome == reports.Fail && len(runs) > 1 {
+		if result.Outcome == reports.Fail && len(h.runs) > 1 {
 			s.confirmed.Add(1)
 		}
 		return result, fatal
 	}
 }
 
-// mustRunAgain reports whether the runs of a case do not show its outcome yet.
-func mustRunAgain(c *format.LoadedCase, runs []runner.Observation, known conditions) bool {
-	earlier, last := split(runs)
-	result := excuse(c, last, known)
-	wasWrong := len(earlier) > 0
+// history has the runs of a case so far.
+type history struct {
+	c     *format.LoadedCase
+	known conditions
+	runs  []runner.Observation
+	// isCutOff means that the suite was interrupted, or has lost the server or its rights.
+	isCutOff bool
+}
+
+// value is what one run says about the server.
+type value int
+
+const (
+	void     value = iota // nothing
+	right                 // it has the behavior
+	wrong                 // it lacks the behavior, or has crashed
+	doubtful              // something has gone wrong, but that may not be its fault
+)
+
+func (h history) valueOf(run runner.Observation) value {
 	switch {
-	case last.IsLast:
-		return false
-	case isRight(result):
-		return wasWrong && len(earlier) < passesAfterFailure
-	case result.Outcome == reports.NotRun && !wasWrong:
-		return false
-	case hasNoAnswer(last): // a case gets one more run for that
-		return !slices.ContainsFunc(runs[:len(runs)-1], hasNoAnswer)
-	case wasWrong:
-		return false
-	case last.Ending == runner.Mismatch && !last.HasSeenOutage:
-		return known.mayLag() && known.confirmed < maxConfirmed
-	default: // a 500, a reset stream, another error, or the answer of a server that was not ready
-		return true
+	case run.Outcome == reports.NotRun, run.Ending == runner.NoAnswer:
+		return void
+	case run.Ending == runner.Passed:
+		return right
+	case run.Ending == runner.Dropped && h.dropsAt(run.Failures[0].Step) == 1:
+		return void
+	case run.Ending == runner.OtherError:
+		return doubtful
+	case run.HasSeenOutage && run.ErrorCode != 0: // a server that starts or stops also answers 403 and 404
+		return doubtful
 	}
+	return wrong
 }
 
-// outcomeOf returns the result of a case from all its runs. Each branch names what was seen.
-func outcomeOf(c *format.LoadedCase, runs []runner.Observation, known conditions) reports.Case {
-	earlier, last := split(runs)
-	result := excuse(c, last, known)
-	wasWrong := len(earlier) > 0
+// dropsAt counts the runs in which the server has dropped the request of a step.
+func (h history) dropsAt(step string) (count int) {
+	for _, run := range h.runs {
+		if run.Ending == runner.Dropped && run.Failures[0].Step == step {
+			count++
+		}
+	}
+	return count
+}
+
+// tally is the summary of some runs.
+type tally struct {
+	// wrong has the indexes of the wrong runs, and suspect also those of the doubtful ones.
+	wrong, suspect []int
+	// right counts the right runs, and rightSince those after the last suspect one.
+	right, rightSince int
+	// isExcused means that each suspect run has an excuse. Otherwise, those that have one count as right.
+	isExcused bool
+}
+
+func (h history) tally() (t tally) {
+	hasExcuse := func(run runner.Observation) bool {
+		return h.valueOf(run) == wrong && h.excuse(run).Outcome != reports.Fail
+	}
+	t.isExcused = !slices.ContainsFunc(h.runs, func(run runner.Observation) bool {
+		return (h.valueOf(run) == wrong || h.valueOf(run) == doubtful) && !hasExcuse(run)
+	})
+	for i, run := range h.runs {
+		switch v := h.valueOf(run); {
+		case v == right, hasExcuse(run) && !t.isExcused:
+			t.right, t.rightSince = t.right+1, t.rightSince+1
+		case v == wrong:
+			t.wrong, t.suspect, t.rightSince = append(t.wrong, i), append(t.suspect, i), 0
+		case v == doubtful:
+			t.suspect, t.rightSince = append(t.suspect, i), 0
+		}
+	}
+	return t
+}
+
+// outcome returns the result of the case, unless it must run again. The first row that fits decides.
+func (h history) outcome() (_ reports.Case, isFinal bool) {
+	t, last, isOver := h.tally(), len(h.runs)-1, h.isOver()
+	needsRecurrence := t.isExcused && h.known.mayLag()
+	answered := slices.IndexFunc(t.suspect, func(i int) bool { return h.runs[i].Outcome == reports.Fail })
 	switch {
-	case !wasWrong && result.Outcome == reports.NotRun: // nothing that the server is to blame for
-		return withRetries(result, runs)
-	case wasWrong && isRight(result): // a wrong answer, and then only right ones
-		return unstable(earlier[0], known)
-	case isBroken(runs): // twice an error that the server has caused
-		return excuse(c, asFailure(last), known)
-	case wasWrong && result.Outcome == reports.Fail: // two wrong answers
-		return withAdvice(c, result, known)
-	case wasWrong && last.IsCutOff: // a wrong answer, and the repetition has lost the cluster
-		return asGap(earlier[0], reports.CauseUnconfirmed)
-	case result.Outcome == reports.Fail && last.IsCutOff: // the same, before the repetition
-		return asGap(last, reports.CauseUnconfirmed)
-	case len(earlier) > 1 && hasNoAnswer(last): // a wrong answer, right ones, and then none
-		return unstable(earlier[0], known)
-	case wasWrong: // a wrong answer, and then an error or an excuse, which takes nothing back
-		return withAdvice(c, earlier[0].Case, known)
-	case result.Outcome == reports.Pass && known.requiresFault(c): // no sign of a known fault
-		return withRetries(withoutFault(c, result), runs)
-	default: // at most one answer
-		return withRetries(withAdvice(c, result, known), runs)
+	case len(t.wrong) >= 2:
+		return h.failure(t.wrong[len(t.wrong)-1]), true
+	case len(t.wrong) == 1 && h.known.isCertain(h.runs[t.wrong[0]]) && !needsRecurrence:
+		return h.failure(t.wrong[0]), true
+	case len(t.suspect) > 0 && (t.rightSince >= passesAfterFailure || (t.rightSince > 0 && isOver)):
+		return h.unstable(h.runs[t.suspect[0]]), true
+	case len(t.suspect) == 0 && t.right > 0:
+		return h.pass(last), true
+	case !isOver:
+		return reports.Case{}, false
+	case answered >= 0 && h.isCutOff:
+		return asGap(h.runs[t.suspect[answered]], reports.CauseUnconfirmed), true
+	case len(t.wrong) == 1 && h.runs[t.wrong[0]].Outcome == reports.Fail && t.right == 0 && !needsRecurrence:
+		// The server has answered. One reset stream could be the fault of the network.
+		return h.failure(t.wrong[0]), true
 	}
+	return h.undecided(), true
 }
 
-// split returns the last run, and the earlier ones that got an answer. The first of these was wrong,
-// or the case would not have run again. The others were right.
-func split(runs []runner.Observation) (earlier []runner.Observation, last runner.Observation) {
-	return slices.DeleteFunc(slices.Clone(runs[:len(runs)-1]), hasNoAnswer), runs[len(runs)-1]
-}
-
-// isRight reports whether a run has passed, or has only a mismatch that a server may have.
-func isRight(result reports.Case) bool {
-	return result.Outcome.IsExecuted() && result.Outcome != reports.Fail
-}
-
-// withRetries adds the first run, which got no answer, to the result of the second one.
-func withRetries(result reports.Case, runs []runner.Observation) reports.Case {
-	if len(runs) > 1 {
-		result.Retries = slices.Concat(runs[0].Retries, runs[0].Failures, result.Retries)
+// isOver reports whether the case cannot run again, or has had enough runs that confirm nothing.
+func (h history) isOver() bool {
+	outages, others := 0, map[value]int{}
+	for _, run := range h.runs {
+		if run.HasSeenOutage {
+			outages++
+		} else {
+			others[h.valueOf(run)]++
+		}
 	}
-	return result
+	last := h.runs[len(h.runs)-1]
+	cannotRun := h.isCutOff || last.IsLast || last.Outcome == reports.NotRun
+	return cannotRun || outages >= maxOutages || others[void] >= maxOthers || others[doubtful] >= maxOthers
 }
 
-// withoutFault fails a case that has passed although it must show its known fault.
-func withoutFault(c *format.LoadedCase, result reports.Case) reports.Case {
-	result.Outcome = reports.Fail
-	result.Failures = []reports.Failure{{
-		Message: "the case passes, but behaviors.yaml says that this server has the known fault " + c.Fault.ID,
-		Advice:  "correct behaviors.yaml, or run the suite without --exact",
-	}}
-	return result
+// isCertain reports whether a wrong run needs no repetition.
+func (known conditions) isCertain(run runner.Observation) bool {
+	isDecision := run.Ending == runner.Mismatch && run.ErrorCode < http.StatusInternalServerError
+	return isDecision && !run.HasSeenOutage && (!known.mayLag() || known.confirmed >= maxConfirmed)
 }
 
-// excuse returns the result of one run, with the outcome that its evidence allows.
-func excuse(c *format.LoadedCase, run runner.Observation, known conditions) reports.Case {
+// mayLag reports whether a request may reach an API server on which a change is not in effect yet.
+func (known conditions) mayLag() bool { return known.isCluster && !known.hasLongWaits }
+
+// excuse returns the result of a wrong run, with the outcome that its evidence allows.
+func (h history) excuse(run runner.Observation) reports.Case {
 	result := run.Case
-	isCrash := run.Err != nil || run.Ending == runner.InternalError
 	switch {
-	case run.Owner != "":
-		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseClusterRule, run.Owner
-		result.Failures, result.Transcript, result.Fixture = nil, nil, nil
-	case run.Outcome != reports.Fail, len(run.Missing) > 0:
-	case showsFault(c, run) && known.target.Excuses(*c.Fault):
-		result.Outcome, result.Reason = reports.KnownFault, "known fault "+c.Fault.ID
-	case c.IsOptional() && !known.isExact && !isCrash:
+	case showsFault(h.c, run) && h.known.target.Excuses(*h.c.Fault):
+		result.Outcome, result.Reason = reports.KnownFault, "known fault "+h.c.Fault.ID
+	case h.c.IsOptional() && !h.known.isExact && run.Ending == runner.Mismatch && !run.IsLast:
 		result.Outcome, result.Reason = reports.Optional, "the behavior is optional"
+	default:
+		result.Outcome = reports.Fail
 	}
 	return result
 }
@@ -168,66 +204,63 @@ func excuse(c *format.LoadedCase, run runner.Observation, known conditions) repo
 // occurred before the request, as for a kind that is not served.
 func showsFault(c *format.LoadedCase, run runner.Observation) bool {
 	return !slices.ContainsFunc(run.Failures, func(f reports.Failure) bool {
-		isBeforeRequest := run.Ending == runner.Mismatch && f.Path == ""
+		isBeforeRequest := run.Ending == runner.Mismatch && run.ErrorCode < http.StatusInternalServerError && f.Path == ""
 		return isBeforeRequest || !c.ShowsFault(strings.TrimSuffix(f.Step+"."+f.Path, "."))
 	})
 }
 
-func hasNoAnswer(run runner.Observation) bool { return run.Ending == runner.NoAnswer }
-
-// requiresFault reports whether a case must show its known fault.
-func (known conditions) requiresFault(c *format.LoadedCase) bool {
-	return known.isExact && c.Fault != nil && known.target.Affects(*c.Fault)
+// failure returns the result of the wrong run at an index, which is confirmed.
+func (h history) failure(index int) reports.Case {
+	return h.withRetries(withAdvice(h.c, h.excuse(h.runs[index]), h.known), index)
 }
 
-// mayLag reports whether a request may reach an API server on which a change is not in effect yet.
-func (known conditions) mayLag() bool { return known.isCluster && !known.hasLongWaits }
-
-// isBroken reports whether two runs have ended in an error that is the fault of the server, not of the network.
-func isBroken(runs []runner.Observation) bool {
-	isAbortedByServer := func(o runner.Observation) bool {
-		return o.Control == runner.ControlAnswered || (o.Ending == runner.Reset && o.Control != runner.ControlFailed)
+// pass returns the result of the right run at an index. With --exact, a case must show its known fault.
+func (h history) pass(index int) reports.Case {
+	result := h.withRetries(h.runs[index].Case, index)
+	if fault := h.c.Fault; h.known.isExact && fault != nil && h.known.target.Affects(*fault) {
+		result.Outcome = reports.Fail
+		result.Failures = []reports.Failure{{
+			Message: "the case passes, but behaviors.yaml says that this server has the known fault " + fault.ID,
+			Advice:  "correct behaviors.yaml, or run the suite without --exact",
+		}}
 	}
-	hasNoEffect := func(o runner.Observation) bool { return errors.Is(o.Err, cluster.ErrNoEffect) && !o.HasSeenOutage }
-	return recurs(runs, isAbortedByServer) || recurs(runs, hasNoEffect)
+	return result
 }
 
-// recurs reports whether the last run and an earlier one have a property.
-func recurs(runs []runner.Observation, has func(runner.Observation) bool) bool {
-	last := len(runs) - 1
-	return has(runs[last]) && slices.ContainsFunc(runs[:last], has)
-}
-
-// asFailure turns the error of a broken server into a failure.
-func asFailure(run runner.Observation) runner.Observation {
-	run.Outcome, run.Failures = reports.Fail, slices.Clone(run.Failures)
-	first := &run.Failures[0]
-	switch {
-	case errors.Is(run.Err, cluster.ErrNoEffect):
-		first.Cause = cluster.ErrNoEffect.Error()
-		return run
-	case run.Control == runner.ControlAnswered:
-		first.Cause = "the API server aborts a request that it answers without the case's configurations"
-	default:
-		first.Cause = "the API server resets the stream of a request again"
+// undecided returns an error or a gap, with all that the runs have seen.
+func (h history) undecided() reports.Case {
+	result := h.runs[len(h.runs)-1].Case
+	if result.Outcome != reports.NotRun {
+		result.Outcome = reports.Error
 	}
-	first.Message = first.Cause + ": " + first.Message
-	return run
-}
-
-// unstable returns the result of a case that has passed after a wrong answer.
-func unstable(wrong runner.Observation, known conditions) reports.Case {
-	mayBeLate := wrong.Ending == runner.Mismatch || wrong.Ending == runner.CallFailure
-	if mayBeLate && known.mayLag() && wrong.HasWaited && !wrong.HasSeenOutage {
-		return asGap(wrong, reports.CauseShortWaits)
+	for _, earlier := range slices.Backward(h.runs[:len(h.runs)-1]) {
+		result.Retries = slices.Concat(earlier.Retries, earlier.Failures, result.Retries)
 	}
-	return asGap(wrong, reports.CauseUnstable)
+	return result
 }
 
-// asGap returns a result whose evidence is a wrong answer.
-func asGap(wrong runner.Observation, cause reports.NotRunCause) reports.Case {
-	result := wrong.Case
-	result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, wrong.Failures[0].String()
+// withRetries adds the void runs before an index to a result.
+func (h history) withRetries(result reports.Case, index int) reports.Case {
+	for _, earlier := range slices.Backward(h.runs[:index]) {
+		if h.valueOf(earlier) == void {
+			result.Retries = slices.Concat(earlier.Retries, earlier.Failures, result.Retries)
+		}
+	}
+	return result
+}
+
+// unstable returns the result of a case that has passed after a suspect run.
+func (h history) unstable(first runner.Observation) reports.Case {
+	if first.Ending == runner.Mismatch && h.known.mayLag() && first.HasWaited && !first.HasSeenOutage {
+		return asGap(first, reports.CauseShortWaits)
+	}
+	return asGap(first, reports.CauseUnstable)
+}
+
+// asGap returns a result whose evidence is a suspect run.
+func asGap(run runner.Observation, cause reports.NotRunCause) reports.Case {
+	result := run.Case
+	result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, run.Failures[0].String()
 	return result
 }
 
@@ -243,7 +276,7 @@ func withAdvice(c *format.LoadedCase, result reports.Case, known conditions) rep
 			"exempt the namespaces with the label %s from it", reports.Some(mutating, maxNames), RunLabel)
 	} else if known.mayLag() && known.confirmed >= maxConfirmed {
 		result.Failures[0].Advice = fmt.Sprintf("after %d failures, cases no longer run again with long waits: "+
-			"if the cluster has several API servers, add --long-waits", maxConfirmed)
+			"if the cluster applies changes late, add --long-waits", maxConfirmed)
 	}
 	return result
 }

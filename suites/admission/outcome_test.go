@@ -11,17 +11,16 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// ended returns a run that has ended at a place, such as steps[1] expect.code.
-func ended(ending runner.Ending, place string) runner.Observation {
+// ended returns a run that has ended at a place, such as steps[1] expect.code. Only a run with a path has a response.
+func ended(ending runner.Ending, code int, place string) runner.Observation {
 	step, path, _ := strings.Cut(place, " ")
-	o := runner.Observation{Ending: ending, HasWaited: true}
+	o := runner.Observation{Ending: ending, ErrorCode: code, HasWaited: true}
 	o.Outcome, o.Failures = reports.Fail, []reports.Failure{{Step: step, Path: path, Message: string(ending)}}
-	if ending == runner.Reset || ending == runner.NoAnswer || ending == runner.OtherError {
-		o.Outcome, o.Err = reports.Error, errors.New(string(ending))
+	if ending != runner.Mismatch && path == "" {
+		o.Outcome = reports.Error
 	}
 	return o
 }
@@ -36,20 +35,22 @@ func TestDecide(t *testing.T) {
 	type runs = []runner.Observation
 	var (
 		pass      = runner.Observation{Case: reports.Case{Outcome: reports.Pass}, Ending: runner.Passed}
-		mismatch  = ended(runner.Mismatch, "steps[1] expect.error")
-		internal  = ended(runner.InternalError, "steps[1] expect")
-		call      = ended(runner.CallFailure, "steps[1] expect")
-		reset     = ended(runner.Reset, "steps[1]")
-		noAnswer  = ended(runner.NoAnswer, "steps[1]")
-		other     = ended(runner.OtherError, "namespace")
-		ofOwner   = with(mismatch, func(o *runner.Observation) { o.Owner = "a policy" })
-		unchecked = with(mismatch, func(o *runner.Observation) { o.IsLast, o.Err = true, reset.Err })
+		mismatch  = ended(runner.Mismatch, 0, "steps[1] expect.error")
+		internal  = ended(runner.Crash, 500, "steps[1] expect")
+		call      = ended(runner.Mismatch, 500, "steps[1] expect")
+		reset     = ended(runner.Crash, 0, "steps[1]") // or a write without effect
+		dropped   = ended(runner.Dropped, 0, "steps[1]")
+		noAnswer  = ended(runner.NoAnswer, 0, "steps[1]")
+		other     = ended(runner.OtherError, 0, "namespace")
+		ofOwner   = runner.Observation{Case: reports.Case{Outcome: reports.NotRun, Cause: reports.CauseClusterRule}}
+		unchecked = with(mismatch, func(o *runner.Observation) { o.IsLast = true })
 		noWait    = with(mismatch, func(o *runner.Observation) { o.HasWaited = false })
-		panicking = with(noAnswer, func(o *runner.Observation) { o.Control = runner.ControlAnswered })
-		ofNetwork = with(reset, func(o *runner.Observation) { o.Control = runner.ControlFailed })
-		noEffect  = with(other, func(o *runner.Observation) { o.Err = cluster.ErrNoEffect })
-		starting  = with(mismatch, func(o *runner.Observation) { o.HasSeenOutage = true })
-		cutOff    = func(o *runner.Observation) { o.IsCutOff, o.IsLast = true, true }
+		inOutage  = func(o *runner.Observation) { o.HasSeenOutage = true }
+		starting  = with(mismatch, inOutage)
+		outage    = with(noAnswer, inOutage)
+		noStorage = with(internal, inOutage)
+		notFound  = with(ended(runner.Mismatch, 404, "steps[1] expect"), inOutage)
+		cutOff    = runner.Observation{} // not a run: after the last one, the suite is interrupted or loses the cluster
 		twice     = with(mismatch, func(o *runner.Observation) {
 			o.Failures = append(o.Failures, reports.Failure{Step: "steps[1]", Path: "expect.stored"})
 		})
@@ -76,21 +77,22 @@ func TestDecide(t *testing.T) {
 	}{
 		{"no answer, then a pass", plain, own, runs{noAnswer, pass}, "pass with a note"},
 		{"  no answer twice", plain, own, runs{noAnswer, noAnswer}, "error with a note"},
-		{"  but only with the configurations", plain, own, runs{panicking, panicking}, "fail"},
+		{"  but only with the configurations", plain, own, runs{dropped, dropped}, "fail"},
+		{"a dropped request, then a pass", plain, own, runs{dropped, pass}, "pass with a note"},
+		{"another step is dropped", plain, own, runs{dropped, ended(runner.Dropped, 0, "steps[0]")}, "error with a note"},
 		{"  then a mismatch", plain, own, runs{noAnswer, mismatch}, "fail with a note"},
 
 		{"a 500, then passes", plain, own, runs{internal, pass, pass, pass}, "not-run unstable"},
 		{"a failed call, then passes", plain, own, runs{call, pass, pass, pass}, "not-run unstable"},
 		{"a reset, then passes", plain, own, runs{reset, pass, pass, pass}, "not-run unstable"},
 		{"another error, then passes", plain, own, runs{other, pass, pass, pass}, "not-run unstable"},
-		{"no effect, then passes", plain, own, runs{noEffect, pass, pass, pass}, "not-run unstable"},
 		{"  a 500 again", plain, own, runs{internal, pass, pass, internal}, "fail"},
 		{"a 500, no answer, then passes", plain, own, runs{internal, noAnswer, pass, pass, pass}, "not-run unstable"},
 		{"a 500, a pass, then no answer", plain, own, runs{internal, pass, noAnswer, noAnswer}, "not-run unstable"},
 		{"  a 500, then never an answer", plain, own, runs{internal, noAnswer, noAnswer}, "fail"},
+		{"  a reset, then never an answer", plain, own, runs{reset, noAnswer, noAnswer}, "error with a note"},
 		{"  a reset again", plain, own, runs{reset, pass, reset}, "fail"},
-		{"  also without the configurations", plain, own, runs{ofNetwork, ofNetwork}, "error"},
-		{"  no effect again", plain, own, runs{noEffect, noEffect}, "fail"},
+		{"  also without the configurations", plain, own, runs{other, other}, "error with a note"},
 
 		{"a mismatch on a cluster, then passes", plain, cluster, runs{mismatch, pass, pass, pass}, "not-run short-waits"},
 		{"the same, with nothing to wait for", plain, cluster, runs{noWait, pass, pass, pass}, "not-run unstable"},
@@ -102,41 +104,61 @@ func TestDecide(t *testing.T) {
 
 		{"a mismatch in an outage, then passes", plain, patient, runs{starting, pass, pass, pass}, "not-run unstable"},
 		{"  also after the outage", plain, patient, runs{starting, mismatch}, "fail"},
+		{"  while /readyz flaps", plain, cluster, runs{starting, starting}, "fail"},
+		{"  and then only outages", plain, cluster, runs{starting, outage, outage}, "fail"},
+		{"two outages", plain, cluster, runs{outage, outage, pass}, "pass with a note"},
+		{"two outages with a 500", plain, cluster, runs{noStorage, noStorage, pass, pass, pass}, "not-run unstable"},
+		{"two outages with a 404", plain, cluster, runs{notFound, notFound, pass, pass, pass}, "not-run unstable"},
+		{"a late answer and two outages", plain, cluster, runs{mismatch, outage, outage, pass, pass, pass},
+			"not-run short-waits"},
+		{"three outages", plain, cluster, runs{noStorage, outage, noStorage}, "error with a note"},
 
-		{"expired credentials", plain, cluster, runs{with(noAnswer, cutOff)}, "error"},
-		{"after a mismatch", plain, cluster, runs{with(mismatch, cutOff)}, "not-run unconfirmed"},
-		{"in its repetition", plain, cluster, runs{mismatch, with(noAnswer, cutOff)}, "not-run unconfirmed"},
-		{"  after the second mismatch", plain, cluster, runs{mismatch, with(mismatch, cutOff)}, "fail"},
+		{"expired credentials, or Ctrl-C", plain, cluster, runs{noAnswer, cutOff}, "error"},
+		{"after a mismatch", plain, cluster, runs{mismatch, cutOff}, "not-run unconfirmed"},
+		{"in its repetition", plain, cluster, runs{mismatch, noAnswer, cutOff}, "not-run unconfirmed"},
+		{"  after the second mismatch", plain, cluster, runs{mismatch, mismatch, cutOff}, "fail"},
 
 		{"a rule of the owner", plain, cluster, runs{ofOwner}, "not-run cluster-rule"},
 		{"  only in the second run", plain, cluster, runs{mismatch, ofOwner}, "fail"},
 
 		{"a known fault", faulty, own, runs{mismatch}, "known-fault"},
+		{"a known fault on a cluster", faulty, cluster, runs{mismatch, mismatch}, "known-fault"},
+		{"  only once", faulty, cluster, runs{mismatch, pass, pass, pass}, "not-run short-waits"},
 		{"a known fault that crashes", crashing, own, runs{reset, reset}, "known-fault"},
 		{"a known fault that the vendor has fixed", faulty, own, runs{pass}, "pass"},
 		{"  in an exact run", faulty, exact, runs{pass}, "fail"},
 		{"  in a release with the fix", faulty, fixed, runs{mismatch}, "fail"},
-		{"  in the setup", faulty, own, runs{ended(runner.Mismatch, "setup[0]")}, "fail"},
-		{"  in another step", faulty, own, runs{ended(runner.Mismatch, "steps[0] expect.error")}, "fail"},
-		{"  in another expectation", faulty, own, runs{ended(runner.Mismatch, "steps[1] expect.calls")}, "fail"},
+		{"  in the setup", faulty, own, runs{ended(runner.Mismatch, 0, "setup[0]")}, "fail"},
+		{"  in another step", faulty, own, runs{ended(runner.Mismatch, 0, "steps[0] expect.error")}, "fail"},
+		{"  in another expectation", faulty, own, runs{ended(runner.Mismatch, 0, "steps[1] expect.calls")}, "fail"},
 		{"  and also in another one", faulty, own, runs{twice}, "fail"},
-		{"  before the request", crashing, own, runs{ended(runner.Mismatch, "steps[1]")}, "fail"},
+		{"  before the request", crashing, own, runs{ended(runner.Mismatch, 0, "steps[1]")}, "fail"},
 		{"  a crash instead", faulty, own, runs{reset, reset}, "fail"},
 
 		{"an optional behavior", optional, own, runs{mismatch}, "optional"},
-		{"an optional behavior and a failed call", optional, own, runs{call}, "optional"},
+		{"an optional behavior and a failed call", optional, own, runs{call, call}, "optional"},
+		{"an optional behavior on a cluster", optional, cluster, runs{mismatch, mismatch}, "optional"},
+		{"  after many failures", optional, broken, runs{mismatch, mismatch}, "optional"},
+		{"  only late", optional, cluster, runs{mismatch, pass, pass, pass}, "not-run short-waits"},
+		{"  not repeated", optional, cluster, runs{mismatch, noAnswer, noAnswer}, "error with a note"},
 		{"  in an exact run", optional, exact, runs{mismatch}, "fail"},
 		{"  a 500", optional, own, runs{internal, internal}, "fail"},
 		{"  a reset after the mismatch", optional, own, runs{unchecked}, "fail"},
 		{"  a reset", optional, own, runs{reset, reset}, "fail"},
 		{"  a 500, then the mismatch", optional, own, runs{internal, mismatch, mismatch, mismatch}, "not-run unstable"},
 	} {
-		for n := 1; n < len(tt.runs); n++ {
-			if !mustRunAgain(tt.c, tt.runs[:n], tt.known) {
-				t.Errorf("%s: the case ends after %d runs, want another run", tt.name, n)
+		h := history{c: tt.c, known: tt.known}
+		var result reports.Case
+		var isFinal bool
+		for i, run := range tt.runs {
+			if h.isCutOff {
+				break
+			} else if isFinal {
+				t.Errorf("%s: the case ends after %d runs, want another run", tt.name, i)
 			}
+			h.runs, h.isCutOff = append(h.runs, run), i+1 < len(tt.runs) && tt.runs[i+1].Outcome == cutOff.Outcome
+			result, isFinal = h.outcome()
 		}
-		result, isFinal := outcomeOf(tt.c, tt.runs, tt.known), !mustRunAgain(tt.c, tt.runs, tt.known)
 		got := strings.TrimSpace(fmt.Sprint(result.Outcome, " ", result.Cause))
 		if len(result.Retries) > 0 {
 			got += " with a note"

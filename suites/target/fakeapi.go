@@ -20,13 +20,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
 // fakeTarget is a fakeapi server in this process.
 type fakeTarget struct {
-	server *fakeapi.Server
-	log    *process.Tail
+	server  *fakeapi.Server
+	monitor *cluster.Monitor
+	log     *process.Tail
 	// removedVersions reports whether the server serves API versions that current Kubernetes versions have
 	// removed.
 	removedVersions bool
@@ -87,8 +89,14 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 		return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), t.removeFiles())
 	}
 	t.server = server
+	if t.monitor, err = cluster.NewMonitor(t.RESTConfig(), options.OnIncident); err != nil {
+		return nil, errors.Join(err, t.Stop())
+	}
 	return t, nil
 }
+
+// Monitor implements runner.Monitored.
+func (t *fakeTarget) Monitor() *cluster.Monitor { return t.monitor }
 
 func (t *fakeTarget) Info() reports.TargetInfo {
 	served := compatibility.DefaultComponentGlobalsRegistry.EffectiveVersionFor(

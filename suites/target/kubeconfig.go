@@ -163,7 +163,10 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 	if found.HasInTreePlugins {
 		t.can.Insert(format.NeedInTreePlugins)
 	}
-	if !t.isShared {
+	if t.isShared {
+		t.info.Cluster.UserDenial = options.Shared.Info.Cluster.UserDenial
+	} else {
+		t.info.Cluster.UserDenial = t.TryUsers(ctx)
 		if t.info.Probes, err = t.TryMechanisms(ctx, options.Mechanisms); err != nil {
 			return err
 		}
@@ -226,7 +229,7 @@ func hasControllers(ctx context.Context, client kubernetes.Interface) (bool, err
 
 func hasLegacyWorkloads(_ context.Context, client kubernetes.Interface) (bool, error) {
 	for _, groupVersion := range []string{"apps/v1beta1", "apps/v1beta2", "extensions/v1beta1"} {
-		if _, err := client.Discovery().ServerResourcesForGroupVersion(groupVersion); err != nil {
+		if isServed, err := serves(client, groupVersion, "deployments"); !isServed {
 			return false, err
 		}
 	}
@@ -234,13 +237,16 @@ func hasLegacyWorkloads(_ context.Context, client kubernetes.Interface) (bool, e
 }
 
 func hasV1beta1Configurations(_ context.Context, client kubernetes.Interface) (bool, error) {
-	list, err := client.Discovery().ServerResourcesForGroupVersion("admissionregistration.k8s.io/v1beta1")
+	return serves(client, "admissionregistration.k8s.io/v1beta1", "validatingwebhookconfigurations")
+}
+
+// serves reports whether discovery lists a resource.
+func serves(client kubernetes.Interface, groupVersion, resource string) (bool, error) {
+	list, err := client.Discovery().ServerResourcesForGroupVersion(groupVersion)
 	if err != nil {
 		return false, err
 	}
-	// Later versions of Kubernetes serve v1beta1 only for policies.
-	return slices.ContainsFunc(list.APIResources,
-		func(r metav1.APIResource) bool { return r.Name == "validatingwebhookconfigurations" }), nil
+	return slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Name == resource }), nil
 }
 
 func (t *clusterTarget) Info() reports.TargetInfo { return t.info }

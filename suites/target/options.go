@@ -41,7 +41,7 @@ type Options struct {
 	// ClusterKinds are the cluster-scoped kinds that the run may create. Kubeconfig tries to delete an object
 	// of each before Open returns; see reports.ClusterInfo.Undeletable.
 	ClusterKinds sets.Set[string]
-	// OnIncident, if not nil, lets Envtest and Kubeconfig send the suite's own requests again, and is called
+	// OnIncident, if not nil, lets the target send the suite's own requests again, and is called
 	// for each incident. It must be safe for concurrent use.
 	OnIncident func(reports.Incident)
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.

@@ -22,7 +22,8 @@ type (
 		AllOthers string
 
 		Anchor, Run, Label, Mark, Heading string
-		Several                           bool // whether the page shows several runs
+		Summary                           string // for the list at the beginning
+		Several                           bool   // whether the page shows several runs
 		Failures                          []failureData
 		Effect, Change                    string
 		Rule, RuleURL                     string
@@ -84,7 +85,7 @@ func problems(r reports.Report, name string, several bool) []problemData {
 			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Rerun: e.Rerun,
 			Saved:  layout.Line(e.Saved.Dir()),
 			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
-			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule),
+			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule), Summary: e.Summary(),
 		}
 		if e.Label == layout.Warning && !e.Fails {
 			p.Mark = "soft"

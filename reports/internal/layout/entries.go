@@ -186,6 +186,18 @@ func (e Entry) Others(limit int) string {
 	return Line(count + ": " + strings.Join(lists, "; "))
 }
 
+// Summary returns one short line about an entry of ByCause. For cases, it begins with their number.
+func (e Entry) Summary() string {
+	const maxLength = 200 // bytes
+	switch {
+	case e.Result == nil:
+		return Cut(Line(e.Heading()+": "+e.Message), maxLength)
+	case len(e.SameCause) == 0:
+		return Cut("1 case: "+e.OneLine(), maxLength)
+	}
+	return Cut(Line(reports.Count(len(e.SameCause)+1, reports.KindCase)+": "+e.Cause), maxLength)
+}
+
 // ByRule splits entries into those with the same label and rule.
 func ByRule(entries []Entry) (groups [][]Entry) {
 	for i, e := range entries {

@@ -17,6 +17,8 @@ import (
 
 // The limits of the text without TextOptions.All.
 const (
+	// maxCauses is the number of causes in the list at the beginning.
+	maxCauses = 30
 	// maxProofs is the number of failures of a rule that get their evidence.
 	maxProofs = 10
 	// maxWarnings is the number of warnings of a rule that are shown. The first one gets its evidence.
@@ -36,6 +38,9 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	}
 	var notes [][]layout.Entry
 	entries := layout.Entries(r)
+	if r.Conformance != nil {
+		p.causes(entries)
+	}
 	if !p.All {
 		entries = layout.ByCause(entries)
 	}
@@ -77,6 +82,24 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 
 // writer writes the parts of a report.
 type writer struct{ *layout.Printer }
+
+// causes lists the causes of several failures, the largest first.
+func (p *writer) causes(entries []layout.Entry) {
+	failures := slices.DeleteFunc(slices.Clone(entries), func(e layout.Entry) bool { return e.Label != layout.Failure })
+	if len(failures) < 2 {
+		return
+	}
+	causes := layout.ByCause(failures)
+	title := fmt.Sprintf("%d failures have %s:", len(failures), reports.Count(len(causes), "cause"))
+	p.Line(p.Paint(layout.SGRBold, title))
+	for _, e := range causes[:min(len(causes), maxCauses)] {
+		p.Lines(2, layout.NewText(layout.Plain, e.Summary()))
+	}
+	if len(causes) > maxCauses {
+		p.Line(fmt.Sprintf("  and %d more", len(causes)-maxCauses))
+	}
+	p.Line("")
+}
 
 func (p *writer) heading(label string, fails bool, text string) {
 	color := layout.SGRYellow

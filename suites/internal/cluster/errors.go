@@ -14,7 +14,6 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // DeadError means that the API server no longer responds.
@@ -51,16 +50,6 @@ var (
 	// work on this server.
 	ErrUnconfirmed = errors.New("the suite waited for a fixed time instead")
 )
-
-// panicMessage matches the answers of an API server that has recovered from a panic. It does not
-// match the panic of a webhook, whose text follows the name of the webhook.
-var panicMessage = regexp.MustCompile(
-	`^(Internal error occurred: )*(This request caused apiserver to panic|(panic|runtime error|\S+ has panicked): )`)
-
-// IsPanic reports whether a response says that the API server has panicked. No step can expect that.
-func IsPanic(got *client.Response) bool {
-	return got.Code >= http.StatusInternalServerError && panicMessage.MatchString(got.Problem())
-}
 
 // IsClosed reports whether the server has closed the connection.
 func IsClosed(err error) bool {

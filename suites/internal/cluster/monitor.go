@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +11,12 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 const (
@@ -30,7 +33,9 @@ var (
 	ErrOutage = errors.New("the API server was not ready for some time")
 	// ErrRenewed means that a request got 401, and that the run has valid credentials again.
 	ErrRenewed = errors.New("the credentials had expired, and are renewed")
-	// ErrLoggedOut means that the cluster rejects the credentials of the run.
+	// errBriefRejection means that a request and its control request got 401 or 403, but the next one did not.
+	errBriefRejection = errors.New("the cluster has rejected the credentials of the run for a moment")
+	// ErrLoggedOut means that the cluster rejects the credentials of the run, or that their user has lost its rights.
 	ErrLoggedOut = errors.New("the cluster does not accept the credentials of the run: log in again, and " +
 		"run gatehouse conformance cleanup")
 )
@@ -58,11 +63,12 @@ type Monitor struct {
 // NewMonitor returns a Monitor for a server that the suite has started. If onIncident is nil, nobody
 // would learn of a repeated request, so the Monitor repeats none.
 func NewMonitor(config *rest.Config, onIncident func(reports.Incident)) (*Monitor, error) {
-	c, err := client.New(config)
-	if err != nil {
+	m := &Monitor{onIncident: onIncident, readyPath: "/version"}
+	var err error
+	if m.client, err = client.New(m.countingPanics(config)); err != nil {
 		return nil, err
 	}
-	return &Monitor{client: c, onIncident: onIncident, readyPath: "/version"}, nil
+	return m, nil
 }
 
 // NewClusterMonitor is like NewMonitor, for an existing cluster. readyPath is from [FindReadyPath].
@@ -113,10 +119,17 @@ func (m *Monitor) get(ctx context.Context, path string) *client.Response {
 
 // Report passes an incident on.
 func (m *Monitor) Report(kind reports.IncidentKind, detail string) {
+	m.report(reports.Incident{Kind: kind, Detail: detail})
+}
+
+func (m *Monitor) report(incident reports.Incident) {
 	if m.onIncident != nil {
-		m.onIncident(reports.Incident{Kind: kind, Detail: detail})
+		m.onIncident(incident)
 	}
 }
+
+// IsExistingCluster reports whether the Monitor is from NewClusterMonitor.
+func (m *Monitor) IsExistingCluster() bool { return m.isCluster }
 
 // Err returns why the run has lost an existing cluster for good, or nil.
 func (m *Monitor) Err() error {
@@ -212,7 +225,35 @@ func (m *Monitor) checkCredentials(ctx context.Context, authorization string) er
 	} else if m.client.Send(ctx, control).Code == http.StatusUnauthorized { // only the new token works
 		return ErrRenewed
 	}
-	return m.Err()
+	return cmp.Or(m.Err(), errBriefRejection)
+}
+
+// checkRights is like checkCredentials, for a 403.
+func (m *Monitor) checkRights(ctx context.Context) error {
+	if !m.lacksRights(ctx) {
+		return m.Err()
+	}
+	if err := m.WaitUntilReady(ctx); err != nil {
+		return err
+	}
+	if m.lacksRights(ctx) {
+		m.giveUp(fmt.Errorf("the user does not have the role cluster-admin, so %w", ErrLoggedOut))
+	}
+	return cmp.Or(m.Err(), errBriefRejection)
+}
+
+// lacksRights reports whether the cluster says that the user of the run is not an administrator.
+func (m *Monitor) lacksRights(ctx context.Context) bool {
+	got := m.client.Send(ctx, &client.Request{
+		Method: http.MethodPost, Path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+		ContentType: runtime.ContentTypeJSON,
+		Body:        []byte(`{"spec": {"resourceAttributes": {"verb": "*", "group": "*", "resource": "*"}}}`),
+	})
+	if got.Code == http.StatusNotFound { // the server has no reviews
+		got = m.get(ctx, "/api/v1/namespaces?limit=1")
+	}
+	_, rule := RuleIn(got.Problem())
+	return edit.Path{"status", "allowed"}.Get(got.Object) == false || (got.Code == http.StatusForbidden && rule == "")
 }
 
 // Sleep waits for some time, or until ctx is done.

@@ -28,7 +28,7 @@ func SendOnce(ctx context.Context) context.Context { return context.WithValue(ct
 
 // Wrap returns a configuration whose clients send a request again after a lost connection, a 429 or an
 // unexpected 5xx, unless its context is from [SendOnce]. On an existing cluster, they return an error
-// in place of a 401 for expired credentials.
+// in place of a 401 or a 403 that a control request gets too. They report each panic of the server.
 func (m *Monitor) Wrap(config *rest.Config) (*rest.Config, error) {
 	if m.onIncident == nil {
 		return config, nil
@@ -38,7 +38,7 @@ func (m *Monitor) Wrap(config *rest.Config) (*rest.Config, error) {
 		return nil, fmt.Errorf("the target's address: %w", err)
 	}
 	// With config.Wrap, each attempt would have the token of the first one.
-	authenticated, err := rest.TransportFor(config)
+	authenticated, err := rest.TransportFor(m.countingPanics(config))
 	if err != nil {
 		return nil, fmt.Errorf("create an HTTP client: %w", err)
 	}
@@ -79,7 +79,8 @@ func (s resender) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 }
 
-// send sends a request once, and lets the monitor find the cause of a lost connection, a proxy's error or a 401.
+// send sends a request once, and lets the monitor find the cause of a lost connection, a proxy's error, a 401 or
+// a 403.
 func (s resender) send(request *http.Request) (*http.Response, error) {
 	ctx, hasOwnCredentials := request.Context(), request.Header.Get("Authorization") != ""
 	response, err := s.next.RoundTrip(request.Clone(ctx)) // a credential plugin changes its headers
@@ -87,12 +88,25 @@ func (s resender) send(request *http.Request) (*http.Response, error) {
 	case !s.monitor.isCluster:
 	case err != nil, response.StatusCode >= http.StatusBadGateway:
 		_ = s.monitor.WaitUntilReady(ctx) // Monitor.Err keeps the error
-	case response.StatusCode == http.StatusUnauthorized && !hasOwnCredentials:
-		if err := s.monitor.checkCredentials(ctx, response.Request.Header.Get("Authorization")); err != nil {
+	case !hasOwnCredentials:
+		if err := s.checkAccess(ctx, response); err != nil {
 			return nil, errors.Join(err, response.Body.Close())
 		}
 	}
 	return response, err
+}
+
+// checkAccess returns an error if a response is about the credentials of the run, and not about its request.
+func (s resender) checkAccess(ctx context.Context, response *http.Response) error {
+	switch response.StatusCode {
+	case http.StatusUnauthorized:
+		return s.monitor.checkCredentials(ctx, response.Request.Header.Get("Authorization"))
+	case http.StatusForbidden:
+		if _, rule := RuleIn(messageOf(response)); rule == "" {
+			return s.monitor.checkRights(ctx)
+		}
+	}
+	return nil
 }
 
 // try is like send, but leaves the body of the request for the next try, and reads that of the response.
@@ -160,7 +174,8 @@ func (a attempt) String() string {
 // a webhook or a policy is an answer.
 func (a attempt) isTransient() bool {
 	if a.err != nil {
-		return IsAborted(a.err) || errors.As(a.err, new(*net.OpError)) || errors.Is(a.err, ErrRenewed)
+		isOfCredentials := errors.Is(a.err, ErrRenewed) || errors.Is(a.err, errBriefRejection)
+		return IsAborted(a.err) || errors.As(a.err, new(*net.OpError)) || isOfCredentials
 	}
 	_, rule := RuleIn(a.status.Message)
 	isOfAdmission := rule != "" || strings.Contains(a.status.Message, UnknownKind)

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,19 +23,28 @@ var (
 	// inReview matches the path of an expectation about an AdmissionRequest. It captures the path in the
 	// request, and its first field.
 	inReview = regexp.MustCompile(`^expect\.calls[\[\]\d]+\.(request\.(\w+).*)`)
+	// ofExpression matches the errors of expressions, and captures the first line of the first one.
+	ofExpression = regexp.MustCompile(`(?:resulted in error|ERROR: <input>:\d+:\d+): (.*?)(?:, expression '|\]?(?:\n|$))`)
 	// uniqueID matches the numbers by which the errors of equal requests can differ, such as UIDs and ports.
 	uniqueID = regexp.MustCompile(`\b[0-9a-f]*[0-9][0-9a-f]*(-[0-9a-f]+)*\b|\b[a-f]{8}(-[0-9a-f]+){4}\b`)
 )
 
 // causeOf returns the value of Failure.Cause for the first failure of a fixture. rejection is the error of its
 // request, or "".
-func causeOf(r *run, f reports.Failure, rejection string) string {
+func causeOf(r *run, err error, rejection string) string {
 	if r.journal.secretParts.Has(r.journal.part) {
 		return ""
+	}
+	for _, cause := range []error{cluster.ErrNoEffect, errOnlyWithCase} {
+		if len(r.journal.failures) == 0 && errors.Is(err, cause) {
+			return cause.Error()
+		}
 	}
 	if r.last == nil || r.last.got == nil || len(r.journal.failures) == 0 {
 		return WithoutNames(rejection, r.vars)
 	}
+	f := r.journal.failures[0]
+	ending, _ := endingOfMismatch(r.last)
 	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
 	isDenial := compare.IsDenial(rejection) && !compare.IsPolicyFailure(rejection)
 	switch absent := absentField(f, r.last.calls); {
@@ -44,17 +54,23 @@ func causeOf(r *run, f reports.Failure, rejection string) string {
 		return "the review lacks " + field[1]
 	case field != nil && !isObjectField(field[2]):
 		return "the review has a wrong " + field[1]
+	case isUnexpected(r.last.expect, got) && ofExpression.MatchString(rejection):
+		return "an expression fails: " + generalize(ofExpression.FindStringSubmatch(rejection)[1], r.vars)
 	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
 		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
-	case f.Path == "expect.error.code" && kindOfMismatch(r.last) != InternalError, f.Path == "expect.error.reason":
+	case f.Path == "expect.error.code" && ending != Crash, f.Path == "expect.error.reason":
 		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
 	case isUnexpected(r.last.expect, got) && !isDenial:
 		// Most errors have the same code and reason, so errors with different messages stay apart too.
-		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code,
-			uniqueID.ReplaceAllString(WithoutNames(rejection, r.vars), "N"))
+		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code, generalize(rejection, r.vars))
 	}
 	// Many different mistakes lead to a missing call or to a wrong object.
 	return fmt.Sprintf("%s with code %d in %s", WithoutNames(f.Path, r.vars), got.Code, strings.Join(r.c.Behaviors, ", "))
+}
+
+// generalize returns an error without what differs between cases.
+func generalize(message string, vars format.Vars) string {
+	return uniqueID.ReplaceAllString(WithoutNames(message, vars), "N")
 }
 
 // absentField returns a field that each AdmissionRequest has, but that a call lacks, if the failed expectation

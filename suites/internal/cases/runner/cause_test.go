@@ -27,7 +27,7 @@ func TestCauses(t *testing.T) {
 			c: &format.LoadedCase{Behaviors: []string{s.behavior}}, journal: &journal{failures: []reports.Failure{{Path: s.path}}},
 			last: &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.behavior},
 		}
-		return causeOf(r, r.journal.failures[0], s.message)
+		return causeOf(r, nil, s.message)
 	}
 	const denied = `admission webhook "a" denied the request: no`
 	// Each row is one cause.

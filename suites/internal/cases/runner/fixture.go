@@ -71,11 +71,27 @@ type Evidence struct {
 type fixture struct {
 	run   *run
 	owner Owner
-	// earlier are the earlier runs of the case.
-	earlier []Observation
 	// hasSeenOutage reports whether an outage of the cluster has begun since the start of the run.
 	hasSeenOutage func() bool
 	sent          []format.Object // see Evidence
+}
+
+// execute is like run.execute. A serial case first waits until the deletions of earlier cases are in effect.
+func (f *fixture) execute(ctx context.Context) error {
+	if f.run.c.Serial {
+		if err := f.run.runner.WaitForConfigurations(ctx); err != nil {
+			return err
+		}
+	}
+	return f.run.execute(ctx)
+}
+
+// waitForServer gives the server time to recover from what has ended a run. Its error is that of CheckAlive.
+func (f *fixture) waitForServer(ctx context.Context, err error) error {
+	if last := f.run.last; err != nil && last != nil && last.got != nil {
+		cluster.Sleep(ctx, last.got.RetryAfter)
+	}
+	return f.run.runner.CheckAlive(ctx)
 }
 
 func (f *fixture) beforeSetup(context.Context, format.Namespace) error           { return nil }
@@ -160,19 +176,20 @@ func (f *fixture) findOwner(ctx context.Context, err error) string {
 	return f.owner.FindRule(ctx, e)
 }
 
-// controlAbortion sends the control request if the server has aborted the last request of a fixture.
-func (f *fixture) controlAbortion(ctx context.Context, err error) Control {
+// explainAbortion sends the control request if err means that the server has aborted the last request, and adds the
+// result to err.
+func (f *fixture) explainAbortion(ctx context.Context, err error) error {
 	r := f.run
 	if r.last == nil || r.last.got != nil || !cluster.IsAborted(err) || len(r.left.configurations()) == 0 {
-		return ControlNotSent
+		return err
 	}
-	switch control, err := f.sendControl(ctx); {
+	switch control, controlErr := f.sendControl(ctx); {
 	case control != nil && !cluster.IsUnavailable(control.Code):
-		return ControlAnswered
-	case cluster.IsAborted(err):
-		return ControlFailed
+		return fmt.Errorf("%w: %w", errOnlyWithCase, err)
+	case cluster.IsAborted(controlErr):
+		return fmt.Errorf("%w: %w", errAlsoWithout, err)
 	}
-	return ControlNotSent
+	return err
 }
 
 // sendControl deletes the configurations of the case, and sends its last request again. It returns no response
@@ -216,10 +233,13 @@ func (f *fixture) checkEnvironment(ctx context.Context, expect format.Expect, go
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && f.namesOpenPort(got.Problem())
-	if isUnreachable || (cluster.IsUnavailable(got.Code) && !isAskedFor(expect, got) && !f.isRepeated503(ctx, got)) {
-		return fmt.Errorf("the request failed with %w", got.CodeErr())
+	if !isUnreachable && (!cluster.IsUnavailable(got.Code) || isAskedFor(expect, got)) {
+		return nil
 	}
-	return nil
+	if f.answersOthers(ctx, got) {
+		return fmt.Errorf("%w, but this one failed with %w", errOnlyThis503, got.CodeErr())
+	}
+	return fmt.Errorf("the request failed with %w", got.CodeErr())
 }
 
 // is503OfServer reports whether a response is a 503 of the API server itself. A proxy sends no Status.
@@ -227,16 +247,14 @@ func is503OfServer(got *client.Response) bool {
 	return got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
 }
 
-// isRepeated503 reports whether the server has answered the same request with 503 as in an earlier run, although
-// it answers other requests. A mutating policy that still lacks the schema of a new kind is only late.
-func (f *fixture) isRepeated503(ctx context.Context, got *client.Response) bool {
-	isSameRequest := func(o Observation) bool { return o.unavailableAt == f.run.journal.part }
-	if !is503OfServer(got) || !slices.ContainsFunc(f.earlier, isSameRequest) ||
-		strings.Contains(got.Problem(), cluster.UnknownKind) {
+// answersOthers reports whether the server itself has answered 503, although it answers other requests. A mutating
+// policy that still lacks the schema of a new kind is only late.
+func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool {
+	if !is503OfServer(got) || strings.Contains(got.Problem(), cluster.UnknownKind) {
 		return false
 	}
-	answersOthers, _ := f.run.runner.exists(cluster.SendOnce(ctx), "/api/v1/namespaces/"+f.run.vars.Namespace) // false after an error
-	return answersOthers
+	isAnswered, _ := f.run.runner.exists(cluster.SendOnce(ctx), "/api/v1/namespaces/"+f.run.vars.Namespace)
+	return isAnswered // false after an error
 }
 
 // isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An

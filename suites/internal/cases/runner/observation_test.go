@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // TestEndingOfErrors checks which errors count as no answer, because only these can end as a note.
@@ -20,15 +21,18 @@ func TestEndingOfErrors(t *testing.T) {
 	ofRequest := func(err error) error { return &url.Error{Op: "Post", URL: "https://127.0.0.1", Err: err} }
 	ofCode := func(code int) error { return (&client.Response{Code: code}).CodeErr() }
 	for err, want := range map[error]Ending{
-		ofRequest(io.EOF):                                NoAnswer,
-		ofRequest(syscall.ECONNREFUSED):                  NoAnswer,
-		ofCode(http.StatusTooManyRequests):               NoAnswer,
-		ofRequest(http2.StreamError{}):                   Reset,
-		ofRequest(context.DeadlineExceeded):              OtherError,
-		ofRequest(errors.New("malformed HTTP response")): OtherError,
-		ofCode(http.StatusInternalServerError):           OtherError,
+		ofRequest(io.EOF):                                   NoAnswer,
+		ofRequest(syscall.ECONNREFUSED):                     NoAnswer,
+		ofCode(http.StatusTooManyRequests):                  NoAnswer,
+		ofRequest(http2.StreamError{}):                      Crash,
+		errors.Join(errAlsoWithout, http2.StreamError{}):    OtherError,
+		errors.Join(errOnlyWithCase, io.EOF):                Dropped,
+		errors.Join(cluster.ErrOutage, cluster.ErrNoEffect): NoAnswer,
+		ofRequest(context.DeadlineExceeded):                 OtherError,
+		ofRequest(errors.New("malformed HTTP response")):    OtherError,
+		ofCode(http.StatusInternalServerError):              OtherError,
 	} {
-		if got := (&fixture{run: &run{journal: &journal{}}}).ending(err); got != want {
+		if got := endingOfError(err, nil); got != want {
 			t.Errorf("%v: got %s, want %s", err, got, want)
 		}
 	}
@@ -38,7 +42,7 @@ func TestEndingOfErrors(t *testing.T) {
 func TestPanicIsACrash(t *testing.T) {
 	got := &client.Response{Code: 500, Body: []byte("panic: nil pointer dereference")}
 	last := &lastRequest{expect: format.Expect{Error: &format.ExpectError{Code: 500}}, got: got}
-	if ending := kindOfMismatch(last); ending != InternalError {
+	if ending, _ := endingOfMismatch(last); ending != Crash {
 		t.Errorf("got the ending %q", ending)
 	}
 }

@@ -360,11 +360,13 @@ func isLost(err error) bool {
 	return errors.As(err, new(*cluster.DeadError)) || errors.Is(err, cluster.ErrLoggedOut)
 }
 
+var errInterrupted = errors.New("interrupted")
+
 // explainError adds the reason to an error if the run was interrupted or has lost the server.
 func explainError(ctx context.Context, err, fatal error) error {
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
+		return fmt.Errorf("%w (%w)", errInterrupted, context.Cause(ctx))
 	case errors.Is(err, fatal):
 		return err
 	}

@@ -278,8 +278,8 @@ func TestErrorsOfWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := Observe(t.Context(), s, caseOf(t, "steps: [{create: "+webhookConfiguration+"}]"), NoOwner{})
-		if !errors.Is(got.Err, want) {
-			t.Errorf("%v: got %v, want %v", waitErr, got.Err, want)
+		if !strings.Contains(got.Failures[0].Message, want.Error()) {
+			t.Errorf("%v: got %v, want %v", waitErr, got.Failures, want)
 		}
 	}
 }

@@ -150,6 +150,10 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial str
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
+		hasUser := func(step format.Step) bool { return step.User != nil }
+		if denial := s.target.Info().Cluster.UserDenial; denial != "" && slices.ContainsFunc(c.KnownSteps(), hasUser) {
+			return reports.CauseUsers, "users cannot get in although they have a role: " + denial
+		}
 		if err := s.checkDeletable(c.ClusterKinds...); err != nil {
 			return reports.CauseClusterRule, err.Error()
 		}

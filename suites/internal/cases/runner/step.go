@@ -130,8 +130,10 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := r.dialect.checkEnvironment(ctx, step.Expect, got); err != nil && !step.Eventually {
-		return nil, nil, err
+	if !step.Eventually {
+		if err := r.dialect.checkEnvironment(ctx, step.Expect, got); err != nil {
+			return nil, nil, err
+		}
 	}
 	calls, conversions, err := r.drain(ctx, step.User)
 	if err != nil {
@@ -158,13 +160,16 @@ func isOverdue(request *client.Request, took time.Duration) bool {
 	return err == nil && took >= timeout
 }
 
-// retry repeats a step until it meets its expectations or the time is over. The transcript keeps
+// retry repeats a step until it meets its expectations, the server panics, or the time is over. The transcript keeps
 // only the last attempt.
 func (r *run) retry(
 	ctx context.Context, step format.Step, a *action, got *client.Response, failures []reports.Failure, err error,
 ) (*client.Response, []reports.Failure, error) {
 	deadline := time.Now().Add(eventuallyTimeout)
 	for err == nil && len(failures) > 0 && time.Now().Before(deadline) {
+		if cluster.IsPanic(got) {
+			return got, failures, nil
+		}
 		select {
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()

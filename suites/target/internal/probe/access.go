@@ -2,66 +2,82 @@ package probe
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net/http"
 	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // clusterRoleProbe waits for cluster roles and their bindings.
 func clusterRoleProbe(s *sentinels) probe {
-	return accessProbe(s, "clusterroles", clusterRoles, "ClusterRole", clusterRoleBindings, "ClusterRoleBinding", "")
+	return accessProbe(s, clusterRoles, "ClusterRole", clusterRoleBindings, "")
 }
 
 // roleProbe waits for roles and their bindings.
-func roleProbe(s *sentinels) probe {
-	return accessProbe(s, "roles", roles, "Role", roleBindings, "RoleBinding", s.name)
-}
+func roleProbe(s *sentinels) probe { return accessProbe(s, roles, "Role", roleBindings, s.name) }
 
-// accessProbe waits for roles and bindings. In each round, the role allows access to a resource
-// named like the token, and the binding grants the role to a user of that name.
+// accessProbe waits for roles and bindings. In each round, the role allows access to a ConfigMap named like the
+// token, and the binding grants the role to a new user.
 func accessProbe(
-	s *sentinels, name string, roles schema.GroupVersionResource, role string,
-	bindings schema.GroupVersionResource, binding, namespace string,
+	s *sentinels, roles schema.GroupVersionResource, role string, bindings schema.GroupVersionResource, namespace string,
 ) probe {
-	const group = "settle.gatehouse.dev"
 	return probe{
-		name: name,
+		name: roles.Resource,
 		write: func(ctx context.Context, lane, token string) error {
 			err := s.write(ctx, roles, role, namespace, s.sentinel(lane), map[string]any{
 				"rules": []any{map[string]any{
-					"apiGroups": []any{group}, "resources": []any{name}, "resourceNames": []any{token},
+					"apiGroups": []any{""}, "resources": []any{configMaps.Resource}, "resourceNames": []any{token},
 					"verbs": []any{"get"},
 				}},
 			})
 			if err != nil {
 				return err
 			}
-			return s.write(ctx, bindings, binding, namespace, s.sentinel(lane), map[string]any{
-				"roleRef": map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(lane)},
-				"subjects": []any{map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User",
-					"name": group + ":" + token}},
+			return s.write(ctx, bindings, role+"Binding", namespace, s.sentinel(lane), map[string]any{
+				"roleRef":  map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(lane)},
+				"subjects": []any{map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User", "name": s.user(lane, token)}},
 			})
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
-			attributes := map[string]any{"group": group, "resource": name, "name": token, "verb": "get"}
-			if namespace != "" {
-				attributes["namespace"] = namespace
-			}
-			review := &unstructured.Unstructured{Object: map[string]any{
-				"apiVersion": accessReviews.GroupVersion().String(), "kind": "SubjectAccessReview",
-				"spec": map[string]any{"user": group + ":" + token, "resourceAttributes": attributes},
-			}}
-			answer, err := s.client.Resource(accessReviews).Create(ctx, review, metav1.CreateOptions{})
-			if err != nil {
-				return false, err.Error()
-			}
-			allowed, _, _ := unstructured.NestedBool(answer.Object, "status", "allowed")
-			return allowed, "access is not allowed"
+			err := s.readAsUser(ctx, lane, token)
+			return apierrors.IsNotFound(err), fmt.Sprint(err)
 		},
+		discard: func(ctx context.Context, lane string) error { return s.delete(ctx, namespace, lane, roles, bindings) },
 	}
+}
+
+func (s *sentinels) user(lane, token string) string { return s.sentinel(lane) + ":" + token }
+
+// readAsUser impersonates the user of a round, as the cases do with theirs. The ConfigMap does not exist.
+func (s *sentinels) readAsUser(ctx context.Context, lane, token string) error {
+	return s.plain.Send(ctx, &client.Request{
+		Method: http.MethodGet, Path: "/api/v1/namespaces/" + s.name + "/configmaps/" + token,
+		User: &client.User{Username: s.user(lane, token)},
+	}).Err()
+}
+
+// TryUsers returns the error that an impersonated user gets although it has a role, or "". The cases show why
+// a role cannot be written.
+func (p *Prober) TryUsers(ctx context.Context) (denial string) {
+	tried := clusterRoleProbe(p.sentinels)
+	tried.check = func(ctx context.Context, lane, token string) (bool, string) {
+		err := p.sentinels.readAsUser(ctx, lane, token)
+		if apierrors.IsForbidden(err) {
+			denial = err.Error()
+		}
+		return apierrors.IsNotFound(err), denial
+	}
+	if errors.Is(p.tryProbe(ctx, tried, setupTimeout), errOtherAnswer) {
+		return denial
+	}
+	return ""
 }
 
 // priorityProbe waits for priority classes. The value of a class cannot change, so each round

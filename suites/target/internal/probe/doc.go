@@ -8,11 +8,13 @@
 // show the change. Watch events arrive in order, so all earlier writes of that kind are in effect
 // too.
 //
-// Two rules make this reliable:
-//   - Each round changes the existing sentinel instead of creating a new one. kube-apiserver caches
+// Three rules make this reliable:
+//   - Each round changes the existing sentinel. kube-apiserver caches
 //     compiled webhook configurations and drops them when it handles an event for them. For a new
 //     object there is nothing to drop, so it could take effect before the server has handled
 //     earlier events.
+//   - On an existing cluster, each round also creates a second sentinel. A server may keep one entry for each
+//     object in its queue, so that the change of an existing object overtakes earlier writes.
 //   - A round counts only for callers that arrived before it started, because it writes the
 //     sentinel after their writes. All callers that arrive later share the next round.
 //

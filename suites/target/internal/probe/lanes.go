@@ -178,13 +178,19 @@ func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration)
 func (l *lanes) tryRound(ctx context.Context, lane *lane, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherAnswer)
 	defer cancel()
+	names := []string{lane.name}
+	if lane.exists && l.probe.discard != nil && l.prober.monitor.IsExistingCluster() {
+		second := fmt.Sprint(lane.name, "-", lane.count)
+		names = append(names, second)
+		defer func() { _ = l.probe.discard(ctx, second) }() // the end of the run tries again, and reports the error
+	}
 	err := l.prober.sentinels.createNamespace(ctx)
 	if err == nil && l.probe.writeTwice && !lane.exists {
-		err = l.probeOnce(ctx, lane)
+		err = l.probeOnce(ctx, lane, names)
 	}
 	if err == nil {
 		lane.exists = true
-		err = l.probeOnce(ctx, lane)
+		err = l.probeOnce(ctx, lane, names)
 	}
 	if err == nil && l.probe.remove != nil {
 		lane.exists = false
@@ -196,20 +202,30 @@ func (l *lanes) tryRound(ctx context.Context, lane *lane, timeout time.Duration)
 	return err
 }
 
-// probeOnce writes the sentinel with a new token and waits until that is in effect.
-func (l *lanes) probeOnce(ctx context.Context, lane *lane) error {
+// probeOnce writes the sentinels of some lanes with a new token, and waits until all are in effect.
+func (l *lanes) probeOnce(ctx context.Context, lane *lane, names []string) error {
 	lane.count++
 	// All tokens have the same length, so that no token is a prefix of another.
 	token := fmt.Sprintf("round-%06d", lane.count)
-	if err := l.probe.write(ctx, lane.name, token); err != nil {
-		return err
+	for _, name := range names {
+		if err := l.probe.write(ctx, name, token); err != nil {
+			return err
+		}
+	}
+	check := func() (isEffective bool, answer string) {
+		for _, name := range names {
+			if isEffective, answer = l.probe.check(ctx, name, token); !isEffective {
+				break
+			}
+		}
+		return isEffective, answer
 	}
 	writtenAt := time.Now()
 	return pollUntil(ctx, func() (bool, string) {
-		isEffective, answer := l.probe.check(ctx, lane.name, token)
+		isEffective, answer := check()
 		for i := 0; i < l.prober.confirmations && isEffective; i++ {
 			time.Sleep(confirmationPause)
-			isEffective, answer = l.probe.check(ctx, lane.name, token)
+			isEffective, answer = check()
 		}
 		if l.prober.monitor.Err() != nil { // runRound returns it
 			return true, answer

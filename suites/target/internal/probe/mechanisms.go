@@ -49,13 +49,15 @@ func (p *Prober) probesOfMechanism(m model.Mechanism) []probe {
 }
 
 func usualProbe(s *sentinels, m model.Mechanism) probe {
+	usual := webhookProbe(s, m)
 	switch m {
 	case model.ValidatingPolicies:
-		return policyProbe(s, validating)
+		usual = policyProbe(s, validating)
 	case model.MutatingPolicies:
-		return policyProbe(s, mutating)
+		usual = policyProbe(s, mutating)
 	}
-	return webhookProbe(s, m)
+	usual.discard = func(ctx context.Context, lane string) error { return s.delete(ctx, "", lane, resourcesOf(m)...) }
+	return usual
 }
 
 // TryMechanisms finds out which of some mechanisms the server has. An error means that the environment has failed, or
@@ -161,19 +163,8 @@ func (p *Prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.
 func (p *Prober) tryProbe(ctx context.Context, tried probe, timeout time.Duration) error {
 	own := &lane{name: utilrand.String(5)}
 	err := (&lanes{prober: p, probe: tried}).runRound(ctx, own, timeout)
-	_ = p.sentinels.deleteSentinel(ctx, tried.mechanism, own.name) // the end of the run tries again, and reports the error
+	_ = tried.discard(ctx, own.name) // the end of the run tries again, and reports the error
 	return err
-}
-
-// deleteSentinel deletes the objects of a lane's sentinel, if they exist.
-func (s *sentinels) deleteSentinel(ctx context.Context, m model.Mechanism, lane string) error {
-	for _, resource := range slices.Backward(resourcesOf(m)) {
-		err := s.client.Resource(resource).Delete(ctx, s.sentinel(lane), metav1.DeleteOptions{})
-		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("delete %s %s: %w", resource.GroupResource(), s.sentinel(lane), err)
-		}
-	}
-	return nil
 }
 
 // isOffLimits reports whether the run must not configure a mechanism, because it could not undo that.

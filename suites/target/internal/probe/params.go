@@ -134,12 +134,10 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 				return strings.Contains(answer, s.sentinel(lane)), answer
 			})
 		}
-		for _, gvr := range []schema.GroupVersionResource{kind.bindings, kind.policies} {
-			if err == nil {
-				err = s.client.Resource(gvr).Delete(ctx, s.sentinel(lane), metav1.DeleteOptions{})
-			}
+		if err != nil {
+			return err
 		}
-		return err
+		return s.delete(ctx, "", lane, kind.policies, kind.bindings)
 	}
 	return result
 }

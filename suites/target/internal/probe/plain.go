@@ -23,9 +23,11 @@ var errNoPlainProbe = errors.New("the suite needs to create and delete namespace
 
 func plainProbe(s *sentinels, m model.Mechanism) probe {
 	isPrepared := false // rounds do not run in parallel
+	discard := func(ctx context.Context, lane string) error { return s.delete(ctx, "", lane, resourcesOf(m)...) }
 	return probe{
 		name:      resourcesOf(m)[0].Resource,
 		mechanism: m,
+		discard:   discard,
 		write: func(ctx context.Context, lane, token string) error {
 			if !isPrepared {
 				if err := s.preparePlainLane(ctx, lane); err != nil {
@@ -37,7 +39,7 @@ func plainProbe(s *sentinels, m model.Mechanism) probe {
 		},
 		check: func(ctx context.Context, lane, _ string) (bool, string) { return s.createConfigMap(ctx, lane) },
 		remove: func(ctx context.Context, lane string) error {
-			if err := s.deleteSentinel(ctx, m, lane); err != nil {
+			if err := discard(ctx, lane); err != nil {
 				return fmt.Errorf("%w: %v", errNoPlainProbe, err)
 			}
 			if err := s.waitUntilAdmitted(ctx, lane); err != nil {

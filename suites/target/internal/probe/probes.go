@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
@@ -43,6 +42,8 @@ type probe struct {
 	// check reports whether the sentinel is in effect with this token, and returns the server's
 	// answer.
 	check func(ctx context.Context, lane, token string) (effective bool, answer string)
+	// discard deletes a sentinel. If it is nil, the probe has no second one; see the package comment.
+	discard func(ctx context.Context, lane string) error
 	// remove, if not nil, deletes the sentinel at the end of each round.
 	remove func(ctx context.Context, lane string) error
 }
@@ -65,7 +66,6 @@ var (
 	clusterRoles        = rbacv1.SchemeGroupVersion.WithResource("clusterroles")
 	clusterRoleBindings = rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings")
 	crds                = apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
-	accessReviews       = authorizationv1.SchemeGroupVersion.WithResource("subjectaccessreviews")
 )
 
 // dryRun makes the server check a request without storing the object.

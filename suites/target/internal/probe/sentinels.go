@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 	"k8s.io/client-go/util/retry"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
@@ -37,6 +39,7 @@ const (
 // sentinels writes the objects of a prober, and sends the requests that they match.
 type sentinels struct {
 	client dynamic.Interface
+	plain  *client.Client // for requests of other users
 	mapper *restmapper.DeferredDiscoveryRESTMapper
 	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
 	labels map[string]string // of all objects
@@ -55,7 +58,11 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 	if err != nil {
 		return nil, fmt.Errorf("parse the server's version: %w", err)
 	}
-	client, err := dynamic.NewForConfig(config)
+	plain, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create a client for the prober: %w", err)
 	}
@@ -64,7 +71,7 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 		return nil, fmt.Errorf("create a client for the prober: %w", err)
 	}
 	return &sentinels{
-		client: client,
+		client: objects, plain: plain,
 		mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discoveryClient)),
 		// The server calls webhooks of different configurations in the order of their names. The
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
@@ -160,3 +167,14 @@ func setLabel(object *unstructured.Unstructured, key, value string) {
 
 // sentinel returns the name of a lane's sentinel.
 func (s *sentinels) sentinel(lane string) string { return s.name + "-" + lane }
+
+// delete deletes the objects of a lane's sentinel, if they exist. It begins with the last resource.
+func (s *sentinels) delete(ctx context.Context, namespace, lane string, resources ...schema.GroupVersionResource) error {
+	for _, resource := range slices.Backward(resources) {
+		err := s.client.Resource(resource).Namespace(namespace).Delete(ctx, s.sentinel(lane), metav1.DeleteOptions{})
+		if err != nil && !apierrors.IsNotFound(err) {
+			return fmt.Errorf("delete %s %s: %w", resource.GroupResource(), s.sentinel(lane), err)
+		}
+	}
+	return nil
+}
