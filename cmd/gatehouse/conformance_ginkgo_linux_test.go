@@ -160,7 +160,7 @@ func TestGinkgoReportsAnOutage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var count, end atomic.Int64
-			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 				if isCounted(r) && count.Add(1) == 3 {
 					end.Store(time.Now().Add(6 * time.Second).UnixNano())
 				}
@@ -168,7 +168,8 @@ func TestGinkgoReportsAnOutage(t *testing.T) {
 					panic(http.ErrAbortHandler)
 				}
 				next.ServeHTTP(w, r)
-			})
+			}
+			cluster := startCluster(t, fakeapi.Options{}, handle)
 			startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2",
 				"FLAGS=--yes --builtin "+writeFixtures(t, rightRows(7))).
 				expect(t, reports.VerdictConformant, "waiting up to a minute", "NOTE server.outage")

@@ -26,7 +26,8 @@ const ignoreCase = "^timeouts-failure-policy/connections/refused$"
 
 func TestUnknownNameIsNotOfOwner(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		startCluster(t, fakeapi.Options{}, ignoringIgnore()).expect(t, "--focus "+ignoreCase, reports.VerdictNotConformant)
+		startCluster(t, fakeapi.Options{}, ignoringIgnore()).
+			expect(t, "--focus "+ignoreCase, reports.VerdictNotConformant)
 	})
 }
 
@@ -103,7 +104,8 @@ setup:
     rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
 steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: {denied: not now, calls: [hook]}}]
 cases: [{name: a, set: {code: 429}}, {name: b, set: {code: 500}}, {name: c, set: {code: 503}}]`)
-		startCluster(t, fakeapi.Options{}, nil).expect(t, "--strict --focus ^demo- --fixtures "+dir, reports.VerdictPassed)
+		startCluster(t, fakeapi.Options{}, nil).
+			expect(t, "--strict --focus ^demo- --fixtures "+dir, reports.VerdictPassed)
 	})
 }
 
@@ -112,14 +114,15 @@ func TestUnavailableServerIsOnlyANote(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for _, id := range []string{"map-mutation/one-of-several-params/fails-closed", "patching/patch-types/object"} {
 			var hasFailed atomic.Bool
-			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 				isOfStep := isCreateOfConfigMap(r) || (r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/secrets"))
 				if isOfStep && !hasFailed.Swap(true) {
 					http.Error(w, "no backend", http.StatusServiceUnavailable)
 					return
 				}
 				next.ServeHTTP(w, r)
-			})
+			}
+			cluster := startCluster(t, fakeapi.Options{}, handle)
 			cluster.expect(t, "--strict --focus ^"+id+"$", reports.VerdictPassed, "case.retried")
 		}
 	})
@@ -237,7 +240,8 @@ cases: [{name: a}, {name: b}]`)
 				position.Store(n + 1)
 				got := cluster.run(t, "--strict --builtin "+dir)
 				if got.report.ExitStatus == 0 || !strings.Contains(got.stdout, "is unstable") {
-					t.Errorf("request %d: exit status %d, want an unstable case:\n%s", n+1, got.report.ExitStatus, got.stdout)
+					t.Errorf("request %d: exit status %d, want an unstable case:\n%s",
+						n+1, got.report.ExitStatus, got.stdout)
 				}
 			}
 		})

@@ -92,7 +92,8 @@ func TestChangeOvertakesNewObjects(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 		defer stores.Wait()
-		cluster.expect(t, "--strict --procs 1 --focus ^vap-evaluation/outcome/one-|^vap-variables/", reports.VerdictPassed)
+		cluster.expect(t, "--strict --procs 1 --focus ^vap-evaluation/outcome/one-|^vap-variables/",
+			reports.VerdictPassed)
 	})
 }
 

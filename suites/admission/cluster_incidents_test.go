@@ -72,7 +72,8 @@ func TestOutageBehindAProxy(t *testing.T) {
 func TestLeaderChangeIsAGap(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		step, read := nth(1, isCreateOfConfigMap), nth(1, requestFor("GET .*-ns/configmaps/probe"))
-		cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool { return step(r) || read(r) }))
+		isStepOrRead := func(r *http.Request) bool { return step(r) || read(r) }
+		cluster := startCluster(t, fakeapi.Options{}, rejecting(500, isStepOrRead))
 		cluster.expect(t, "--procs 1 --focus "+deniedCase, reports.VerdictError, "is unstable", "nothing was checked")
 	})
 }

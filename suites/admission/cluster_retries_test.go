@@ -35,7 +35,7 @@ func TestBrokenServer(t *testing.T) {
 			"a bad gateway":         {code: 502, want: reports.VerdictError},
 		} {
 			var isBound atomic.Bool
-			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 				isOfCase := strings.Contains(r.URL.Path, "policybindings") &&
 					strings.Contains(r.URL.Path+peekBody(t, r), "one-false")
 				if isOfCase && (r.Method == "POST" || r.Method == "DELETE") {
@@ -49,10 +49,12 @@ func TestBrokenServer(t *testing.T) {
 				default:
 					w.WriteHeader(test.code)
 				}
-			})
+			}
+			cluster := startCluster(t, fakeapi.Options{}, handle)
 			got := cluster.run(t, "--focus "+deniedCase)
 			isBlamed := strings.Contains(got.stdout, "answers without the case's configurations")
-			if got.report.Verdict != test.want || isBlamed != (test.want == reports.VerdictNotConformant && test.code == reset) {
+			wantsBlame := test.want == reports.VerdictNotConformant && test.code == reset
+			if got.report.Verdict != test.want || isBlamed != wantsBlame {
 				t.Errorf("%s: want %s, got:\n%s", name, test.want, got.stdout)
 			}
 		}
@@ -152,7 +154,8 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 				&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}, create)
 			check(t, err)
 			_, err = core.ConfigMaps(name).Create(t.Context(),
-				&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a", Finalizers: []string{"example.com/a"}}}, create)
+				&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a", Finalizers: []string{"example.com/a"}}},
+				create)
 			check(t, err)
 			check(t, core.Namespaces().Delete(t.Context(), name, metav1.DeleteOptions{}))
 		}

@@ -146,7 +146,8 @@ func TestFaultsLikeRulesOfOwner(t *testing.T) {
 			loadRules(t, cluster.RESTConfig(), annotatingPolicy())
 			got := cluster.run(t, "--focus "+focus)
 			if got.report.Verdict != reports.VerdictNotConformant || strings.Contains(got.stderr, "objects of other runs") {
-				t.Errorf("%s: exit status %d, want only a failure:\n%s%s", focus, got.report.ExitStatus, got.stderr, got.stdout)
+				t.Errorf("%s: exit status %d, want only a failure:\n%s%s",
+					focus, got.report.ExitStatus, got.stderr, got.stdout)
 			}
 		}
 	})
@@ -239,7 +240,7 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 			"admin":            reports.VerdictNotConformant,
 		} {
 			// The user sends a request of its own before each one that creates a ConfigMap.
-			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 				if isCreateOfConfigMap(r) {
 					other := httptest.NewRequest(r.Method, r.URL.Path, strings.NewReader(`{"metadata": {"name": "other"}}`))
 					other.Header.Set("Impersonate-User", user)
@@ -247,7 +248,8 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 					next.ServeHTTP(httptest.NewRecorder(), other)
 				}
 				next.ServeHTTP(w, r)
-			})
+			}
+			cluster := startCluster(t, fakeapi.Options{}, handle)
 			cluster.expect(t, "--focus "+webhookCase, verdict)
 		}
 	})

@@ -82,6 +82,23 @@ type listener struct {
 
 func (l listener) Addr() net.Addr { return l.address }
 
+// Accept returns a connection with the deadlines of net.Pipe. With those of bufconn, one that was removed can still
+// pass, and net/http then closes a connection that is in use.
+func (l listener) Accept() (net.Conn, error) {
+	buffered, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	near, far := net.Pipe()
+	relay := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from) // ends when either side closes
+		_ = to.Close()
+	}
+	go relay(far, buffered)
+	go relay(buffered, far)
+	return near, nil
+}
+
 func (n *network) listen(_, hostPort string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -262,17 +262,19 @@ func TestServerNewerThanTheSuite(t *testing.T) {
 		check(t, err)
 		newest := listed.Newest()
 		for _, release := range []*version.Version{newest.WithPatch(99), newest.AddMinor(1).WithPatch(0)} {
-			cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 				if r.URL.Path != "/version" {
 					next.ServeHTTP(w, r)
 					return
 				}
 				fmt.Fprintf(w, `{"major": "1", "minor": "%d", "gitVersion": "v%s"}`, release.Minor(), release)
-			})
+			}
+			cluster := startCluster(t, fakeapi.Options{}, handle)
 			got := cluster.run(t, "--focus "+deniedCase)
 			isNoted := strings.Contains(got.stdout, "is newer than the suite")
 			if got.report.ExitStatus != 0 || isNoted != (release.Minor() > newest.Minor()) {
-				t.Errorf("v%s: want a run that passes, with a note only for a newer minor version:\n%s", release, got.stdout)
+				t.Errorf("v%s: want a run that passes, with a note only for a newer minor version:\n%s",
+					release, got.stdout)
 			}
 		}
 	})

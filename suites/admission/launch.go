@@ -39,14 +39,17 @@ func (f *Flags) main(args []string, runTests func() int) (status int, _ error) {
 	return runTests(), nil
 }
 
-// parse divides the arguments between our flags and those of go test and Ginkgo.
+// parse divides the arguments between our flags and those of go test and Ginkgo. A flag of Ginkgo selects the
+// suite alone: otherwise, each of its processes would also run the other tests of this package.
 func (f *Flags) parse(args []string) error {
 	var ours, others []string
 	list := &ours
 	for _, argument := range args {
 		switch name := strings.TrimLeft(argument, "-"); {
 		case name == argument: // the value of the last flag
-		case strings.HasPrefix(name, "test."), strings.HasPrefix(name, "ginkgo."):
+		case strings.HasPrefix(name, "ginkgo."):
+			list, others = &others, slices.Insert(others, 0, "--test.run=^TestAdmission$")
+		case strings.HasPrefix(name, "test."):
 			list = &others
 		default:
 			list = &ours
@@ -66,7 +69,7 @@ func (f *Flags) launch(ctx context.Context, ginkgo string, ginkgoArgs, args []st
 	if err != nil {
 		return 0, err
 	}
-	args = append(args, "--test.run=^TestAdmission$", "--yes")
+	args = append(args, "--yes")
 	if j.Target.Context != "" { // the one that the user has agreed to
 		args = append(args, "--context="+j.Target.Context)
 	}

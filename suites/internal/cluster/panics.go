@@ -46,7 +46,8 @@ func (p panicCounter) RoundTrip(request *http.Request) (*http.Response, error) {
 	if message := messageOf(response); panicMessage.MatchString(message) {
 		id, _ := request.Context().Value(caseKey{}).(string)
 		p.monitor.report(reports.Incident{
-			Kind: reports.Panic, Case: id, Detail: fmt.Sprintf("%s %s: %s", request.Method, request.URL.RequestURI(), message),
+			Kind: reports.Panic, Case: id,
+			Detail: fmt.Sprintf("%s %s: %s", request.Method, request.URL.RequestURI(), message),
 		})
 	}
 	return response, nil

@@ -24,8 +24,9 @@ func TestCauses(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := &run{
-			c: &format.LoadedCase{Behaviors: []string{s.behavior}}, journal: &journal{failures: []reports.Failure{{Path: s.path}}},
-			last: &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.behavior},
+			c:       &format.LoadedCase{Behaviors: []string{s.behavior}},
+			journal: &journal{failures: []reports.Failure{{Path: s.path}}},
+			last:    &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.behavior},
 		}
 		return causeOf(r, nil, s.message)
 	}

@@ -89,7 +89,8 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	o := Observation{Case: result, HasSeenOutage: f.hasSeenOutage()}
 	hasMismatch := len(r.journal.failures) > 0
 	if o.HasSeenOutage && !hasMismatch && !errors.Is(err, cluster.ErrOutage) {
-		err = cluster.JoinErrors(err, cluster.ErrOutage) // even a pass does not count: the case may have caused the outage
+		// Even a pass does not count: the case may have caused the outage.
+		err = cluster.JoinErrors(err, cluster.ErrOutage)
 	}
 	if cause, reason := whyVoid(s, rule, err); reason != "" && left == nil {
 		o.Cause, o.Reason = cause, reason

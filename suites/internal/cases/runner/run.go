@@ -253,7 +253,8 @@ func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error)
 	if a.resource.GroupResource() == corev1.Resource("secrets") {
 		j.secretParts.Insert(j.part)
 	}
-	j.transcript = append(j.transcript, reports.Step{Step: j.part, Request: a.request.Line(), Body: string(a.request.Body)})
+	j.transcript = append(j.transcript,
+		reports.Step{Step: j.part, Request: a.request.Line(), Body: string(a.request.Body)})
 	got, answers, err := r.dialect.exchange(ctx, a)
 	if err != nil {
 		return nil, err

@@ -41,8 +41,10 @@ func accessProbe(
 				return err
 			}
 			return s.write(ctx, bindings, role+"Binding", namespace, s.sentinel(lane), map[string]any{
-				"roleRef":  map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(lane)},
-				"subjects": []any{map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User", "name": s.user(lane, token)}},
+				"roleRef": map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(lane)},
+				"subjects": []any{
+					map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User", "name": s.user(lane, token)},
+				},
 			})
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {

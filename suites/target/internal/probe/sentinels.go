@@ -112,7 +112,9 @@ func (s *sentinels) write(
 }
 
 // store creates an object, or updates it. It needs no kind of patch, which an unfinished server may lack.
-func (s *sentinels) store(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
+func (s *sentinels) store(
+	ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured,
+) error {
 	if err := cluster.CheckDeletable(s.undeletable, object.GetKind()); err != nil {
 		return err
 	}

@@ -47,7 +47,8 @@ func (p *Prober) TryCluster(ctx context.Context, client kubernetes.Interface, re
 	s.namespaceLabels = required
 	if err := s.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
 		return Tryout{}, fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that "+
-			"its rules require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, cluster.RunLabel)
+			"its rules require with --namespace-label KEY=VALUE, or exempt the label %s from them",
+			err, cluster.RunLabel)
 	} else if err != nil {
 		return Tryout{}, fmt.Errorf("each case needs a namespace: %w", err)
 	}
