@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"gomodules.xyz/jsonpatch/v2"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -234,6 +235,51 @@ func TestCaseSettlesABypass(t *testing.T) {
 	}
 	if steps, _ := run(update + others); len(steps) > 0 {
 		t.Errorf("got findings for %q, with\n%s", steps, others)
+	}
+}
+
+// TestExemptCaseSettlesNoBypass has a webhook that checks only new Deployments, and exempts some.
+func TestExemptCaseSettlesNoBypass(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
+	t.Parallel()
+	onlyNew := func(_ context.Context, r admission.Request) admission.Response {
+		var d appsv1.Deployment
+		_ = json.Unmarshal(r.Object.Raw, &d) // the API server has encoded it
+		isExempt := r.Operation != "CREATE" || r.Namespace == "batch" || d.Labels["large"] != ""
+		return admission.ValidationResponse(isExempt || *d.Spec.Replicas < 5, "too many")
+	}
+	const deployment = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: a, %s}, spec: {replicas: 1,
+  selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}`
+	const cases = `cases:
+- {name: is-many, create: blue.yaml, merge: {spec: {replicas: 9}}, expect: denied}
+- {name: is-updated, setup: [blue.yaml], patch: blue.yaml, merge: {spec: {replicas: 9}}, expect: allowed}
+- {name: is-scaled, setup: [other.yaml], patch: other.yaml, subresource: scale, merge: {spec: {replicas: 9}}}`
+	for metadata, failures := range map[string]int{"": 0, "labels: {large: a}": 1, "namespace: batch": 1} {
+		o := answering(t, onlyNew, map[string]string{
+			"blue.yaml": fmt.Sprintf(deployment, ""), "other.yaml": fmt.Sprintf(deployment, metadata),
+			"test.yaml":      cases,
+			"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml], tests: [test.yaml]}",
+		}, "configmaps", "deployments", `[""]`, "[apps]")
+		o.Focus, o.Inputs = "is-|no-bypass$", 1
+		if report := check(t, o); len(keys(report, reports.LevelFailure)) != failures {
+			t.Errorf("%q: want %d failures, got:\n%s", metadata, failures, text(report))
+		}
+	}
+}
+
+func TestNewCaseKeepsTheBaseline(t *testing.T) {
+	t.Parallel()
+	var found [2][]string
+	for i, first := range []string{"", "{name: sea, create: blue.yaml, merge: {metadata: {name: sea}}}, "} {
+		o := project(t, needsShape, map[string]string{
+			"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
+			"test.yaml":      "cases: [" + first + "{create: blue.yaml, expect: allowed}]",
+		})
+		o.Focus = "contract.answers$"
+		found[i] = keys(check(t, o), reports.LevelFailure)
+	}
+	if len(found[0]) == 0 || !slices.Equal(found[0], found[1]) {
+		t.Errorf("got the keys %q, and with one more case %q", found[0], found[1])
 	}
 }
 

@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -35,6 +36,10 @@ func (j *job) runCase(ctx context.Context, c *format.LoadedCase) reports.Case {
 func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 	ran := map[string]reports.Case{}
 	for id, c := range j.results {
+		if gap := j.webhook.OnlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
+			c.Outcome, c.Cause, c.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
+			c.Failures, c.Transcript, c.Fixture = nil, nil, nil
+		}
 		ran[id] = c.Case
 	}
 	result.AddCases(runner.AllResults(j.cases, j.cases, ran, result.Selection, endedEarly))

@@ -227,6 +227,16 @@ func (j *job) describe(result *reports.Result) {
 	var names []string
 	for _, h := range j.webhook.Manifests.AllWebhooks() {
 		names = append(names, check.WebhookItem(h).Name)
+		if len(h.Rewritten) > 0 {
+			result.Add(storedRule(), reports.Finding{
+				Key: check.WebhookItem(h).Name, Item: check.WebhookItem(h), Position: h.Position,
+				Message: writtenByProgram(h),
+			})
+		}
+	}
+	if j.cancel == nil && len(j.run.Checks) > 0 {
+		message := "the selected rules do not start the program, so they have checked only the manifests"
+		result.Add(storedRule(), reports.Finding{Message: message})
 	}
 	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
 	result.Decisions = j.webhook.Decisions()

@@ -160,7 +160,11 @@ func runOperator(ctx context.Context) error {
 		}
 		return admission.Allowed("").WithWarnings("ConfigMaps are deprecated here")
 	}
-	mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
+	if path, hasOnePath := strings.CutPrefix(*mode, "serves-"); hasOnePath {
+		mux.Handle("/"+path, &admission.Webhook{Handler: admission.HandlerFunc(decide)})
+	} else {
+		mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
+	}
 	return http.ListenAndServeTLS("127.0.0.1"+*address, *certificate, *key, mux)
 }
 
@@ -391,9 +395,8 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 	}
 }
 
-func TestOwnIssuerInACRD(t *testing.T) {
-	t.Parallel()
-	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": `
+// notes is a CRD with a conversion webhook, which may do everything.
+const notes = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: notes.example.com}
@@ -413,7 +416,11 @@ kind: ClusterRoleBinding
 metadata: {name: notes}
 roleRef: {kind: ClusterRole, name: cluster-admin}
 subjects: [{kind: Group, name: "system:serviceaccounts"}]
-`})
+`
+
+func TestOwnIssuerInACRD(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": notes})
 	o.Focus, o.Handler = "contract.round-trip.answers", func(config *rest.Config) (http.Handler, error) {
 		issuer, err := certs.NewAuthority("operator")
 		if err != nil {
@@ -460,4 +467,44 @@ func convert(w http.ResponseWriter, r *http.Request) error {
 			"convertedObjects": review.Request.Objects,
 		},
 	})
+}
+
+func TestNotFoundWithoutAContainerIsAGap(t *testing.T) {
+	t.Parallel()
+	const volumes, loader = "      volumes:", "      - {name: loader, image: loader}\n      volumes:"
+	const second = `admissionReviewVersions: [v1]
+- name: second.example.com
+  clientConfig: {service: {name: operator, namespace: shop, path: /second}}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]`
+	for name, test := range map[string]struct {
+		replacements []string
+		isFailure    bool
+	}{
+		"with a second container": {replacements: []string{volumes, loader}},
+		"without one":             {isFailure: true},
+		"beside a working path":   {[]string{volumes, loader, "admissionReviewVersions: [v1]", second}, true},
+	} {
+		o := operatorProject(t, append(test.replacements, "usual", "serves-second")...)
+		o.Focus = "contract.endpoint.path"
+		report := check(t, o)
+		got := strings.Join(strings.Fields(text(report)), " ")
+		if (report.ExitStatus == 1) != test.isFailure || strings.Contains(got, "do not run: loader") == test.isFailure {
+			t.Errorf("%s: got\n%s", name, text(report))
+		}
+	}
+}
+
+// TestShutdownWithoutAHandler starts the operator through env, so that it does not look like a Go program.
+func TestShutdownWithoutAHandler(t *testing.T) {
+	t.Parallel()
+	for level, prefix := range map[reports.Level][]string{reports.LevelWarning: nil, reports.LevelNote: {"env"}} {
+		o := operatorProject(t)
+		o.Program, o.Focus = append(prefix, o.Program...), "graceful-shutdown"
+		report := check(t, o)
+		if !strings.Contains(fmt.Sprint(keys(report, level)), "graceful-shutdown") {
+			t.Errorf("want a %s:\n%s", level, text(report))
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -88,6 +89,10 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
 	}
+	isOfConfiguration := f.Path != "" || (f.Result != nil && f.Result.Defect == check.NotServed)
+	if isOfConfiguration && f.Webhook != nil && len(f.Webhook.Rewritten) > 0 {
+		finding.Message += " (" + writtenByProgram(f.Webhook) + ")"
+	}
 	if f.Webhook != nil {
 		finding.Item = check.WebhookItem(f.Webhook)
 		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
@@ -104,6 +109,14 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Change = f.Check.Change + " " + f.Check.InGo
 	}
 	return finding
+}
+
+// writtenByProgram says in which fields a stored webhook differs from the manifests.
+func writtenByProgram(h *manifests.Webhook) string {
+	if slices.Contains(h.Rewritten, "admissionReviewVersions") && h.Origin == manifests.FromProgram {
+		return "the program has written the webhook"
+	}
+	return "the program has written " + strings.Join(h.Rewritten, ", ")
 }
 
 // adviceFor returns what to change in an operation, or "" if the advice of the rule fits.

@@ -16,7 +16,7 @@ func Rules() []reports.Rule {
 		rules = append(rules, c.Documented())
 	}
 	return append(rules, omittedRule(), tokenRule(), movedRule(), placeholderRule(), raceRule(),
-		orderRule(), restartRule(), tracesRule(),
+		storedRule(), orderRule(), restartRule(), tracesRule(),
 		check.InputsRule(), check.CallsRule())
 }
 
@@ -50,6 +50,14 @@ func placeholderRule() reports.Rule {
 		ID: "webhook.ca-bundle", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "No caBundle is a placeholder.",
 		Change:    "Nothing, if a script or a program replaces it in a cluster.",
+	}
+}
+
+func storedRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.stored", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "The manifests show the configuration that a cluster uses.",
+		Effect:    "A program can change its own configuration. Once it runs, the check uses what it has stored.",
 	}
 }
 

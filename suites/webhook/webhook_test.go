@@ -165,7 +165,7 @@ func TestFindingIsShrunkAndRunsAgain(t *testing.T) {
 		}
 	}, nil)
 	report := check(t, o)
-	want := []string{"contract.answers colors.example.com create v1 ConfigMap sky -data.shape"}
+	want := []string{"contract.answers colors.example.com create v1 ConfigMap -data.shape"}
 	if diff := cmp.Diff(want, keys(report, reports.LevelFailure, reports.LevelWarning)); diff != "" {
 		t.Fatalf("findings (-want +got):\n%s", diff)
 	}
@@ -305,9 +305,9 @@ func TestUnusedEntryOfASelectedRule(t *testing.T) {
 	})
 	o.Focus, o.Baseline = rule, filepath.Join(filepath.Dir(o.ConfigFile), "baseline.yaml")
 	report := check(t, o)
-	if got := keys(report, reports.LevelNote); report.ExitStatus != 0 || len(got) != 1 ||
-		!strings.Contains(got[0], rule) {
-		t.Errorf("want a pass with one note:\n%s", text(report))
+	if got := keys(report, reports.LevelNote); report.ExitStatus != 0 || len(got) != 2 ||
+		!strings.Contains(got[1], rule) {
+		t.Errorf("want a pass with one note about the baseline:\n%s", text(report))
 	}
 }
 

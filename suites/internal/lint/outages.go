@@ -128,7 +128,7 @@ func (c *checker) installation() {
 	if !c.webhook.FailsClosed() || ref == nil || len(c.set.WorkloadsOf(ref)) == 0 || len(c.webhook.MatchConditions) > 0 {
 		return
 	}
-	if c.webhook.IsAdopted { // it does not exist before its process runs
+	if c.webhook.Origin != manifests.FromManifests { // it does not exist before its process runs
 		return
 	}
 	for _, object := range c.set.Installed {

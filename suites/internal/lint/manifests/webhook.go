@@ -35,9 +35,23 @@ type Webhook struct {
 	Position tree.Position
 	// IsConversion is true for a conversion webhook, which has only a name and a clientConfig.
 	IsConversion bool
-	// IsAdopted is true if the manifests lack the webhook, and its process has registered it.
-	IsAdopted bool
+	// Origin says where the rules of the webhook come from, and whether it still exists.
+	Origin Origin
+	// Rewritten has the names of the fields that its program has written, except caBundle.
+	Rewritten []string
 }
+
+// Origin compares a stored webhook with the manifests.
+type Origin int
+
+const (
+	// FromManifests means that the manifests have the webhook.
+	FromManifests Origin = iota
+	// FromProgram means that they lack the webhook or its rules, and its program has written them.
+	FromProgram
+	// Deleted means that the webhook was stored, and that its program has deleted it.
+	Deleted
+)
 
 // String returns the name of the webhook.
 func (h *Webhook) String() string { return h.Name }

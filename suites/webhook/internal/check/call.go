@@ -142,3 +142,8 @@ func hasValues(value any) bool {
 	}
 	return value != nil
 }
+
+// HasAnswer reports whether a webhook has answered a call of the request with an HTTP status code.
+func (r *Result) HasAnswer(code int) bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Code == code })
+}

@@ -70,7 +70,22 @@ type Surroundings struct {
 	IsExpectedDenial func(Step) bool
 	// ExpectedLike returns the allowed requests of passing cases that have the user, the operation, the resource and
 	// the subresource of a creation or a patch. They have no Body.
-	ExpectedLike func(Step) []*Result
+	ExpectedLike func(context.Context, Step) []CaseWrite
+}
+
+// CaseWrite is an allowed write of a case that has passed.
+type CaseWrite struct {
+	*Result
+	// Whole is the object after the write, also if the request was for a subresource.
+	Whole Object
+	// Places stand for the namespace of the case. There is at least one.
+	Places []Place
+}
+
+// Place is a namespace, with the objects that a step must create for it. The name is "" for a cluster-scoped kind.
+type Place struct {
+	Namespace string
+	Setup     []Object
 }
 
 // Check is one rule for webhooks, with its documentation and its code.
@@ -295,14 +310,19 @@ func (p *Pass) report(f Finding) {
 	p.findings = append(p.findings, f)
 }
 
-// KeyFor returns the key that the finding has for its sample with some edits. It has no values.
+// KeyFor returns the key that the finding has for its sample with some edits. It has no values. With edits, it
+// has only the kind of the sample, because a new case can change which sample gets variations.
 func (f Finding) KeyFor(edits edit.Edits) string {
 	words := []string{"", f.Cause}
 	if f.Webhook != nil {
 		words[0] = f.Webhook.Name
 	}
-	if f.Input.Sample != nil && f.Check.IsKeyedByInput {
-		words = append(words, f.Input.Sample.String(), edits.Paths())
+	switch sample := f.Input.Sample; {
+	case sample == nil, !f.Check.IsKeyedByInput:
+	case len(edits) == 0:
+		words = append(words, sample.String())
+	default:
+		words = append(words, fmt.Sprint(sample.Object["apiVersion"], " ", sample.Object["kind"]), edits.Paths())
 	}
 	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
 }

@@ -26,8 +26,8 @@ const (
 
 // tries is what repeated runs of a check have shown for one step.
 type tries struct {
-	found    []Finding
-	isSteady bool
+	found      []Finding
+	recurrence Recurrence
 }
 
 // withoutNeedlessEdits returns a finding as the unchanged sample shows it, if it does. A race shows for other
@@ -51,10 +51,10 @@ func (r *run) withoutNeedlessEdits(f Finding) Finding {
 	}
 	unedited := ofSample.found[i]
 	unedited.IsCertain = true // it has occurred twice
-	if !isPlainCrash || ofSample.isSteady {
+	if !isPlainCrash || ofSample.recurrence == Always {
 		return unedited
 	}
-	if f.Input.IsEdited() && r.try(f, f.Input).isSteady { // it only looks like the race
+	if f.Input.IsEdited() && r.try(f, f.Input).recurrence == Always { // it only looks like the race
 		return f
 	}
 	unedited.Cause = raceCause
@@ -90,17 +90,18 @@ func (r *run) try(f Finding, in Input) (t tries) {
 		}}
 	}
 	isSameStep := func(other Finding) bool { return other.Check == f.Check && other.KeyFor(nil) == f.KeyFor(nil) }
-	for n := 1; n <= maxTries && r.err() == nil; n++ {
+	t.recurrence = Repetitions{}.Repeat(Effort{Never: maxTries, Always: steadyTries}, func() bool {
+		if r.err() != nil {
+			return false
+		}
 		findings := r.rerun(repeated, in, rerunOptions{isShort: true}).findings
-		if i := slices.IndexFunc(findings, isSameStep); i >= 0 {
+		i := slices.IndexFunc(findings, isSameStep)
+		if i >= 0 {
 			findings[i].Origin = f.Origin
 			t.found = append(t.found, findings[i])
 		}
-		t.isSteady = len(t.found) == n
-		if (t.isSteady && n == steadyTries) || (!t.isSteady && len(t.found) > 0) {
-			break
-		}
-	}
+		return i >= 0
+	})
 	return t
 }
 
@@ -112,9 +113,9 @@ func (r *run) isKnownRace(f Finding) bool {
 	})
 }
 
-// isRace reports whether a controller explains why a finding has not occurred again: the two reviews of its step
-// differ in a field that the webhook's process has written. second is the result of the repetition, or nil.
-func (r *run) isRace(f Finding, second *Result) bool {
+// isChangedByController reports whether a controller explains why a finding has not occurred again: the two
+// reviews of its step differ in a field that the webhook's process has written. second is the repetition, or nil.
+func (r *run) isChangedByController(f Finding, second *Result) bool {
 	if f.IsCrash() || second == nil {
 		return false
 	}

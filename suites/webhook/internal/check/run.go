@@ -247,7 +247,7 @@ func (r *run) isSeen(f Finding) bool {
 	}
 	unedited := f.Check.ID + " " + f.KeyFor(nil)
 	t, isTried := r.ofSamples[unedited]
-	return r.seen.Has(unedited) && (!isTried || t.isSteady || slices.ContainsFunc(t.found, f.isSameFailure))
+	return r.seen.Has(unedited) && (!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
 }
 
 // confirm runs the checks of new findings again.
@@ -262,23 +262,35 @@ func (r *run) confirm(findings []Finding) {
 		if f.IsCertain {
 			repeated = append(repeated, f)
 		}
-		for i := 0; i < maxConfirmations && !slices.ContainsFunc(repeated, isSame) && r.err() == nil; i++ {
-			how := rerunOptions{awaitsInformers: true, isShort: i == 0}
-			last = r.rerun(f, f.Input, how)
-			repeated = append(repeated, last.findings...)
+		effort, seen := Effort{Never: maxConfirmations, Always: 1}, Repetitions{}
+		if slices.ContainsFunc(repeated, isSame) { // the runs for an earlier finding count too
+			seen = Repetitions{Runs: 1, Found: 1}
 		}
+		how := rerunOptions{awaitsInformers: true, isShort: true}
+		recurrence := seen.Repeat(effort, func() bool {
+			if r.err() != nil {
+				return false
+			}
+			last, how.isShort = r.rerun(f, f.Input, how), false
+			repeated = append(repeated, last.findings...)
+			return slices.ContainsFunc(last.findings, isSame)
+		})
 		if r.err() != nil {
 			return
 		}
-		if f.IsCrash() && r.tested.Lacks(NeedWebhook).Reason != "" { // it has not recovered
-			repeated = append(repeated, f)
-		}
-		summary, i := r.summaries[f.Check], slices.IndexFunc(repeated, isSame)
 		switch {
-		case i >= 0:
-			summary.Findings = append(summary.Findings, repeated[i])
+		case recurrence != Never:
+		case f.IsCrash() && r.tested.Lacks(NeedWebhook).Reason != "": // it has not recovered
+			repeated, recurrence = append(repeated, f), Always
+		case f.Result != nil:
+			seen = Repetitions{Runs: effort.Never, HasOtherCause: r.isChangedByController(f, last.latest[f.Result.ID])}
+			recurrence = seen.Recurrence(effort)
+		}
+		switch summary := r.summaries[f.Check]; recurrence {
+		case Always, ByChance:
+			summary.Findings = append(summary.Findings, repeated[slices.IndexFunc(repeated, isSame)])
 			r.seen.Insert(f.Check.ID + " " + f.Key)
-		case f.Result != nil && r.isRace(f, last.latest[f.Result.ID]):
+		case Unrelated:
 			summary.Races = append(summary.Races, f)
 		default:
 			summary.Unconfirmed = append(summary.Unconfirmed, f)

@@ -208,14 +208,15 @@ func (s *Server) WriteIf(writes bool) {
 
 // OwnCertificate serves a new certificate, and writes its issuer into the webhook configurations. The
 // certificate of the fixed webhook is correct.
-func (s *Server) OwnCertificate(name string, days int) {
+func (s *Server) OwnCertificate(name string, firstDay, lastDay int) {
 	if s.IsFixed {
-		name, days = "webhook.webhook.svc", 365
+		name, lastDay = "webhook.webhook.svc", 365
 	}
 	authority, err := certs.NewAuthority("test")
 	Must(err)
 	template := certs.ServerTemplate(name)
-	template.NotAfter = time.Now().AddDate(0, 0, days)
+	today := time.Now().Add(-time.Hour)
+	template.NotBefore, template.NotAfter = today.AddDate(0, 0, firstDay), today.AddDate(0, 0, lastDay)
 	certificate, err := authority.Sign(template)
 	Must(err)
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}

@@ -17,7 +17,7 @@ import (
 func cacheCheck(w *undertest.Webhook) *check.Check {
 	return &check.Check{
 		Rule: reports.Rule{
-			ID: "contract.consistent.caches", Level: reports.LevelWarning,
+			ID: "contract.consistent.caches", Level: reports.LevelNote,
 			Statement: "An object gets the same result even if its namespace and the objects that it needs " +
 				"were just created.",
 			Effect: "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",

@@ -38,10 +38,11 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
-			Statement: "The webhook ignores and keeps fields that it does not know, except in its own custom resources.",
-			Effect:    "After an upgrade of Kubernetes, requests {fail} or objects lose new fields.",
-			Change:    "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
-			Source:    "k8s.io/api admission/v1 AdmissionRequest",
+			Statement: "The webhook ignores and keeps fields that it does not know, except in its own custom " +
+				"resources. The finding is a note if a patch only drops such a field.",
+			Effect: "After an upgrade of Kubernetes, requests {fail} or objects lose new fields.",
+			Change: "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
+			Source: "k8s.io/api admission/v1 AdmissionRequest",
 		},
 		Run: on(w, toleratesUnknownFields),
 	}, {
@@ -304,7 +305,11 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 		case c.Response.Allowed && !sent.Response.Allowed:
 			return failedCall(p, r, sent, step, "the webhook denies it: "+sent.Status().Message, "")
 		case strings.Contains(string(sent.Response.Patch), `"/`+field+`"`):
-			return failedCall(p, r, sent, step, "the patch removes a field that the webhook does not know", "")
+			dropped := check.Step{ID: "dropped-field", Title: step.title, Body: r.Body}
+			return check.Failed(check.Finding{
+				Result: &check.Result{Step: dropped, Calls: []*check.Call{sent}}, Level: reports.LevelNote,
+				Message: "the patch removes a field that the webhook does not know",
+			})
 		}
 		return check.Passed()
 	})

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
@@ -41,7 +42,8 @@ func directFaults() []Fault {
 					"metadata", "labels")
 			}},
 		{Rule: "preserves.unknown-fields", Name: "removes unknown fields",
-			Key: "mutate.example.com unknown-fields", Want: "a field that the webhook does not know",
+			Level: reports.LevelNote,
+			Key:   "mutate.example.com dropped-field", Want: "a field that the webhook does not know",
 			Replace: []string{Widgets, Widgets + ", " + Pods}, Admitted: Widget + "\n---\n" + Pod,
 			Mutate: func(r *Review) {
 				if r.Get("gatehouseUnknown") != nil && (!r.IsFixed || r.Kind.Kind == "Widget") {

@@ -34,7 +34,8 @@ func linted(p *pass, rule string) check.Outcome {
 	for _, f := range lint.Check(p.webhook.Manifests, p.webhook.Waits.Clock.Now()) {
 		if f.Rule == rule {
 			outcome = check.Join(outcome, check.Failed(check.Finding{
-				Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
+				NeedsWholeRun: f.Webhook != nil && len(f.Webhook.Rewritten) > 0, // the rule alone starts no program
+				Webhook:       f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
 				Fault: edit.ParseField(nil, f.Path).Field().String(), IsCertain: true,
 			}))
 		}

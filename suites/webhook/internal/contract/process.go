@@ -2,10 +2,14 @@ package contract
 
 import (
 	"bufio"
+	"bytes"
 	"context"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,7 +44,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.certificate", Level: reports.LevelWarning,
 			Statement: "The webhook's own certificate is strong, is valid for at least 30 more days, and has the " +
-				"name that API servers use.",
+				"name that API servers use. A short life is a note if the program has just made the certificate.",
 			Effect: "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
 			Change: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
 				"key on P-256, and automate its renewal.",
@@ -61,10 +65,11 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
-			Statement: "After SIGTERM, the webhook answers the reviews that are in progress.",
-			Effect:    "Each time the webhook restarts, some requests {fail}.",
-			Change:    "After SIGTERM, accept no new connections and finish the reviews in progress.",
-			Source:    properties.GoodPractices,
+			Statement: "After SIGTERM, the webhook answers the reviews that are in progress. The finding is a note if " +
+				"the signal itself ends a program that is not written in Go.",
+			Effect: "Each time the webhook restarts, some requests {fail}.",
+			Change: "After SIGTERM, accept no new connections and finish the reviews in progress.",
+			Source: properties.GoodPractices,
 		},
 		InGo:  "Use http.Server.Shutdown.",
 		Needs: check.NeedProcess, Run: disturbing(w, shutsDownGracefully),
@@ -153,16 +158,35 @@ func hasGoodCertificate(p *pass) check.Outcome {
 		if w.Program.IsOwn(certificate) {
 			return check.NotApplicable("the server uses the certificate that Gatehouse has made")
 		}
-		problems := []string{lint.ValidityProblem(certificate, w.Waits.Clock.Now()), lint.StrengthProblem(certificate)}
+		validity := lint.ValidityProblem(certificate, w.Waits.Clock.Now())
+		problems := []string{validity, lint.StrengthProblem(certificate)}
 		if name := h.ServerName(); h.ClientConfig.Service != nil && certificate.VerifyHostname(name) != nil {
 			problems = append(problems, "is not valid for "+name+", the name that API servers use")
 		}
 		problems = slices.DeleteFunc(problems, func(problem string) bool { return problem == "" })
-		if len(problems) > 0 {
-			return check.Failedf(nil, "the server's certificate %s", strings.Join(problems, ", and "))
+		if len(problems) == 0 {
+			return check.Passed()
 		}
-		return check.Passed()
+		f := check.Finding{Message: "the server's certificate " + strings.Join(problems, ", and ")}
+		if len(problems) == 1 && problems[0] == validity && isMadeByProgram(w, certificate) {
+			f.Level, f.Change = reports.LevelNote, "Nothing, if the program renews it in time."
+		}
+		return check.Failed(f)
 	})
+}
+
+// isMadeByProgram reports whether a certificate is valid, is not in the manifests, and was issued at about the start
+// of the program. Issuers set the beginning back by up to a day.
+func isMadeByProgram(w *undertest.Webhook, certificate *x509.Certificate) bool {
+	encoded := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})
+	isInManifests := slices.ContainsFunc(w.Manifests.Secrets, func(s manifests.Secret) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(s.Data)), func(v []byte) bool {
+			return bytes.Contains(v, encoded)
+		})
+	})
+	now := w.Waits.Clock.Now()
+	age := now.Sub(certificate.NotBefore)
+	return w.Config.Run != nil && !isInManifests && age >= 0 && age < 25*time.Hour && now.Before(certificate.NotAfter)
 }
 
 func noCertificate() check.Outcome { return check.NotCheckedf("the server presents no certificate") }
@@ -224,10 +248,15 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
 	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
 	_ = connection.Close()
-	_ = w.Registration.Restart(ctx) // the next check reports a process that does not start again
-	if err != nil || answer.StatusCode != http.StatusOK {
-		const message = "after SIGTERM, the server does not answer a review in progress"
-		return check.Failed(check.Finding{Webhook: c.Webhook, Message: message})
+	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again
+	if err == nil && answer.StatusCode == http.StatusOK {
+		return check.Passed()
 	}
-	return check.Passed()
+	f := check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"}
+	if server := w.Program.Endpoint; !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
+		f.Level, f.Cause = reports.LevelNote, "no-handler"
+		f.Message += ", because the program has no handler; as process 1 of a container, it would ignore the signal"
+		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
+	}
+	return check.Failed(f)
 }

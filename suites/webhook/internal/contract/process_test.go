@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -23,8 +24,11 @@ func processFaults() []Fault {
 			Key: "GET/nodes", Want: "is not allowed to GET /api/v1/nodes",
 			Replace: noPermissions, Fix: permissions, Validate: func(r *Review) { _ = listNodes(r.Server) }},
 		{Rule: "endpoint.certificate", Name: "has a certificate that expires next week",
+			Key: "", Want: "expires on", Level: reports.LevelNote,
+			Serve: func(s *Server) { s.OwnCertificate("webhook.webhook.svc", 0, 7) }},
+		{Rule: "endpoint.certificate", Name: "has an old certificate that expires next week",
 			Key: "", Want: "expires on",
-			Serve: func(s *Server) { s.OwnCertificate("webhook.webhook.svc", 7) }},
+			Serve: func(s *Server) { s.OwnCertificate("webhook.webhook.svc", -300, 7) }},
 		{Rule: "availability.cert-rotation", Name: "reads its certificate only at the start",
 			Key: "validate.example.com", Want: "within 1s",
 			Serve: func(s *Server) {

@@ -14,6 +14,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os/exec"
+	"syscall"
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -133,6 +135,16 @@ func (s *Endpoint) Exit(ctx context.Context) error {
 	}
 	s.waitForEnd(limit)
 	return s.program.Exit()
+}
+
+// IsTerminated reports whether an error of Exit means that SIGTERM itself has ended the process.
+func IsTerminated(exit error) bool {
+	local, isLocal := errors.AsType[*exec.ExitError](exit)
+	if !isLocal {
+		return errors.Is(exit, container.ErrTerminated)
+	}
+	status, _ := local.Sys().(syscall.WaitStatus)
+	return status.Signaled() && status.Signal() == syscall.SIGTERM
 }
 
 // Err returns an error if Gatehouse has lost the container of the program. Then missing answers are not its fault.

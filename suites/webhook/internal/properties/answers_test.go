@@ -15,25 +15,25 @@ func answerFaults() []Fault {
 	return []Fault{
 		{Rule: "answers", Name: "crashes for a large number, unless the user is an administrator",
 			Edit: "spec.size: 100", IsIdleIfFixed: true,
-			Key: "validate.example.com create example.com/v1 Widget small spec.size", Want: "without an answer",
+			Key: "validate.example.com create example.com/v1 Widget spec.size", Want: "without an answer",
 			Validate: func(r *Review) {
 				size, _ := r.Get("spec", "size").(int64)
 				r.CrashIf(size > 10 && !slices.Contains(r.UserInfo.Groups, "system:masters"))
 			}},
 		{Rule: "endpoint.tls", Name: "has a certificate for another name",
 			Key: "default.example.com certificate", Want: "certificate is valid for",
-			Serve: func(s *Server) { s.OwnCertificate("other.webhook.svc", 365) }},
+			Serve: func(s *Server) { s.OwnCertificate("other.webhook.svc", 0, 365) }},
 		{Rule: "endpoint.path", Name: "serves another path",
 			Key: "validate.example.com path", Want: "does not serve the path /validate-v1",
 			Replace: []string{"path: /validate", "path: /validate-v1"}, Fix: []string{"/validate-v1", "/validate"}},
 		{Rule: "answers", Name: "reads an optional field",
 			Edit: "-spec.size", IsIdleIfFixed: true,
-			Key:      "validate.example.com create example.com/v1 Widget small -spec.size",
+			Key:      "validate.example.com create example.com/v1 Widget -spec.size",
 			Want:     "ends without an answer",
 			Validate: func(r *Review) { r.CrashIf(r.Object != nil && r.Get("spec", "size") == nil) }},
 		{Rule: "answers", Name: "reads an optional field in an optional object",
 			Edit: "spec.lid: {}",
-			Key:  "validate.example.com create example.com/v1 Widget small spec.lid", Want: "the webhook panics",
+			Key:  "validate.example.com create example.com/v1 Widget spec.lid", Want: "the webhook panics",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "lid") != nil && r.Get("spec", "lid", "weight") == nil, "panic: nil pointer [recovered]")
 				if !r.Response.Allowed && !r.IsFixed {
@@ -42,7 +42,7 @@ func answerFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "expects a field beside an optional object", Replace: wideSchema(),
 			Edit: "spec.lid: {}",
-			Key:  "validate.example.com create example.com/v1 Widget small spec.lid", Want: "ends without an answer",
+			Key:  "validate.example.com create example.com/v1 Widget spec.lid", Want: "ends without an answer",
 			Validate: func(r *Review) {
 				lid, hasLid := r.Get("spec", "lid").(object)
 				r.CrashIf(hasLid && len(lid) == 0 && r.Get("spec", "replicas") == nil)
@@ -84,13 +84,13 @@ func answerFaults() []Fault {
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "finalize") }},
 		{Rule: "answers", Name: "reads an optional field of the status",
 			Edit:     `status: {"conditions":[{"status":"True","type":"Complete"}]}`,
-			Key:      "validate.example.com update-status example.com/v1 Widget small status",
+			Key:      "validate.example.com update-status example.com/v1 Widget status",
 			Want:     "ends without an answer",
 			Replace:  []string{"[widgets]", "[widgets/status]"},
 			Validate: func(r *Review) { r.CrashIf(r.Get("status", "conditions", edit.Index(0), "type") == "Complete") }},
 		{Rule: "answers", Name: "ends its process",
 			Edit: "spec.size: -1", IsIdleIfFixed: true,
-			Key:   "validate.example.com create example.com/v1 Widget small spec.size",
+			Key:   "validate.example.com create example.com/v1 Widget spec.size",
 			Want:  "the webhook's process ends",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
@@ -100,7 +100,7 @@ func answerFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "takes an int-or-string for an integer",
 			Edit: `spec.size: "25%"`,
-			Key:  "validate.example.com create example.com/v1 Widget small spec.size", Want: "ends without an answer",
+			Key:  "validate.example.com create example.com/v1 Widget spec.size", Want: "ends without an answer",
 			Replace:  []string{"size: {type: integer}", "size: {x-kubernetes-int-or-string: true}"},
 			Validate: func(r *Review) { r.CrashIf(r.Get("spec", "size") == "25%") }},
 	}

@@ -66,12 +66,11 @@ func findBypass(p *check.Pass) check.Outcome {
 }
 
 // bypassed returns the outcome for a request that has reached what is denied in the input. A case can expect that;
-// isSame reports whether the request of a case has made the same change.
+// isSame compares the request of a case with it.
 func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) check.Outcome {
 	denied := p.Created()
-	for _, expected := range p.Surroundings().ExpectedLike(r.Step) {
-		isExempt := r.Called(denied.Denial.Webhook) && !expected.Called(denied.Denial.Webhook)
-		if !isExempt && isSame(expected, r) {
+	for _, expected := range p.Surroundings().ExpectedLike(p.Context(), r.Step) {
+		if settles(denied.Denial, r, expected.Result, createAsCase(p, isSame(expected, r), expected.Places)) {
 			return check.Passed(denied)
 		}
 	}
@@ -206,7 +205,7 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 		}
 		second := p.Do(check.Creation(back).Named("create-converted", "CREATE of the converted object"))
 		if second.Denied() {
-			return bypassed(p, r, "users can create the same object in version "+version, sameObject)
+			return bypassed(p, r, "users can create the same object in version "+version, sameObject(back))
 		}
 		return check.Passed(second)
 	})
@@ -247,7 +246,7 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		outcomes = append(outcomes, inFurtherContainer(p, spec, container))
 		if isPod {
 			debug := debugging(old, edit.Without(container, "resources"))
-			isSame := sameContainer(p, spec.Child("ephemeralContainers"))
+			isSame := sameContainer(spec.Child("ephemeralContainers"))
 			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later", isSame))
 		}
 	}
@@ -275,7 +274,7 @@ func inFurtherContainer(p *check.Pass, spec edit.Path, container object) check.O
 		edits := edit.Edits{{Op: at.op, Path: spec.Child(at.list), Value: container}}
 		r := p.Do(check.Creation(edits.Apply(p.Sample.Object)).Named("create-with-"+at.id, "CREATE with "+at.title))
 		if r.Allowed() {
-			return bypassed(p, r, "allows it in "+at.title, sameContainer(p, spec.Child(at.list)))
+			return bypassed(p, r, "allows it in "+at.title, sameContainer(spec.Child(at.list)))
 		}
 		return check.Passed(r)
 	})

@@ -10,41 +10,72 @@ import (
 
 // This file compares a bypass with the request of a case.
 
-// sameChange reports whether the allowed request of a case has made the same change as a bypass.
-type sameChange func(expected, bypass *check.Result) bool
+// sameChange returns the object that stands for the write of a case as a new one, if the case has made the same change
+// as a bypass. Otherwise, it returns nil.
+type sameChange func(expected check.CaseWrite, bypass *check.Result) (asNew object)
+
+// settles reports whether the write of a case, which has made the same change as a bypass, shows that the author wants
+// that. denial is the call that denies the value in a new object. asNew are the creations of the case's own object in
+// its own namespace. If one is not denied, the case shows only that this object is exempt from the rule.
+func settles(denial *check.Call, bypass, expected *check.Result, asNew []*check.Result) bool {
+	isSkipped := bypass.Called(denial.Webhook) && !expected.Called(denial.Webhook)
+	isExempt := func(created *check.Result) bool {
+		return !slices.ContainsFunc(created.Calls, func(c *check.Call) bool {
+			return c.Webhook == denial.Webhook && c.Denies()
+		})
+	}
+	return !isSkipped && len(asNew) > 0 && !slices.ContainsFunc(asNew, isExempt)
+}
+
+// createAsCase creates an object in the places of a case. It returns no results for nil.
+func createAsCase(p *check.Pass, o object, places []check.Place) (results []*check.Result) {
+	if o == nil {
+		return nil
+	}
+	for _, place := range places {
+		step := check.Creation(check.AsWritten(o)).Named("create-from-case", "CREATE of the object of a case")
+		if place.Namespace != "" {
+			step.Body = edit.With(step.Body, place.Namespace, "metadata", "namespace")
+		}
+		step.Setup = slices.Concat(p.Sample.Setup, place.Setup)
+		results = append(results, p.Do(step))
+	}
+	return results
+}
+
+// hasSameValue reports whether two updates have changed a field to the same value.
+func hasSameValue(field edit.Path, expected, bypass *check.Result) bool {
+	value := field.Get(bypass.Object)
+	return reflect.DeepEqual(field.Get(expected.Object), value) && !reflect.DeepEqual(field.Get(expected.Old), value)
+}
 
 // sameValue compares two updates of one field.
 func sameValue(field edit.Path) sameChange {
-	return func(expected, bypass *check.Result) bool {
-		value := field.Get(bypass.Object)
-		return reflect.DeepEqual(field.Get(expected.Object), value) && !reflect.DeepEqual(field.Get(expected.Old), value)
+	return func(expected check.CaseWrite, bypass *check.Result) object {
+		if !hasSameValue(field, expected.Result, bypass) {
+			return nil
+		}
+		return expected.Whole
 	}
 }
 
 // sameUpdate compares two updates. The case must change nothing else, such as an annotation that approves it. The
 // bypass may, if a new object can have these other changes. updated is the object that the bypass has sent.
 func sameUpdate(p *check.Pass, updated object) sameChange {
-	return func(expected, bypass *check.Result) bool {
+	return func(expected check.CaseWrite, bypass *check.Result) object {
 		var undo edit.Edits
-		for _, field := range changedByUser(expected.Old, expected) {
-			if !sameValue(field)(expected, bypass) {
-				return false
+		for _, field := range changedByUser(expected.Old, expected.Result) {
+			if !hasSameValue(field, expected.Result, bypass) {
+				return nil
 			}
 			undo = append(undo, restoring(field, bypass.Old))
 		}
 		rest := check.Creation(undo.Apply(updated)).Named("create-rest", "CREATE without the change of a case")
-		return len(undo) > 0 && p.Do(rest).Allowed() && isDeniedAsNew(p, expected.Object)
+		if len(undo) == 0 || !p.Do(rest).Allowed() {
+			return nil
+		}
+		return expected.Whole
 	}
-}
-
-// isDeniedAsNew reports whether an object of a case cannot be created. Otherwise, the case shows only that this object
-// is exempt from the rule.
-func isDeniedAsNew(p *check.Pass, o object) bool {
-	o = check.AsWritten(o)
-	if namespace := get(p.Sample.Object, "metadata", "namespace"); namespace != nil {
-		o = edit.With(o, namespace, "metadata", "namespace")
-	}
-	return p.Do(check.Creation(o).Named("create-from-case", "CREATE of the object of a case")).Denied()
 }
 
 // restoring returns the edit that gives a field its value in an object.
@@ -55,9 +86,14 @@ func restoring(field edit.Path, old object) edit.Edit {
 	return edit.Edit{Op: edit.Remove, Path: field}
 }
 
-// sameObject compares two creations.
-func sameObject(expected, bypass *check.Result) bool {
-	return len(changedByUser(bypass.Object, expected)) == 0
+// sameObject compares two creations. denied is the object of the bypass in the version in which it is denied.
+func sameObject(denied object) sameChange {
+	return func(expected check.CaseWrite, bypass *check.Result) object {
+		if len(changedByUser(bypass.Object, expected.Result)) > 0 {
+			return nil
+		}
+		return edit.With(denied, get(expected.Object, "metadata", "name"), "metadata", "name")
+	}
 }
 
 // changedByUser returns the fields in which the result of a request differs from an object, except those that
@@ -89,25 +125,26 @@ const otherContainer = "gatehouse-other"
 
 // sameContainer compares the image and the security context of a container in a list. Among the main containers,
 // it also matters whether it is the first one.
-func sameContainer(p *check.Pass, list edit.Path) sameChange {
-	return func(expected, bypass *check.Result) bool {
+func sameContainer(list edit.Path) sameChange {
+	return func(expected check.CaseWrite, bypass *check.Result) object {
 		containers, _ := list.Get(bypass.Object).([]any)
 		candidates, _ := list.Get(expected.Object).([]any)
 		added := slices.IndexFunc(containers, func(c any) bool { return get(c, "name") == otherContainer })
 		switch isMain := list[len(list)-1] == "containers"; {
 		case added < 0, isMain && len(candidates) < 2:
-			return false
+			return nil
 		case isMain && added == 0:
 			candidates = candidates[:1]
 		case isMain:
 			candidates = candidates[1:]
 		}
-		return slices.ContainsFunc(candidates, func(c any) bool {
-			pod := edit.Without(expected.Object, list...)
-			alone := edit.With(pod, []any{c}, list[:len(list)-1].Child("containers")...)
+		i := slices.IndexFunc(candidates, func(c any) bool {
 			return get(c, "image") == get(containers[added], "image") &&
-				reflect.DeepEqual(get(c, "securityContext"), get(containers[added], "securityContext")) &&
-				isDeniedAsNew(p, alone)
+				reflect.DeepEqual(get(c, "securityContext"), get(containers[added], "securityContext"))
 		})
+		if i < 0 {
+			return nil
+		}
+		return edit.With(edit.Without(expected.Object, list...), candidates[i:i+1], list[:len(list)-1].Child("containers")...)
 	}
 }

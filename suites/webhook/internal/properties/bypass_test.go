@@ -15,14 +15,14 @@ func bypassFaults() []Fault {
 	allOfPods := []string{Widgets, strings.NewReplacer("CREATE", "CREATE, UPDATE", "pods", "pods, pods/ephemeralcontainers").Replace(Pods)}
 	return []Fault{
 		{Rule: "no-bypass", Name: "validates only new objects",
-			Key:    "validate.example.com update example.com/v1 Widget small spec.color",
+			Key:    "validate.example.com update example.com/v1 Widget spec.color",
 			Want:   "the webhook denies this in a new object, but an update",
 			Denied: red,
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "color") == "red" && (r.Operation == "CREATE" || r.IsFixed), "not red")
 			}},
 		{Rule: "no-bypass", Name: "does not match scale",
-			Key: "validate.example.com scale example.com/v1 Widget small spec.replicas", Want: "kubectl scale",
+			Key: "validate.example.com scale example.com/v1 Widget spec.replicas", Want: "kubectl scale",
 			Denied: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1), Fix: []string{"[widgets]", "[widgets, widgets/scale]"},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(2), "no quorum") }},
 		{Rule: "no-bypass", Name: "does not match another version",
@@ -32,12 +32,12 @@ func bypassFaults() []Fault {
 			Fix:      []string{"Exact", "Equivalent"},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "color") == "red", "not red") }},
 		{Rule: "no-bypass", Name: "ignores init containers",
-			Key:      "validate.example.com create-with-initContainers v1 Pod web spec.containers",
+			Key:      "validate.example.com create-with-initContainers v1 Pod spec.containers",
 			Want:     "in an init container",
 			Admitted: Pod, Denied: latest,
 			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "initContainers") }},
 		{Rule: "no-bypass", Name: "ignores ephemeral containers",
-			Key: "validate.example.com ephemeralcontainers v1 Pod web spec.containers", Want: "kubectl debug",
+			Key: "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
 			Admitted: Pod, Denied: latest,
 			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
 		{Rule: "no-bypass.generated", Name: "validates a value only in new objects",
@@ -52,11 +52,11 @@ func bypassFaults() []Fault {
 			Replace: []string{"CREATE, UPDATE", "UPDATE"}, Fix: []string{"[UPDATE", "[CREATE, UPDATE"},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative") }},
 		{Rule: "no-bypass", Name: "checks only the first container",
-			Key:  "validate.example.com create-with-second-container v1 Pod web spec.containers",
+			Key:  "validate.example.com create-with-second-container v1 Pod spec.containers",
 			Want: "in a second container", Admitted: Pod, Denied: latest,
 			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "containers", edit.Index(1)) }},
 		{Rule: "no-bypass", Name: "checks only the last container",
-			Key:  "validate.example.com create-with-first-container v1 Pod web spec.containers",
+			Key:  "validate.example.com create-with-first-container v1 Pod spec.containers",
 			Want: "the first of two containers", Admitted: Pod, Denied: latest, Replace: allOfPods,
 			Validate: func(r *Review) {
 				if r.Get("spec", "containers", edit.Index(1)) == nil {

@@ -22,7 +22,7 @@ func nearlyExcusedFaults() []Fault {
 	return []Fault{
 		{Rule: "answers", Name: "crashes for an absent color, or only for an invalid one",
 			Edit: "-spec.color",
-			Key:  "mutate.example.com create example.com/v1 Widget small -spec.color", Want: "the connection ends",
+			Key:  "mutate.example.com create example.com/v1 Widget -spec.color", Want: "the connection ends",
 			Mutate: func(r *Review) {
 				r.CrashIf(r.Get("spec", "size") != nil && r.Get("spec", "color") == nil)
 				if r.Get("spec", "color") == "" {
@@ -31,7 +31,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "ends its process for an invalid object",
 			Edit: `spec.color: ""`,
-			Key:  "mutate.example.com create example.com/v1 Widget small spec.color", Want: "process ends",
+			Key:  "mutate.example.com create example.com/v1 Widget spec.color", Want: "process ends",
 			Serve: func(*Server) {},
 			Mutate: func(r *Review) {
 				if r.Get("spec", "color") == "" && !r.IsFixed {
@@ -40,7 +40,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "crashes without a field that the validator needs, or for a value that it denies",
 			Edit: "-spec.tier",
-			Key:  "mutate.example.com create example.com/v1 Widget small -spec.tier", Want: "the connection ends",
+			Key:  "mutate.example.com create example.com/v1 Widget -spec.tier", Want: "the connection ends",
 			Admitted: strings.Replace(Widget, "size: 3", "tier: premium", 1),
 			Mutate: func(r *Review) {
 				r.CrashIf(r.Get("spec", "color") != nil && r.Get("spec", "tier") == nil)
@@ -50,7 +50,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "crashes for a second item, which needs a default too",
 			Edit: `spec.ports: [{"name":"web"},{"name":"user-web"}]`,
-			Key:  "mutate.example.com create example.com/v1 Widget small spec.ports", Want: "the connection ends",
+			Key:  "mutate.example.com create example.com/v1 Widget spec.ports", Want: "the connection ends",
 			Replace:  []string{"properties: {name: {type: string}}", "required: [kind], properties: {name: {type: string}, kind: {type: string}}"},
 			Admitted: strings.Replace(Widget, "size: 3", "ports: [{name: web}]", 1),
 			Mutate: func(r *Review) {
@@ -62,7 +62,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "crashes for a pod without labels, or only without an image",
 			Edit: "-metadata.labels.a",
-			Key:  "mutate.example.com create v1 Pod web -metadata.labels.a", Want: "the connection ends",
+			Key:  "mutate.example.com create v1 Pod -metadata.labels.a", Want: "the connection ends",
 			Replace: ForPods, Admitted: strings.Replace(Pod, "name: web}", "name: web, labels: {a: b}}", 1), Inputs: 100,
 			Mutate: func(r *Review) {
 				r.CrashIf(r.Get("metadata", "labels") == nil)
@@ -81,7 +81,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "denies with 500 after an exception, or with a stack in its log",
 			Edit: "-spec.size",
-			Key:  "validate.example.com create example.com/v1 Widget small -spec.size", Want: "an exception: no size",
+			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: no size",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if r.Operation == "CREATE" && r.Get("spec", "size") == nil {
@@ -91,7 +91,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "has an exception with the text of a case, or denies that case with one",
 			Edit: "-spec.color",
-			Key:  "validate.example.com create example.com/v1 Widget small -spec.color", Want: "an exception: no color",
+			Key:  "validate.example.com create example.com/v1 Widget -spec.color", Want: "an exception: no color",
 			Serve: func(*Server) {},
 			Cases: "{name: red, create: " + strings.Replace(Widget, "green", "red", 1) + ", expect: {denied: color}}",
 			Validate: func(r *Review) {
@@ -103,7 +103,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "valid-result", Name: "copies a value that only its field allows, or that the validator denies",
 			Edit: "spec.size: -1",
-			Key:  "mutate.example.com create example.com/v1 Widget small spec.size", Want: "spec.replicas",
+			Key:  "mutate.example.com create example.com/v1 Widget spec.size", Want: "spec.replicas",
 			Replace: []string{"replicas: {type: integer}", "replicas: {type: integer, minimum: 0}"},
 			Mutate: func(r *Review) {
 				if size := r.Get("spec", "size"); size != nil && r.Get("spec", "replicas") == nil {
@@ -113,7 +113,7 @@ func nearlyExcusedFaults() []Fault {
 			Validate: func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "the size is negative") }},
 		{Rule: "valid-result", Name: "has an invalid default for a required field",
 			Edit: "-spec.class",
-			Key:  "mutate.example.com create example.com/v1 Widget small -spec.class", Want: "Unsupported value",
+			Key:  "mutate.example.com create example.com/v1 Widget -spec.class", Want: "Unsupported value",
 			Admitted: strings.Replace(Widget, "size: 3", "class: fancy", 1),
 			Mutate: func(r *Review) {
 				if r.Get("spec", "color") != nil && r.Get("spec", "class") == nil && !r.IsFixed {
@@ -122,7 +122,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "valid-result.defaults", Name: "has a default that is denied, or that does not fit another value",
 			Edit: "-spec.size",
-			Key:  "mutate.example.com create example.com/v1 Widget small -spec.size", Want: "the size is too small",
+			Key:  "mutate.example.com create example.com/v1 Widget -spec.size", Want: "the size is too small",
 			Admitted: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1),
 			Mutate: func(r *Review) {
 				if r.Get("spec", "color") != nil && r.Get("spec", "size") == nil {
@@ -205,7 +205,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers", Name: "crashes when it computes a default from the edited field",
 			Edit: "spec.size: 1",
-			Key:  "mutate.example.com create example.com/v1 Widget small spec.size", Want: "the connection ends",
+			Key:  "mutate.example.com create example.com/v1 Widget spec.size", Want: "the connection ends",
 			Mutate: func(r *Review) {
 				if size, hasSize := r.Get("spec", "size").(int64); hasSize && r.Get("spec", "replicas") == nil {
 					r.CrashIf(size == 1)
@@ -219,7 +219,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "valid-result", Name: "adds a volume to a list that only pods with a token have",
 			Edit: "spec.automountServiceAccountToken: false",
-			Key:  "mutate.example.com create v1 Pod web spec.automountServiceAccountToken", Want: "/spec/volumes/-",
+			Key:  "mutate.example.com create v1 Pod spec.automountServiceAccountToken", Want: "/spec/volumes/-",
 			Replace: ForPods, Admitted: strings.Replace(Pod, "spec: {", "spec: {automountServiceAccountToken: true, ", 1),
 			Inputs: 100,
 			Mutate: func(r *Review) {
@@ -236,7 +236,7 @@ func nearlyExcusedFaults() []Fault {
 			}},
 		{Rule: "answers.exceptions", Name: "allows a request after an exception, or denies a value with one",
 			Edit: "-spec.size",
-			Key:  "validate.example.com create example.com/v1 Widget small -spec.size", Want: "prints the trace",
+			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "prints the trace",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative")

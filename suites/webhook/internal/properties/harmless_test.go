@@ -12,7 +12,7 @@ func harmlessFaults() []Fault {
 	return []Fault{
 		{Rule: "harmless-update", Name: "considers an optional field always changed",
 			Edit: "spec.lid: {}", IsIdleIfFixed: true,
-			Key:  "validate.example.com update-annotation example.com/v1 Widget small spec.lid",
+			Key:  "validate.example.com update-annotation example.com/v1 Widget spec.lid",
 			Want: "the lid cannot change",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Operation == "UPDATE" && r.Get("spec", "lid") != nil && !r.IsFixed, "the lid cannot change")

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -22,8 +23,9 @@ func preservesChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.preserves", Level: reports.LevelFailure,
-			Statement: "A mutating webhook keeps the fields and list items that users and other webhooks have set.",
-			Effect:    "Objects lose what users or other webhooks added to them.",
+			Statement: "A mutating webhook keeps the fields and list items that users and other webhooks have set. " +
+				"The finding is a note if Gatehouse has given the field a value that API servers reject.",
+			Effect: "Objects lose what users or other webhooks added to them.",
 			Change: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
 				"with the path /- instead of replacing it.",
 			Source: GoodPractices,
@@ -193,8 +195,30 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 		if isDroppedAnyway(p, r, change.Path) {
 			return check.NotApplicable("the API server drops the field, because its feature is turned off")
 		}
-		return check.Failed(removalFinding(p, effect, change))
+		f := removalFinding(p, effect, change)
+		if cmp.Or(f.Level, reports.LevelFailure) == reports.LevelFailure && isMadeInvalidAt(p, change.Path) {
+			f.Level, f.Cause = reports.LevelNote, f.Cause+" invalid"
+			f.Change = "Nothing, if the webhook corrects an invalid value on purpose."
+		}
+		return check.Failed(f)
 	}))
+}
+
+// isMadeInvalidAt reports whether the edits of a field or of its counterpart alone make a valid sample invalid. No user
+// has set such a value on purpose.
+func isMadeInvalidAt(p *check.Pass, field edit.Path) bool {
+	counterpart := slices.Clone(field)
+	for i, name := range counterpart {
+		counterpart[i] = cmp.Or(map[string]string{"limits": "requests", "requests": "limits"}[name], name)
+	}
+	edits := slices.DeleteFunc(slices.Clone(p.Edits), func(e edit.Edit) bool {
+		removesCounterpart := e.Op == edit.Remove && counterpart.HasPrefix(e.Path)
+		return !e.Path.HasPrefix(field) && !e.Path.HasPrefix(counterpart) && !removesCounterpart
+	})
+	create := func(o object) *check.Result {
+		return p.Control(p.Sample.Complete(check.Creation(o)), check.AllWebhooks)
+	}
+	return len(edits) > 0 && create(p.Sample.Object).Allowed() && create(edits.Apply(p.Sample.Object)).Rejected()
 }
 
 // isDroppedAnyway reports whether a built-in object also loses a field without the webhooks.

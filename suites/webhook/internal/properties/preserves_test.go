@@ -147,3 +147,38 @@ func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
 		t.Errorf("want a finding only for hostnameOverride:\n%s", Describe(found))
 	}
 }
+
+// TestInvalidEditHidesNoFailure has a webhook that drops the limit of an extended resource.
+func TestInvalidEditHidesNoFailure(t *testing.T) {
+	t.Parallel()
+	const limit = `spec.containers[0].resources.limits[example.com/card]`
+	for name, test := range map[string]struct {
+		dropsAll bool
+		want     string
+	}{
+		"only if it is invalid": {want: "[note]"},
+		"always":                {dropsAll: true, want: "[ note]"},
+	} {
+		f := Fault{
+			Rule: "preserves", Replace: ForPods, Edit: limit + `: "7"`,
+			Admitted: strings.Replace(Pod, "image:", `resources: {limits: {example.com/card: "1"}, requests: {example.com/card: "1"}}, image:`, 1),
+			Mutate: func(r *Review) {
+				resources := edit.Path{"spec", "containers", edit.Index(0), "resources"}
+				if test.dropsAll || resources.Child("limits", "example.com/card").Get(r.Object) != "1" {
+					r.Object = edit.With(r.Object, map[string]any{"cpu": "2"}, resources.Child("limits")...)
+					r.Object = edit.With(r.Object, map[string]any{"cpu": "2"}, resources.Child("requests")...)
+				}
+			},
+		}
+		var levels []reports.Level
+		found := f.Run(t, Options{}).Findings
+		for _, finding := range found {
+			if strings.Contains(finding.Key, "limits") {
+				levels = append(levels, finding.Level)
+			}
+		}
+		if fmt.Sprint(levels) != test.want {
+			t.Errorf("%s: want the levels %s for\n%s", name, test.want, Describe(found))
+		}
+	}
+}

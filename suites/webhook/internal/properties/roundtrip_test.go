@@ -53,7 +53,7 @@ func roundTripFaults() []Fault {
 			Convert: losing("metadata", "annotations")},
 		{Rule: "round-trip.answers", Name: "crashes without an optional field",
 			Edit: "-spec.size", IsIdleIfFixed: true,
-			Key:  "conversion.widgets.example.com get-v2 example.com/v1 Widget small -spec.size",
+			Key:  "conversion.widgets.example.com get-v2 example.com/v1 Widget -spec.size",
 			Want: "the connection ends",
 			Convert: func(r *Review, widget object) object {
 				r.CrashIf(get(widget, "spec", "color") == "green" && get(widget, "spec", "size") == nil)
@@ -61,7 +61,7 @@ func roundTripFaults() []Fault {
 			}},
 		{Rule: "round-trip.answers", Name: "fails for an allowed value, or only for invalid objects",
 			Edit:    "spec.size: -1",
-			Key:     "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
+			Key:     "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
 			Want:    "0 objects, expected 1",
 			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]", "replicas: {type: integer", "replicas: {type: integer, minimum: 0"},
 			Mutate:  func(*Review) {},
@@ -75,7 +75,7 @@ func roundTripFaults() []Fault {
 			}},
 		{Rule: "round-trip.answers", Name: "fails for a value that the fixed webhook denies",
 			Edit:     "spec.size: -1",
-			Key:      "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
+			Key:      "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
 			Want:     "0 objects, expected 1",
 			Replace:  []string{"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1)},
 			Mutate:   func(*Review) {},

@@ -19,8 +19,9 @@ func validResultChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.valid-result", Level: reports.LevelFailure,
 			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A " +
-				"finding is a warning if the patch only fills an empty object with zero values. It is a note if " +
-				"the object has no spec and an empty spec is also invalid.",
+				"finding is a warning if the patch only fills an empty object with zero values, or if it needs a " +
+				"status that Gatehouse has made up. It is a note if the object has no spec and an empty spec is " +
+				"also invalid.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
@@ -87,8 +88,21 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	case hasOnlyInvalidZeros(p, r):
 		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" zeros"
 		f.Change = "Omit empty fields from the patch. If they must be set, make them required in the schema."
+	case needsMadeUpStatus(p, r):
+		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" generated"
+		f.Effect = "If a controller writes such a status, its request fails."
 	}
 	return check.Failed(f)
+}
+
+// needsMadeUpStatus reports whether a request works without the status that Gatehouse has generated for it.
+func needsMadeUpStatus(p *check.Pass, r *check.Result) bool {
+	if p.Edits.Touch("status") {
+		return true // or the finding would be that of the sample, or of the other edits
+	}
+	empty := r.Step
+	empty.Body = object{"status": object{}}
+	return r.ID == "status" && p.Control(empty, 0).Allowed()
 }
 
 func madeInvalid(p *check.Pass, r *check.Result) check.Finding {

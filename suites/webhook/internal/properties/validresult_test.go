@@ -21,7 +21,7 @@ func validResultFaults() []Fault {
 			}},
 		{Rule: "valid-result", Name: "uses the name as a label",
 			Edit: `metadata.name: "gatehouse-a-name-of-more-than-63-characters-which-is-too-long-for-the-value-of-a-label"`,
-			Key:  "mutate.example.com create example.com/v1 Widget small metadata.name",
+			Key:  "mutate.example.com create example.com/v1 Widget metadata.name",
 			Want: "must be no more than 63",
 			Mutate: func(r *Review) {
 				if r.Operation == "CREATE" && (len(r.Name) < 64 || !r.IsFixed) {
@@ -47,7 +47,7 @@ func validResultFaults() []Fault {
 			}},
 		{Rule: "valid-result", Name: "fills an empty object with a zero", Level: reports.LevelWarning,
 			Edit: "spec.lid: {}",
-			Key:  "mutate.example.com create zeros example.com/v1 Widget small spec.lid", Want: "spec.lid.weight",
+			Key:  "mutate.example.com create zeros example.com/v1 Widget spec.lid", Want: "spec.lid.weight",
 			Replace: []string{"{weight: {type: integer}}", "{weight: {type: integer, minimum: 1}}"},
 			Mutate: func(r *Review) {
 				if r.Operation == "CREATE" && r.Get("spec", "lid") != nil && r.Get("spec", "lid", "weight") == nil {
@@ -56,7 +56,7 @@ func validResultFaults() []Fault {
 			}},
 		{Rule: "valid-result.defaults", Name: "computes a default from an absent field",
 			Edit: "-spec.size",
-			Key:  "mutate.example.com create example.com/v1 Widget small -spec.size", Want: "replicas must not be 0",
+			Key:  "mutate.example.com create example.com/v1 Widget -spec.size", Want: "replicas must not be 0",
 			Mutate: func(r *Review) {
 				if (r.Get("spec", "replicas") == nil && r.Get("spec", "color") != nil) || r.Get("spec", "shelf") != nil {
 					size, _ := r.Get("spec", "size").(int64)
@@ -99,6 +99,23 @@ func TestObjectWithoutASpec(t *testing.T) {
 		}
 		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
 			t.Errorf("required: %s: want the level %q for\n%s", required, want, Describe(found))
+		}
+	}
+}
+
+func TestGeneratedStatusIsAWarning(t *testing.T) {
+	t.Parallel()
+	for want, needsConditions := range map[reports.Level]bool{reports.LevelWarning: true, "": false} {
+		f := Fault{
+			Rule: "valid-result", Replace: []string{"resources: [widgets]", "resources: [widgets, widgets/status]"},
+			Mutate: func(r *Review) {
+				if r.SubResource == "status" && (r.Get("status", "conditions") != nil || !needsConditions) {
+					r.Set("none", "status", "conditions")
+				}
+			},
+		}
+		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
+			t.Errorf("want the level %q for\n%s", want, Describe(found))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -117,25 +118,59 @@ func (s *sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 // panicPrefix begins the message with which controller-runtime answers after a panic.
 const panicPrefix = "panic: "
 
+// denial has the facts that say whether a denial is deliberate.
+type denial struct {
+	metav1.Status
+	// isExpected means that a case asks for its text.
+	isExpected bool
+	// hasTrace means that the program prints the trace of an exception for its review.
+	hasTrace bool
+}
+
+// crash describes the panic or the exception that a framework has turned into a denial. It returns "" for a deliberate
+// one.
+func (d denial) crash() string {
+	text, isPanic := strings.CutPrefix(d.Message, panicPrefix)
+	switch {
+	case d.Code < http.StatusInternalServerError, d.isExpected:
+		return ""
+	case isPanic:
+		return "the webhook panics: " + text
+	case d.hasTrace:
+		return "the webhook answers with an exception: " + d.Message
+	}
+	return ""
+}
+
+// denialIn returns the facts about a call, except hasTrace. For an answer that is not a denial, the status is empty.
+func (e *expectedDenials) denialIn(c *check.Call) denial {
+	if !c.Denies() {
+		return denial{}
+	}
+	return denial{Status: c.Status(), isExpected: e.asksFor(c)}
+}
+
 // findCrashes sets Crash and HasTrace in the calls of a request. output returns what the program has printed since.
 func (s *sender) findCrashes(ctx context.Context, r *check.Result, output func() string) {
 	for _, c := range r.Calls {
 		s.expected.notice(c)
-		if c.Webhook.IsConversion || c.Problem() != "" || s.expected.asksFor(c) {
-			continue
+		d := s.expected.denialIn(c)
+		if !c.Webhook.IsConversion && c.Problem() == "" && !d.isExpected && d.crash() == "" {
+			c.HasTrace = s.causesTrace(ctx, c, output)
 		}
-		message := c.Status().Message
-		if text, isPanic := strings.CutPrefix(message, panicPrefix); isPanic && c.HasServerError() {
-			c.Crash = "the webhook panics: " + text
-			continue
-		}
-		// It is worth a wait for the output only if the answer itself is suspicious.
-		isSeen := s.hasTrace(ctx, output()) || (c.HasServerError() && s.printsTrace(ctx, output))
-		c.HasTrace = isSeen && s.printsTraceAlone(ctx, c) && s.printsTraceAlone(ctx, c)
-		if c.HasTrace && c.HasServerError() {
-			c.Crash = "the webhook answers with an exception: " + message
-		}
+		d.hasTrace = c.HasTrace
+		c.Crash = d.crash()
 	}
+}
+
+// causesTrace reports whether the program prints a trace for the review of a call, each time and also alone.
+func (s *sender) causesTrace(ctx context.Context, c *check.Call, output func() string) bool {
+	// It is worth a wait for the output only if the answer itself is suspicious.
+	if !s.hasTrace(ctx, output()) && !(c.HasServerError() && s.printsTrace(ctx, output)) {
+		return false
+	}
+	alone := func() bool { return s.printsTraceAlone(ctx, c) }
+	return check.Repetitions{}.Repeat(check.Effort{Never: 1, Always: 2}, alone) == check.Always
 }
 
 // printsTrace reports whether the output has the trace of an exception or a panic. It may come after the answer.
@@ -228,14 +263,17 @@ func (s *sender) hasField(shape *edit.Schema, field edit.Path) bool {
 	return edit.HasField(shape, field)
 }
 
-// expectedDenials are the steps of cases that expect a denial.
+// expectedDenials are the steps of cases that expect a denial. They are safe for concurrent use.
 type expectedDenials struct {
 	steps []format.Step
+
+	mu sync.Mutex
 	// texts are those that may belong to a denial with a code of 500 or more.
 	texts []string
 }
 
-func newExpectedDenials(cases []*format.LoadedCase) (e expectedDenials) {
+func newExpectedDenials(cases []*format.LoadedCase) *expectedDenials {
+	e := &expectedDenials{}
 	for _, c := range cases {
 		for _, step := range c.KnownSteps() {
 			if step.Expect.Denied != nil || step.Expect.Error != nil {
@@ -252,6 +290,8 @@ func newExpectedDenials(cases []*format.LoadedCase) (e expectedDenials) {
 // notice forgets the texts of a denial that is no server error. A word such as "size" also occurs in exceptions.
 func (e *expectedDenials) notice(c *check.Call) {
 	if c.Denies() && !c.HasServerError() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
 		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.Status().Message, text) })
 	}
 }
@@ -260,6 +300,8 @@ func (e *expectedDenials) notice(c *check.Call) {
 func (e *expectedDenials) asksFor(c *check.Call) bool {
 	message := c.Status().Message
 	isPanic := strings.HasPrefix(message, panicPrefix)
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	return slices.ContainsFunc(e.texts, func(text string) bool {
 		return strings.Contains(message, text) && isPanic == strings.HasPrefix(text, panicPrefix)
 	})

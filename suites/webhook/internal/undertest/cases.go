@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -116,11 +118,40 @@ type caseRun struct {
 // expectedWrite is a creation or an update that a step of a case has made.
 type expectedWrite struct {
 	resource schema.GroupVersionResource
-	*check.Result
+	check.CaseWrite
+	// namespace is that of the object at that time. isInOwnNamespace means that its name was made for the case.
+	namespace        Object
+	isInOwnNamespace bool
+}
+
+// placesFor returns the namespaces that stand for that of a write. If its name has other labels by now, there is one
+// with the name and one with the labels.
+func (w *Webhook) placesFor(ctx context.Context, write expectedWrite) []check.Place {
+	if write.namespace == nil {
+		return []check.Place{{}}
+	}
+	contentOf := func(namespace Object, name string) Object {
+		labels, _ := get(namespace, "metadata", "labels").(Object)
+		content := newNamespace(name, edit.Without(labels, corev1.LabelMetadataName))
+		return edit.With(content, get(namespace, "metadata", "annotations"), "metadata", "annotations")
+	}
+	name, otherName := nameOf(write.namespace), check.Namespace+"-case"
+	withName := check.Place{Namespace: name, Setup: []Object{contentOf(write.namespace, name)}}
+	withLabels := check.Place{Namespace: otherName, Setup: []Object{contentOf(write.namespace, otherName)}}
+	stored, err := w.api.Read(ctx, write.namespace)
+	switch {
+	case write.isInOwnNamespace:
+		return []check.Place{withLabels}
+	case err != nil, slices.ContainsFunc(w.storage.state.setup, isSameAs(write.namespace)):
+		return []check.Place{withName}
+	case reflect.DeepEqual(contentOf(stored, name), withName.Setup[0]):
+		return []check.Place{{Namespace: name}}
+	}
+	return []check.Place{{Namespace: name}, withLabels}
 }
 
 // expectedLike implements check.Surroundings.ExpectedLike.
-func (w *Webhook) expectedLike(step check.Step) (results []*check.Result) {
+func (w *Webhook) expectedLike(ctx context.Context, step check.Step) (writes []check.CaseWrite) {
 	resource, user := cmp.Or(w.api.ResourceOf(step.Old), w.api.ResourceOf(step.Body)), cmp.Or(step.User, w.api.user)
 	for _, write := range w.expectedWrites {
 		isSameRequest := write.resource == resource.GroupVersionResource && write.Subresource == step.Subresource &&
@@ -128,10 +159,11 @@ func (w *Webhook) expectedLike(step check.Step) (results []*check.Result) {
 		isSameUser := write.User.Username == user.Username &&
 			sets.New(write.User.Groups...).Equal(sets.New(user.Groups...))
 		if isSameRequest && isSameUser {
-			results = append(results, write.Result)
+			write.Places = w.placesFor(ctx, write)
+			writes = append(writes, write.CaseWrite)
 		}
 	}
-	return results
+	return writes
 }
 
 func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult {
@@ -150,7 +182,13 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult
 
 func (c *caseRun) Redactor() secrets.Redactor { return c.webhook.Redactor }
 
-func (c *caseRun) WaitForCaches(ctx context.Context) { c.webhook.Program.waitForCaches(ctx) }
+// WaitForCaches also follows the program, which may have changed its webhooks because of the setup.
+func (c *caseRun) WaitForCaches(ctx context.Context) {
+	c.webhook.Program.waitForCaches(ctx)
+	r := c.webhook.Registration
+	_, err := r.follow(ctx, r.stored.adopt)
+	c.webhook.api.err = cmp.Or(c.webhook.api.err, err)
+}
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
 	r := &check.Result{}
@@ -159,7 +197,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		r.Without = check.ValidatingWebhooks
 		mutates := func(s selection) bool { return s.Mutating && s.Names(&check.Resource{Served: request.Resource}) }
 		if slices.ContainsFunc(c.webhook.selections(), mutates) {
-			c.WaitForCaches(ctx)
+			c.webhook.Program.waitForCaches(ctx)
 		}
 	}
 	if request.Method == http.MethodPost && subresourceOf(request) == "" {
@@ -189,11 +227,14 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	}
 	if request.Stores && got.Code == http.StatusCreated && get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
+		if request.Resource.Group == admissionregistrationv1.GroupName {
+			c.webhook.Registration.objects.addOfCase(r.Object)
+		}
 	}
 	answers := c.webhook.answersTo(r, got.AuditID)
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
-		c.addWrite(request, *r, old)
+		c.addWrite(ctx, request, *r, old)
 		c.otherWebhook = c.webhook.otherWebhookFor(&check.Resource{Served: request.Resource})
 	}
 	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
@@ -204,7 +245,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 }
 
 // addWrite keeps the result of a step if it is an allowed creation, or an allowed update of an old object.
-func (c *caseRun) addWrite(request runner.Request, r check.Result, old Object) {
+func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.Result, old Object) {
 	if !r.Allowed() || request.Method == http.MethodGet || request.Method == http.MethodDelete {
 		return
 	}
@@ -213,7 +254,16 @@ func (c *caseRun) addWrite(request runner.Request, r check.Result, old Object) {
 		r.Verb = check.Patch
 	}
 	r.User.Username = strings.ReplaceAll(r.User.Username, request.Case, samples.CaseName)
-	c.writes = append(c.writes, expectedWrite{request.Resource.GroupVersionResource, &r})
+	write := expectedWrite{resource: request.Resource.GroupVersionResource, CaseWrite: check.CaseWrite{Result: &r}}
+	write.Whole = r.Object
+	if r.Subresource != "" {
+		write.Whole = c.webhook.api.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
+	}
+	if name, _ := get(write.Whole, "metadata", "namespace").(string); name != "" {
+		write.namespace, _ = c.webhook.api.Read(ctx, newNamespace(name, nil)) // without it, the case settles nothing
+		write.isInOwnNamespace = strings.Contains(name, request.Case)
+	}
+	c.writes = append(c.writes, write)
 }
 
 func subresourceOf(request runner.Request) string {
@@ -233,9 +283,6 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 func (c *caseRun) Undo(ctx context.Context) (err error) {
 	isUnknown := func(object Object) bool { return c.webhook.api.ResourceOf(object) == nil } // it ends with its CRD
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
-		if c.webhook.api.ResourceOf(object).Group == admissionregistrationv1.GroupName {
-			c.webhook.Registration.history.ofCases = append(c.webhook.Registration.history.ofCases, nameOf(object))
-		}
 		if slices.ContainsFunc(c.webhook.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
 			c.webhook.sender.deleteAsUser(ctx, object)
 		}

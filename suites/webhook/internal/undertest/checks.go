@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -16,12 +17,9 @@ import (
 // Check is like check.Run, with the samples of the webhook.
 func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
 	sendsInputs := w.Program.Endpoint != nil && o.NeedsInputs()
-	summaries, statistics, err := w.checkOnce(ctx, o, sendsInputs)
-	if err == nil && sendsInputs {
-		var isLate bool
-		if isLate, err = w.Registration.registerLate(ctx); isLate && err == nil {
-			summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
-		}
+	summaries, statistics, err := w.checkAsStored(ctx, o, sendsInputs)
+	if gap := w.OnlyNotFound(); gap.Reason != "" {
+		return withoutNotFound(summaries, gap), statistics, err
 	}
 	if !sendsInputs || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
 		return summaries, statistics, err
@@ -34,6 +32,73 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, 
 		}
 	}
 	return summaries, statistics, err
+}
+
+// checkAsStored runs the checks, and once more if the program has changed its webhooks in the meantime.
+func (w *Webhook) checkAsStored(
+	ctx context.Context, o check.Options, sendsInputs bool,
+) (summaries []check.Summary, statistics []string, err error) {
+	r := w.Registration
+	if w.Program.Endpoint == nil {
+		return w.checkOnce(ctx, o, sendsInputs)
+	}
+	found, err := r.follow(ctx, r.stored.waitUntilComplete) // after the cases
+	for pass := 0; err == nil && (pass == 0 || (pass == 1 && found == rewrite)); pass++ {
+		first := summaries
+		summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
+		keepCrashes(summaries, first)
+		if err == nil {
+			found, err = r.follow(ctx, r.stored.waitUntilComplete)
+		}
+	}
+	r.isUnstable = found == rewrite
+	if err != nil {
+		return summaries, statistics, err
+	}
+	return summaries, statistics, r.objects.verify(ctx)
+}
+
+// keepCrashes adds the crashes of the first pass to the summaries of the second one. Its other findings may be those
+// of a configuration that was not complete.
+func keepCrashes(second, first []check.Summary) {
+	for i := range min(len(first), len(second)) {
+		isLost := func(f check.Finding) bool {
+			isOfAddress := f.IsCrash() && (f.Result.Defect == check.NotServed || f.Result.Defect == check.Untrusted)
+			isKnown := slices.ContainsFunc(second[i].Findings, func(g check.Finding) bool { return g.Key == f.Key })
+			return !f.IsCrash() || isOfAddress || isKnown
+		}
+		second[i].Findings = append(second[i].Findings, slices.DeleteFunc(first[i].Findings, isLost)...)
+		second[i].Unconfirmed = append(second[i].Unconfirmed, slices.DeleteFunc(first[i].Unconfirmed, isLost)...)
+	}
+}
+
+// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
+// run, which may load what it serves. Otherwise, it returns the zero value.
+func (w *Webhook) OnlyNotFound() reports.Gap {
+	f, others := w.Registration.forwarder, w.Program.Container.Others
+	if f == nil || !f.hasNotFound.Load() || f.hasOther.Load() || len(others) == 0 {
+		return reports.Gap{}
+	}
+	return reports.Gap{
+		Key: "containers",
+		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
+			strings.Join(others, ", "),
+		Remedy: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
+	}
+}
+
+// withoutNotFound replaces the findings about the answer 404 by a gap.
+func withoutNotFound(summaries []check.Summary, gap reports.Gap) []check.Summary {
+	isNotFound := func(f check.Finding) bool { return f.Result != nil && f.Result.HasAnswer(http.StatusNotFound) }
+	for i := range summaries {
+		s := &summaries[i]
+		if slices.ContainsFunc(s.Findings, isNotFound) || (s.Gap().Reason != "" && s.Check.Needs < check.NeedServer) {
+			s.Lack = gap
+		}
+		s.Findings = slices.DeleteFunc(s.Findings, isNotFound)
+		s.Unconfirmed = slices.DeleteFunc(s.Unconfirmed, isNotFound)
+	}
+	return summaries
 }
 
 func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Summary, []string, error) {

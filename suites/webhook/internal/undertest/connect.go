@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -23,7 +22,7 @@ func (r *Registration) connect(ctx context.Context) (err error) {
 	}
 	r.options.Waits.Until(ctx, limit, func() (isTrusted bool) {
 		var caBundles map[*manifests.Webhook][]byte
-		if caBundles, err = r.adoptConfigurations(ctx); err != nil {
+		if caBundles, err = r.stored.caBundles(ctx); err != nil {
 			return true
 		}
 		clients, isTrusted = r.newClients(ctx, caBundles)
@@ -72,7 +71,9 @@ func (r *Registration) newClients(
 }
 
 // Client returns the client with which the forwarder calls one of [Options.Served].
-func (r *Registration) Client(h *manifests.Webhook) *deploy.Client { return r.forwarder.client(h) }
+func (r *Registration) Client(h *manifests.Webhook) *deploy.Client {
+	return r.forwarder.routeTo(h).client
+}
 
 // Restart stops the webhook's process and starts it again. The API server does not call the webhook
 // in the meantime.
@@ -124,8 +125,7 @@ func (r *Registration) stop() error {
 // Post sends a body directly to a webhook. It is for what no API server would send. It is safe for
 // concurrent use.
 func (r *Registration) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
-	path := fmt.Sprintf("%s?timeout=%s", to.Webhook.Path(), to.Webhook.Timeout())
-	c := r.forwarder.call(ctx, to.Webhook, path, body)
+	c := r.forwarder.call(ctx, to.Webhook, body)
 	c.Request = to.Request
 	return c
 }

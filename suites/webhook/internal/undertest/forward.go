@@ -1,13 +1,11 @@
 package undertest
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,8 +14,7 @@ import (
 	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -32,27 +29,36 @@ import (
 // forwarder is the webhook server that the API server calls. It passes reviews on to the webhooks
 // under test and records those of the current step. It also serves the two other webhooks of steps.
 type forwarder struct {
-	server   *deploy.Endpoint
-	mux      *http.ServeMux
-	caBundle []byte
-	redactor secrets.Redactor
-	calls    atomic.Int64 // of admission webhooks, in progress
-	record   record
-	own      ownRequests
+	server      *deploy.Endpoint
+	mux         *http.ServeMux
+	caBundle    []byte
+	redactor    secrets.Redactor
+	calls       atomic.Int64 // of admission webhooks, in progress
+	record      record
+	own         ownRequests
+	conversions heldConversions
+	// hasNotFound means that the program has answered a review with 404, and hasOther that it has used another code.
+	hasNotFound, hasOther atomic.Bool
 
-	mu      sync.Mutex
-	clients map[*manifests.Webhook]*deploy.Client
-	// conversionCAs has the caBundle that was last written for each conversion webhook.
-	conversionCAs map[*manifests.Webhook][]byte
-	isOff         bool          // all requests are allowed without a call
-	result        *check.Result // of the current step, or nil
-	user          check.User    // of the current step
+	mu     sync.Mutex
+	routes map[*manifests.Webhook]route
+	isOff  bool          // all requests are allowed without a call
+	result *check.Result // of the current step, or nil
+	user   check.User    // of the current step
+}
+
+// route has what a call needs of a webhook. It is a copy, because the webhook can change during a call.
+type route struct {
+	client    *deploy.Client
+	path      string
+	limit     time.Duration
+	failsOpen bool
 }
 
 func newForwarder(authority *certs.Authority, redactor secrets.Redactor) (f *forwarder, err error) {
 	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: redactor}
-	f.conversionCAs = map[*manifests.Webhook][]byte{}
-	f.server, err = deploy.Serve(f.mux, authority, nil)
+	f.conversions.byCRD = map[string]*heldConversion{}
+	f.server, err = deploy.Serve(f.mux, authority, []string{forwarderService + "." + metav1.NamespaceSystem + ".svc"})
 	return f, err
 }
 
@@ -60,7 +66,7 @@ func newForwarder(authority *certs.Authority, redactor secrets.Redactor) (f *for
 // gets the review, and the result of the step if the review belongs to it.
 func (f *forwarder) handle(
 	serve func(http.ResponseWriter, *http.Request, []byte, *admissionv1.AdmissionReview, *check.Result),
-) admissionregistrationv1.WebhookClientConfig {
+) clientConfig {
 	path := "/" + strings.ToLower(rand.Text())
 	f.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 		body, err := manifest.ReadAll(r.Body, manifest.MaxBody)
@@ -80,7 +86,7 @@ func (f *forwarder) handle(
 		serve(w, r, body, &review, step)
 	})
 	url := "https://" + f.server.Address + path
-	return admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: f.caBundle}
+	return clientConfig{URL: &url, CABundle: f.caBundle}
 }
 
 // collect adds the calls for the requests of a user to a result, until stop is called.
@@ -110,7 +116,7 @@ func (f *forwarder) update(step *check.Result, change func()) {
 }
 
 // forward returns where API servers reach a webhook under test.
-func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
+func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
 	return f.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
 	) {
@@ -125,7 +131,7 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 			return
 		}
 		call := func() *check.Call {
-			c := f.call(r.Context(), h, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
+			c := f.call(r.Context(), h, body)
 			c.Request = review.Request
 			return c
 		}
@@ -139,7 +145,7 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 			f.update(step, func() { step.Calls = append(step.Calls, c) })
 		}
 		switch {
-		case c.Problem() != "" && step == nil && !h.FailsClosed():
+		case c.Problem() != "" && step == nil && f.routeTo(h).failsOpen:
 			allow(w, review, nil)
 		case c.Err != nil:
 			http.Error(w, c.Err.Error(), http.StatusBadGateway)
@@ -152,7 +158,7 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 }
 
 // relabeler returns where API servers reach a conversion webhook that changes only apiVersion.
-func (f *forwarder) relabeler() admissionregistrationv1.WebhookClientConfig {
+func (f *forwarder) relabeler() clientConfig {
 	return f.handle(func(w http.ResponseWriter, _ *http.Request, body []byte, _ *admissionv1.AdmissionReview,
 		_ *check.Result,
 	) {
@@ -160,36 +166,13 @@ func (f *forwarder) relabeler() admissionregistrationv1.WebhookClientConfig {
 	})
 }
 
-// redirectConversions returns where API servers reach a mutating webhook for CRDs. It gives their conversion
-// webhooks other addresses.
-func (f *forwarder) redirectConversions(
-	addresses map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig,
-) admissionregistrationv1.WebhookClientConfig {
-	all := slices.Collect(maps.Keys(addresses))
+// redirectConversions returns where API servers reach a mutating webhook for CRDs; see heldConversions.
+func (f *forwarder) redirectConversions() clientConfig {
 	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		_ *check.Result,
 	) {
-		var crd apiextensionsv1.CustomResourceDefinition
-		_ = json.Unmarshal(review.Request.Object.Raw, &crd) // the API server has encoded it
-		i := slices.IndexFunc(all, func(h *manifests.Webhook) bool { return h.Configuration == crd.Name })
-		conversion := crd.Spec.Conversion
-		if i < 0 || conversion == nil || conversion.Webhook == nil || conversion.Webhook.ClientConfig == nil {
-			allow(w, review, nil)
-			return
-		}
-		if written := conversion.Webhook.ClientConfig.CABundle; !bytes.Equal(written, f.caBundle) {
-			f.locked(func() { f.conversionCAs[all[i]] = written })
-		}
-		const path = "/spec/conversion/webhook/clientConfig"
-		allow(w, review, []Object{{"op": "add", "path": path, "value": addresses[all[i]]}})
+		allow(w, review, f.conversions.patchFor(review.Request))
 	})
-}
-
-// writtenCA returns the caBundle that was last written for a conversion webhook.
-func (f *forwarder) writtenCA(h *manifests.Webhook) []byte {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.conversionCAs[h]
 }
 
 // answerLimit returns the time after which a call counts as a hang. It is longer than the webhook's
@@ -201,15 +184,20 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 var errNotReady = errors.New("the webhook is not ready yet")
 
 // call sends a body to a webhook under test.
-func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string, body []byte) *check.Call {
+func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte) *check.Call {
 	if !h.IsConversion {
 		f.calls.Add(1)
 		defer f.calls.Add(-1)
 	}
 	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
 	c.Err = errNotReady
-	if client := f.client(h); client != nil {
-		c.Answer = client.Do(ctx, path, body, answerLimit(h))
+	if to := f.routeTo(h); to.client != nil {
+		c.Answer = to.client.Do(ctx, to.path, body, to.limit)
+	}
+	if c.Code == http.StatusNotFound {
+		f.hasNotFound.Store(true)
+	} else if c.Code != 0 {
+		f.hasOther.Store(true)
 	}
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
@@ -221,30 +209,35 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string,
 // isCalling reports whether an admission webhook is working on a review.
 func (f *forwarder) isCalling() bool { return f.calls.Load() > 0 }
 
-func (f *forwarder) client(h *manifests.Webhook) *deploy.Client {
+func (f *forwarder) routeTo(h *manifests.Webhook) route {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.clients[h]
+	return f.routes[h]
 }
 
 // connect replaces the clients of the webhooks under test.
 func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
+	routes := map[*manifests.Webhook]route{}
+	for h, client := range clients {
+		path := fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout())
+		routes[h] = route{client: client, path: path, limit: answerLimit(h), failsOpen: !h.FailsClosed()}
+	}
 	f.disconnect()
-	f.locked(func() { f.clients = clients })
+	f.locked(func() { f.routes = routes })
 }
 
 // disconnect closes the idle connections, for which servers would wait before they end.
 func (f *forwarder) disconnect() {
 	f.locked(func() {
-		for _, client := range f.clients {
-			client.Close()
+		for _, to := range f.routes {
+			to.client.Close()
 		}
 	})
 }
 
 // peer returns where API servers reach the mutating webhook that comes first, or last. It records the
 // object, and makes the changes of the step once.
-func (f *forwarder) peer(isLast bool) admissionregistrationv1.WebhookClientConfig {
+func (f *forwarder) peer(isLast bool) clientConfig {
 	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
 	) {

@@ -31,23 +31,12 @@ func (a webhookID) compare(b webhookID) int { return cmp.Compare(fmt.Sprint(a), 
 // history has all rules that webhooks on the API server have had, except those of the check.
 type history struct {
 	client   dynamic.Interface
+	objects  *checkObjects
 	watchers []watch.Interface
 	reading  sync.WaitGroup
 
 	mu    sync.Mutex
 	rules map[webhookID][]rule
-	// ofCases are the names of the configurations that cases have created.
-	ofCases []string
-}
-
-// count returns the number of webhooks and rules so far.
-func (r *history) count() (n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, rules := range r.rules {
-		n += 1 + len(rules)
-	}
-	return n
 }
 
 func (r *history) stop() {
@@ -71,7 +60,7 @@ func (r *Registration) watchRegistrations(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.history = &history{client: client, rules: map[webhookID][]rule{}}
+	r.history = &history{client: client, objects: r.objects, rules: map[webhookID][]rule{}}
 	for _, resource := range configurationResources() {
 		watcher, err := client.Resource(resource).Watch(ctx, metav1.ListOptions{})
 		if err != nil {
@@ -93,7 +82,8 @@ func (r *Registration) watchRegistrations(ctx context.Context) error {
 func (r *history) add(object runtime.Object) error {
 	var stored admissionregistrationv1.MutatingWebhookConfiguration
 	fields := object.(*unstructured.Unstructured).Object
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &stored); err != nil || isOwn(stored.Name) {
+	err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &stored)
+	if err != nil || !r.objects.isOfProgram(fields) {
 		return err
 	}
 	r.mu.Lock()
@@ -127,6 +117,8 @@ func (r *Registration) registeredWebhooks(ctx context.Context) (map[webhookID][]
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.rules, func(id webhookID, _ []rule) bool { return slices.Contains(h.ofCases, id.configuration) })
+	maps.DeleteFunc(h.rules, func(id webhookID, _ []rule) bool { // an event can come before the answer to a case
+		return !h.objects.isOfProgram(newConfiguration(id.configuration, id.isMutating))
+	})
 	return maps.Clone(h.rules), errors.Join(errs...)
 }

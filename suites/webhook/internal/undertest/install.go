@@ -38,7 +38,7 @@ func (w *Webhook) installManifests(ctx context.Context) error {
 	if len(rejected) > 0 {
 		return errors.Join(rejected...)
 	}
-	w.Registration.installConfigurations(ctx)
+	w.Registration.stored.install(ctx)
 	if err := w.api.rediscover(ctx, w.Manifests.CRDs); err != nil {
 		return err
 	}

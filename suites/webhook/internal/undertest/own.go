@@ -27,6 +27,7 @@ import (
 type ownRequests struct {
 	username string // of the program
 	waits    Waits
+	expected *expectedDenials
 
 	endpoint atomic.Pointer[deploy.Endpoint]
 	// background has the traces that the program also prints without a review.
@@ -57,8 +58,10 @@ func (o *ownRequests) observe(ctx context.Context, call func() *check.Call) *che
 	if r.Assessment == check.OwnRequest && (r.Problem != "" || c.HasServerError()) {
 		o.waits.Sleep(ctx, o.waits.Interval) // the output may come after the answer
 	}
-	if c.HasServerError() && (strings.HasPrefix(c.Status().Message, panicPrefix) || o.hasNewTrace(output())) {
-		r.Problem = "the webhook answers with an exception: " + c.Status().Message
+	if c.HasServerError() {
+		d := o.expected.denialIn(c)
+		d.hasTrace = o.hasNewTrace(output())
+		r.Problem = d.crash()
 	}
 	switch {
 	case r.Problem != "":

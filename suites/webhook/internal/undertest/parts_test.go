@@ -86,7 +86,7 @@ webhooks:
 func register(t *testing.T, p *Program) *Registration {
 	f, err := newForwarder(p.authority, p.redactor)
 	must(t, err)
-	r := &Registration{options: p.options, api: p.api, program: p, forwarder: f}
+	r := newRegistration(p, f, false)
 	t.Cleanup(func() { must(t, errors.Join(r.stop(), f.server.Stop())) })
 	must(t, inOrder(t.Context(), r.watchRegistrations, r.activate))
 	return r
@@ -128,7 +128,7 @@ func TestSender(t *testing.T) {
 	p := startProgram(t)
 	s := &sender{
 		waits: DefaultWaits(), redactor: p.redactor, api: p.api, storage: &storage{api: p.api}, program: p,
-		registration: register(t, p), counts: newCounts(), crashes: newCrashes(),
+		registration: register(t, p), counts: newCounts(), crashes: newCrashes(), expected: newExpectedDenials(nil),
 	}
 	for _, name := range []string{"allow", "deny", "crash"} {
 		r := s.Send(t.Context(), check.Creation(configMap(name)))

@@ -43,6 +43,7 @@ type Program struct {
 	options   *Options
 	redactor  secrets.Redactor
 	api       *api
+	objects   *checkObjects
 	authority *certs.Authority
 	token     string // of the service account
 	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
@@ -93,6 +94,9 @@ func (p *Program) startProxy(ctx context.Context) error {
 	}
 	p.Proxy.OnWrite = func(r apiproxy.Request) { p.Effects.beforeWrite(context.WithoutCancel(ctx), r) }
 	p.Proxy.OnCreated = p.Effects.afterCreation
+	if p.objects != nil {
+		p.Proxy.IsProtected, p.Proxy.OnProtected = p.objects.has, p.objects.inspect
+	}
 	return nil
 }
 

@@ -153,7 +153,7 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
 	registered, err := w.Registration.registeredWebhooks(ctx)
 	for _, h := range w.Manifests.AllWebhooks() {
-		item, id := check.WebhookItem(h), webhookID{h.Configuration, h.Name, h.Mutating}
+		item, id := check.WebhookItem(h), idOf(h)
 		rules := slices.Concat(h.Rules, registered[id])
 		delete(registered, id)
 		list.Add(item, reports.Gap{
@@ -168,6 +168,10 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			list.Add(item, w.notServed(h))
 		}
 		item.Requests = w.counts.calls[h]
+		if gap := w.whyUnreliable(h); gap.Reason != "" {
+			list.Skip(item, gap)
+			continue
+		}
 		if item.Requests == 0 {
 			continue
 		}
@@ -193,6 +197,27 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 	}
 	w.listLateConversions(ctx, list)
 	return unserved, err
+}
+
+// whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or the zero value.
+func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
+	key := "stored " + check.WebhookItem(h).String()
+	switch {
+	case !w.serves(h):
+		return reports.Gap{}
+	case h.Origin == manifests.Deleted:
+		return reports.Gap{
+			Key: key, Reason: "the program has deleted the webhook from the API server",
+			Remedy: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
+				"the manifests.",
+		}
+	case w.Registration.isUnstable && len(h.Rewritten) > 0:
+		return reports.Gap{
+			Key: key, Reason: "the program keeps changing the webhook while the checks run",
+			Remedy: "Turn that off with a flag of the program, or accept the gap in a baseline.",
+		}
+	}
+	return w.OnlyNotFound()
 }
 
 // listLateConversions adds a gap for each conversion webhook that only the process has registered.

@@ -33,7 +33,7 @@ type sender struct {
 	counts       *counts
 
 	crashes    crashes
-	expected   expectedDenials
+	expected   *expectedDenials
 	background background
 	reconnects int
 }

@@ -21,6 +21,8 @@ type Waits struct {
 	Idle time.Duration
 	// Quiet is how long the process must write no webhook configuration before they count as complete.
 	Quiet time.Duration
+	// Rules is the time that the process gets to complete a webhook that has no rules or no path, or is deleted.
+	Rules time.Duration
 	// Issuer is the time that the process gets to write its own issuer into its configurations.
 	Issuer time.Duration
 	// Rotation is the time that the process gets to serve a renewed certificate.
@@ -41,6 +43,7 @@ func DefaultWaits() Waits {
 		Reaction: 50 * time.Millisecond,
 		Idle:     500 * time.Millisecond,
 		Quiet:    1500 * time.Millisecond,
+		Rules:    10 * time.Second,
 		Issuer:   5 * time.Second,
 		Rotation: DefaultRotation,
 		Caches:   config.MinCacheWait,

@@ -165,17 +165,15 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 func (w *Webhook) assemble(authority *certs.Authority, forwarder *forwarder) {
 	account := w.Manifests.WebhookAccount()
 	forwarder.own.username, forwarder.own.waits = serviceaccount.MakeUsername(account.Namespace, account.Name), w.Waits
+	forwarder.own.expected = newExpectedDenials(w.Tables.Cases)
 	w.storage = &storage{api: w.api, uids: map[string]string{}}
 	w.Program = &Program{options: &w.Options, redactor: w.Redactor, api: w.api, authority: authority}
 	w.Program.Effects = newEffects(w.Program, forwarder.isCalling)
-	w.Registration = &Registration{
-		options: &w.Options, api: w.api, program: w.Program, forwarder: forwarder,
-		isIsolated: w.Target.Name == target.FakeAPI,
-	}
+	w.Registration = newRegistration(w.Program, forwarder, w.Target.Name == target.FakeAPI)
 	w.sender = &sender{
 		waits: w.Waits, redactor: w.Redactor, api: w.api, storage: w.storage, program: w.Program,
 		registration: w.Registration, counts: w.counts, crashes: newCrashes(),
-		expected: newExpectedDenials(w.Tables.Cases),
+		expected: forwarder.own.expected,
 	}
 	w.storage.deleteAsUser = w.sender.deleteAsUser
 	w.Sampler = &Sampler{

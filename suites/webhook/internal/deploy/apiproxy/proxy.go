@@ -27,6 +27,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/apiserver/pkg/endpoints/request"
@@ -140,6 +141,11 @@ type Proxy struct {
 	// object before the webhook does. Set them before the first request.
 	OnWrite   func(Request)
 	OnCreated func(path string)
+	// IsProtected, if not nil, reports whether an update of the object at a path must become a dry run. OnProtected
+	// then gets the object that it would have stored.
+	IsProtected func(path string) bool
+	OnProtected func(path string, object map[string]any)
+
 	address   string
 	caBundle  []byte // PEM
 	token     string
@@ -183,10 +189,12 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 			r.SetURL(&url.URL{Scheme: base.Scheme, Host: base.Host, Path: strings.TrimSuffix(base.Path, "/")})
 			r.Out.Host = base.Host
 		},
-		Transport:      p.transport,
-		ModifyResponse: func(r *http.Response) error { return errors.Join(markVersion(r), p.reportCreated(r)) },
-		FlushInterval:  -1, // send the events of watches at once
-		ErrorLog:       quiet,
+		Transport: p.transport,
+		ModifyResponse: func(r *http.Response) error {
+			return errors.Join(markVersion(r), p.reportCreated(r), p.reportProtected(r))
+		},
+		FlushInterval: -1, // send the events of watches at once
+		ErrorLog:      quiet,
 	}
 	p.server = &http.Server{
 		Handler:   p.authenticate(p.record(forward)),
@@ -231,15 +239,37 @@ func (p *Proxy) reportCreated(answer *http.Response) error {
 	if !sent.IsWrite() || sent.Info().Name != "" {
 		return nil
 	}
-	body, err := io.ReadAll(answer.Body)
-	if err := errors.Join(err, answer.Body.Close()); err != nil {
-		return err
-	}
-	answer.Body = io.NopCloser(bytes.NewReader(body))
+	body, err := peek(answer)
 	if name := nameIn(body); name != "" {
 		p.OnCreated(sent.Path + "/" + name)
 	}
-	return nil
+	return err
+}
+
+func (p *Proxy) protects(r *http.Request) bool {
+	isUpdate := r.Method == http.MethodPut || r.Method == http.MethodPatch
+	return isUpdate && p.IsProtected != nil && p.IsProtected(r.URL.Path)
+}
+
+// reportProtected calls OnProtected if an answer is that to an update of a protected object.
+func (p *Proxy) reportProtected(answer *http.Response) error {
+	if answer.StatusCode != http.StatusOK || !p.protects(answer.Request) {
+		return nil
+	}
+	body, err := peek(answer)
+	var object map[string]any
+	if err == nil && utiljson.Unmarshal(body, &object) == nil {
+		p.OnProtected(answer.Request.URL.Path, object)
+	}
+	return err
+}
+
+// peek returns the body of an answer, and leaves it for the webhook.
+func peek(answer *http.Response) ([]byte, error) {
+	body, err := io.ReadAll(answer.Body)
+	err = errors.Join(err, answer.Body.Close())
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return body, err
 }
 
 // nameIn returns the name of an object in JSON or protobuf, or "".
@@ -299,6 +329,13 @@ func (p *Proxy) authenticate(next http.Handler) http.Handler {
 // record returns a handler that records each request and its status code.
 func (p *Proxy) record(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.protects(r) {
+			query := r.URL.Query()
+			query.Set("dryRun", metav1.DryRunAll)
+			r.URL.RawQuery = query.Encode()
+			r.Header.Set("Accept", "application/json")
+			r.Header.Del("Accept-Encoding")
+		}
 		received := NewRequest(r)
 		p.mu.Lock()
 		p.size += requestSize + len(r.Method) + len(r.RequestURI) + len(r.UserAgent())

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -210,6 +211,9 @@ func (c *Container) offerAPI(address string) {
 // ErrMemoryLimit means that the kernel has killed a program, because its container had no more memory.
 var ErrMemoryLimit = errors.New("killed at Gatehouse's limit of 2 GiB of memory")
 
+// ErrTerminated means that SIGTERM has ended a program.
+var ErrTerminated = errors.New("signal: " + syscall.SIGTERM.String())
+
 // Process is a program in a container. Its methods are those of a process.Process.
 type Process struct {
 	// IsGo is true if the program is written in Go.
@@ -237,6 +241,8 @@ func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, er
 			p.exit = c.lost(err)
 		case exit == wire.OutOfMemory && c.engine.LimitsMemory:
 			p.exit = ErrMemoryLimit
+		case exit == ErrTerminated.Error():
+			p.exit = ErrTerminated
 		case exit != process.ErrSucceeded.Error():
 			p.exit = errors.New(exit)
 		}

@@ -38,6 +38,8 @@ type Container struct {
 	Probes []corev1.Probe
 	// Omitted says what a kubelet would do in addition.
 	Omitted []string
+	// Others are the names of the containers of the pod that do not run.
+	Others []string
 	// Preparer is the name of an init container that shares a volume which is empty at first, or "".
 	Preparer string
 }
@@ -101,6 +103,7 @@ func (r *reader) omitOtherContainers() {
 	for _, other := range slices.Concat(r.pod.Spec.InitContainers, r.pod.Spec.Containers) {
 		if !slices.ContainsFunc(r.out.WithInit(), func(c Container) bool { return c.Name == other.Name }) {
 			r.omit("the container %s of the pod does not run", other.Name)
+			r.out.Others = append(r.out.Others, other.Name)
 		}
 	}
 }

@@ -1,0 +1,220 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// These tests have programs that write webhook configurations.
+
+const (
+	configurations = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
+	administrator  = `
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: colors}
+roleRef: {kind: ClusterRole, name: cluster-admin}
+subjects: [{kind: Group, name: "system:serviceaccounts"}]
+`
+	colorsRules = `rules: [{operations: [CREATE, UPDATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]`
+)
+
+// program sends the requests of a webhook's process.
+type program struct {
+	t      *testing.T
+	client *kubernetes.Clientset
+}
+
+// patch writes fields, as YAML, into the webhook of a configuration.
+func (p program) patch(configuration, fields string) {
+	body, err := yaml.YAMLToJSON([]byte("webhooks: [{name: colors.example.com, " + fields + "}]"))
+	if err == nil {
+		err = p.client.RESTClient().Patch(types.StrategicMergePatchType).AbsPath(configurations, configuration).
+			Body(body).Do(context.Background()).Error()
+	}
+	if err != nil {
+		p.t.Error(err)
+	}
+}
+
+func (p program) delete(configuration string) {
+	p.client.RESTClient().Delete().AbsPath(configurations, configuration).Do(context.Background())
+}
+
+// copyOfColors is the name of the check's own configuration.
+const copyOfColors = "gatehouse-check-b0000"
+
+func TestStoredConfiguration(t *testing.T) {
+	skipIfShort(t, "it waits until programs have written their configurations")
+	t.Parallel()
+	other, err := certs.NewAuthority("injector")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const exempt = "objectSelector: {matchExpressions: [{key: a, operator: DoesNotExist}]}"
+	const policy = `---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: edit}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    resourceRules: [{operations: [CREATE], apiGroups: ["*"], apiVersions: ["*"], resources: [validatingwebhookconfigurations]}]
+  mutations: [{patchType: JSONPatch, jsonPatch: {expression: '[JSONPatch{op: "add", %s}]'}}]
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: edit}, spec: {policyName: edit}}`
+	for name, test := range map[string]struct {
+		// manifests are pairs of replacements in them, and more is appended.
+		manifests   []string
+		more, cases string
+		// atStart runs before the first review, and inReview in the one with each number for the sample.
+		atStart  func(program)
+		inReview func(_ program, number int32)
+		verdict  reports.Verdict
+		want     string
+	}{
+		"writes its rules": {
+			manifests: []string{colorsRules, ""},
+			atStart:   func(p program) { time.AfterFunc(300*time.Millisecond, func() { p.patch("colors", colorsRules) }) },
+			verdict:   reports.VerdictPassed, want: "the program has written rules",
+		},
+		"adds a selector": {
+			cases:   "{name: exempt, create: red.yaml, merge: {metadata: {labels: {a: b}}}, expect: skipped}",
+			atStart: func(p program) { p.patch("colors", exempt) },
+			verdict: reports.VerdictPartial, want: "no request for the sample reaches a webhook",
+		},
+		"adds a match condition": {
+			atStart: func(p program) { p.patch("colors", `matchConditions: [{name: a, expression: "false"}]`) },
+			verdict: reports.VerdictFailed, want: "the request was allowed, but it should have been denied",
+		},
+		"writes a rule with a mistake": {
+			atStart: func(p program) {
+				p.patch("colors", strings.Replace(colorsRules, "configmaps", "configmaps, Pods", 1))
+			},
+			verdict: reports.VerdictPartial, want: "(the program has written rules)",
+		},
+		"deletes its configuration": {
+			atStart: func(p program) { p.delete("colors") },
+			verdict: reports.VerdictFailed, want: "the program has deleted the webhook",
+		},
+		"deletes it during the checks": {
+			inReview: func(p program, _ int32) { p.delete("colors") },
+			verdict:  reports.VerdictFailed, // for the write during a dry run
+			want:     "NOT CHECKED webhook colors.example.com (validating) the program has deleted the webhook",
+		},
+		"crashes, and then exempts the sample": {
+			inReview: func(p program, number int32) {
+				if number == 1 {
+					p.patch("colors", exempt)
+				}
+				panic("a bug")
+			},
+			verdict: reports.VerdictFailed, want: "FAIL contract.answers",
+		},
+		"keeps changing it": {
+			inReview: func(p program, number int32) {
+				p.patch("colors", fmt.Sprintf(`matchConditions: [{name: a, expression: "%d > 0"}]`, number))
+			},
+			verdict: reports.VerdictFailed, // for the write during a dry run
+			want:    "NOT CHECKED webhook colors.example.com (validating) the program keeps changing the webhook",
+		},
+		"patches the copy of the check": {
+			inReview: func(p program, _ int32) { p.patch(copyOfColors, exempt) },
+			verdict:  reports.VerdictError, want: copyOfColors + ", through which the check reaches the webhook",
+		},
+		"deletes the copy": {
+			inReview: func(p program, _ int32) { p.delete(copyOfColors) },
+			verdict:  reports.VerdictError, want: "through which the check reaches the webhook",
+		},
+		"injects its issuer into the copy": {
+			inReview: func(p program, _ int32) {
+				p.patch(copyOfColors, "clientConfig: {caBundle: "+base64.StdEncoding.EncodeToString(other.PEM())+"}")
+			},
+			verdict: reports.VerdictPassed,
+		},
+		"has a policy that changes the copy": {
+			more:    fmt.Sprintf(policy, `path: "/webhooks/0/rules/0/operations", value: ["CREATE"]`),
+			verdict: reports.VerdictError, want: "through which the check reaches the webhook",
+		},
+		"has a policy that labels the copy": {
+			more: fmt.Sprintf(policy, `path: "/metadata/labels", value: {"a": "b"}`), verdict: reports.VerdictPassed,
+		},
+		"has a name like the copy": {
+			manifests: []string{"{name: colors}", "{name: gatehouse-check-colors}"},
+			atStart:   func(p program) { p.delete("gatehouse-check-colors") },
+			verdict:   reports.VerdictFailed, want: "the program has deleted the webhook",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := program{t: t}
+			var reviews atomic.Int32
+			o := project(t, func(c corev1.ConfigMap) {
+				if test.inReview != nil && c.Name == "sky" {
+					test.inReview(p, reviews.Add(1))
+				}
+			}, map[string]string{
+				"colors.yaml": strings.NewReplacer(test.manifests...).Replace(colors) + administrator + test.more,
+				"test.yaml":   "cases: [{create: red.yaml, expect: denied}, " + test.cases + "]",
+			})
+			newHandler := o.Handler
+			o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
+				config.QPS = -1
+				p.client = kubernetes.NewForConfigOrDie(config)
+				if test.atStart != nil {
+					test.atStart(p)
+				}
+				return newHandler(config)
+			}
+			report, _ := webhook.Check(t.Context(), o) // the report has the error
+			report.Gaps = slices.DeleteFunc(report.Gaps, func(gap reports.Gap) bool { return gap.Key == "gap process" })
+			isPassed := test.verdict == reports.VerdictPassed && report.ExitStatus == 0 && len(report.Gaps) == 0
+			got := strings.Join(strings.Fields(text(report)), " ")
+			if (report.Verdict != test.verdict && !isPassed) || !strings.Contains(got, test.want) {
+				t.Errorf("want %s with %q, got:\n%s", test.verdict, test.want, text(report))
+			}
+		})
+	}
+}
+
+func TestRuleAloneSaysThatItReadsTheManifests(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, nil)
+	o.Focus = "contract.registration.names"
+	if got := text(check(t, o)); !strings.Contains(got, "checked only the manifests") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestPathOfAConversionIsStored(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": strings.Replace(
+		notes, `{url: "https://notes.example.com/"}`, "{service: {name: notes, namespace: shop}}", 1)})
+	o.Focus, o.Handler = "contract.round-trip.answers", func(config *rest.Config) (http.Handler, error) {
+		mux := http.NewServeMux()
+		mux.HandleFunc("/convert", func(w http.ResponseWriter, r *http.Request) { _ = convert(w, r) })
+		return mux, kubernetes.NewForConfigOrDie(config).RESTClient().Patch(types.JSONPatchType).
+			AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/notes.example.com").
+			Body([]byte(`[{"op": "add", "path": "/spec/conversion/webhook/clientConfig/service/path", "value": "/convert"}]`)).
+			Do(t.Context()).Error()
+	}
+	wantPassed(t, o)
+}
