@@ -312,6 +312,7 @@ func TestClusterIPs(t *testing.T) {
 		}
 		s.expect("POST "+servicesPath, service("a", "10.0.0.1"), "^422", "provided IP is already allocated")
 		s.expect("POST "+servicesPath, service("a", "10.9.0.1"), "^422", "does not match the current range")
+		s.expect("POST "+servicesPath+"?dryRun=All", service("a", "10.9.0.1"), "^422", "is not in the valid range")
 		s.must("POST "+ranges, "{metadata: {name: more}, spec: {cidrs: [10.9.0.0/30]}}")
 		s.must("POST "+servicesPath+"?dryRun=All", service("a", "10.9.0.1"))
 		s.expect("POST "+servicesPath, service("in_valid", "10.9.0.1"), "^422")

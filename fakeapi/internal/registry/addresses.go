@@ -152,8 +152,10 @@ func (c clusterIPs) DryRun() ipallocator.Interface {
 func (c clusterIPs) Allocate(ip net.IP) error {
 	ranges, err := c.ranges()
 	for _, allocator := range ranges {
-		switch network := allocator.CIDR(); {
-		case !network.Contains(ip) || allocator.DryRun().Allocate(ip) != nil:
+		switch outOfRange := allocator.DryRun().Allocate(ip); {
+		case outOfRange != nil && c.isDryRun: // only a dry run gets the error of a range
+			err = cmp.Or(err, outOfRange)
+		case outOfRange != nil:
 		case c.isDryRun:
 			return nil
 		default:
