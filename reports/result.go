@@ -61,6 +61,8 @@ type Result struct {
 	Coverage []PolicyCoverage `json:"coverage,omitempty"`
 	// Decisions count the answers of each webhook under test.
 	Decisions []Decisions `json:"decisions,omitempty"`
+	// Section has facts about the subject.
+	Section *Section `json:"section,omitempty"`
 	// Explanations are the decisions of admission that the user has asked for.
 	Explanations []Evidence `json:"explanations,omitempty"`
 }

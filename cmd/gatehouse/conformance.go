@@ -53,12 +53,16 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 		Args: cobra.NoArgs,
 	}
 	flags := admission.NewFlags(command.Flags())
+	isDryRun := command.Flags().Bool("dry-run", false, "only list the selected cases")
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		surviveClosedOutput()
 		defer collectLessOften()()
 		options, err := flags.Options(cmd.Context(), cmd.InOrStdin(), progressOf(cmd))
 		if err != nil {
 			return err
+		}
+		if *isDryRun {
+			return admission.List(cmd.OutOrStdout(), options)
 		}
 		r := reporter{shared: flags.Reports, grace: graceOnCluster}
 		return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
@@ -76,5 +80,6 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	setCompletion(command, "skip", completeFocus)
 	setCompletion(command, "namespace-label", cobra.NoFileCompletions)
 	completeFiles(command, nil, "fixtures", "builtin")
+	groupFlags(command)
 	return command
 }

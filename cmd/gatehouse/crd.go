@@ -55,5 +55,6 @@ report the results of single rules.
 	command.Flags().StringArrayVar(&flags.Manifests, "crds", nil,
 		"test the CustomResourceDefinitions in this `FILE|DIR` instead of those beside the tests; - is standard "+
 			"input, and a directory with a kustomization is built; may be repeated")
+	groupFlags(command)
 	return command
 }

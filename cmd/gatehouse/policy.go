@@ -94,6 +94,7 @@ other and without coverage and warnings.
 			"directory with a kustomization is built; may be repeated")
 	command.Flags().BoolVar(&flags.Bind, "bind", false,
 		"bind policies that have no binding, so that they apply to all requests; without it, they are an error")
+	groupFlags(command)
 	return command
 }
 

@@ -86,6 +86,7 @@ applied in Helm's order. A kustomization or a chart below a named directory is n
 	reporter.addFlags(command, "the objects whose file, or whose kind and name, matches this regular `EXPRESSION`")
 	confined.addFlags(command)
 	command.AddCommand(snapshotCommand())
+	groupFlags(command)
 	return command
 }
 

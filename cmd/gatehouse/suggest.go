@@ -27,8 +27,11 @@ func groupCommand(command *cobra.Command) *cobra.Command {
 	return command
 }
 
-// flagError adds the most similar flag to an error about an unknown flag.
+// flagError adds the most similar flag to an error about an unknown flag, and explains a value of --image.
 func flagError(command *cobra.Command, err error) error {
+	if invalid, found := errors.AsType[*pflag.InvalidValueError](err); found && invalid.GetFlag().Name == "image" {
+		return errors.New(imageHasNoName)
+	}
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return err

@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -48,7 +50,7 @@ running. gatehouse webhook init writes that file, and a first table.
 gatehouse behaviors contract. lists the rules.
 
 ` + exitStatuses,
-		Example: `  gatehouse webhook --manifests config/default --tests test/admission --container-paths -- bin/manager
+		Example: `  gatehouse webhook --manifests config/default --tests test/admission -- bin/manager --leader-elect=false
   helm template op chart/ -n op --include-crds | gatehouse webhook --manifests - --image --tests test.yaml
   gatehouse webhook --config gatehouse.yaml --out out
   gatehouse webhook --inputs 0 --explain
@@ -59,6 +61,7 @@ gatehouse behaviors contract. lists the rules.
 			if len(args) > 0 {
 				flags.Program = args
 			}
+			warnOfOwnFlags(cmd, args)
 			namesServer := len(args) > 0 || (flags.Image && flags.Manifests != nil)
 			if namesServer && !cmd.Flags().Changed("config") {
 				flags.ConfigFile = ""
@@ -78,6 +81,7 @@ gatehouse behaviors contract. lists the rules.
 	setCompletion(command, "focus", cobra.FixedCompletions(idsOf(webhook.Rules()), cobra.ShellCompDirectiveNoFileComp))
 	confined.addFlags(command)
 	command.AddCommand(webhookInitCommand())
+	groupFlags(command)
 	return command
 }
 
@@ -86,10 +90,32 @@ func onlyProgram(cmd *cobra.Command, args []string) error {
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		args = args[:dash]
 	}
-	if len(args) > 0 {
-		return fmt.Errorf("unknown command %q: write -- before the webhook's program", args[0])
+	if len(args) == 0 {
+		return nil
 	}
-	return nil
+	const ifProgram = "write -- before the webhook's program"
+	_, missing := os.Stat(args[0])
+	switch set := cmd.Flags(); {
+	case missing == nil && slices.ContainsFunc([]string{"manifests", "tests", "samples"}, set.Changed):
+		return fmt.Errorf("unexpected argument %q: repeat the flag for each path, as in --manifests A --manifests B, "+
+			"and %s", args[0], ifProgram)
+	case set.Changed("image"):
+		return fmt.Errorf("unexpected argument %q: %s", args[0], imageHasNoName)
+	}
+	return fmt.Errorf("unknown command %q: %s", args[0], ifProgram)
+}
+
+const imageHasNoName = "--image takes no name: it runs the image that the manifests name, so set it there"
+
+// warnOfOwnFlags warns if the arguments of a program have flags of the command, which may be in the wrong place.
+func warnOfOwnFlags(cmd *cobra.Command, program []string) {
+	for _, word := range program {
+		flag, _, _ := strings.Cut(word, "=")
+		if name, isFlag := strings.CutPrefix(flag, "--"); isFlag && cmd.Flags().Lookup(name) != nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "gatehouse: warning: %s goes to the program; if it is meant for gatehouse, "+
+				"write it before --\n", flag)
+		}
+	}
 }
 
 // addWebhookFlags adds the flags that describe a webhook and its inputs.

@@ -22,10 +22,11 @@ the fields that the webhook sets, and the smallest request for each distinct den
 nearest to it. The cases expect only what is equal in two runs, and have no values of Secrets.
 
 The command also writes the paths and the program to gatehouse.yaml. It replaces no file.`,
-		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager
+		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager --leader-elect=false
   gatehouse webhook`,
 		Args: onlyProgram,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			warnOfOwnFlags(cmd, args)
 			return confined.run(cmd.Context(), o.Paths(), func(sandbox *source.Sandbox) error {
 				o.Program, o.Sandbox = args, sandbox
 				return runWebhookInit(cmd, o)

@@ -180,6 +180,9 @@ func Read(name string) (reports.NamedReport, error) {
 	if err == nil {
 		named.Report, err = reports.ReadJSON(name, data)
 	}
+	if err != nil && data != nil && filepath.Ext(name) != ".json" {
+		err = fmt.Errorf("%w; name the %s of the run, which --out writes beside the other reports", err, reportFile)
+	}
 	if err != nil {
 		return named, &reports.InputError{Err: err}
 	}

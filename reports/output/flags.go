@@ -63,14 +63,16 @@ func AddJUnitFlags(set *pflag.FlagSet, flavor, prefix *string) {
 
 // Check returns a *reports.InputError if Output or JUnitFlavor is invalid.
 func (f Flags) Check() error {
-	check := func(flag, value string, known []string) error {
+	check := func(flag, value string, known []string, advice string) error {
 		if slices.Contains(known, value) {
 			return nil
 		}
-		err := fmt.Errorf("--%s is %q: want %s%s", flag, value, reports.JoinOr(known), tree.DidYouMean(value, known))
+		advice = cmp.Or(tree.DidYouMean(value, known), advice)
+		err := fmt.Errorf("--%s is %q: want %s%s", flag, value, reports.JoinOr(known), advice)
 		return &reports.InputError{Err: err}
 	}
-	return cmp.Or(check("output", f.Output, Outputs()), check("junit-flavor", f.JUnitFlavor, JUnitFlavors()))
+	return cmp.Or(check("output", f.Output, Outputs(), "; --out names the directory for the reports"),
+		check("junit-flavor", f.JUnitFlavor, JUnitFlavors(), ""))
 }
 
 // Reporting returns the options that all suites share. command is the result of RerunLine.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -30,6 +31,21 @@ func Run(ctx context.Context, o Options) (reports.Report, error) {
 		return reports.Report{}, err
 	}
 	return j.report(ctx, j.run)
+}
+
+// List writes a line with the id and the title of each selected case. It uses no API server. Its errors for the options
+// are those of [Run].
+func List(w io.Writer, o Options) error {
+	j, err := newJob(o)
+	if err != nil {
+		return err
+	}
+	for _, c := range j.selected {
+		if _, err := fmt.Fprintln(w, c.ID, c.Title); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (j *job) run(ctx context.Context) outcome {

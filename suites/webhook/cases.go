@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -79,8 +80,11 @@ func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
 	}
 	for _, m := range set.Manifests {
 		isUsed := slices.ContainsFunc(set.Tables, func(t *tables.Table) bool { return slices.Contains(t.Manifests, m) })
+		isSample := slices.ContainsFunc(j.webhook.Written, func(s *check.Sample) bool {
+			return filepath.Clean(s.Position.File) == filepath.Clean(m.Position.File)
+		})
 		switch {
-		case isUsed || j.webhook.Manifests.Has(m.Object):
+		case isUsed || isSample || j.webhook.Manifests.Has(m.Object):
 		case m.IsAdmissionConfiguration():
 			driver.AddUnused(result, objectItem(m), "it is not installed, because the cases test the webhook")
 		default:

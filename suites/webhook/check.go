@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
@@ -102,6 +103,12 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	if !j.isSelection() {
 		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
 	}
+	if err == nil {
+		result.Section = j.webhook.Footprint(ctx)
+	}
+	if result.Section != nil {
+		result.Section.Prominent = j.webhook.Program.Images != nil && !j.isSelection()
+	}
 	err = errors.Join(err, j.stop())
 	for _, c := range j.run.Checks {
 		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
@@ -152,6 +159,10 @@ func (j *job) addProgramFindings(result *reports.Result) {
 	if j.webhook.Program.HasExitedOnce {
 		message := "the program exited with status 0 before it was ready, so Gatehouse started it again"
 		result.Add(restartRule(), reports.Finding{Message: message})
+	}
+	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
+	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
+		result.Add(handlerRule(), reports.Finding{Message: "the rules about a process do not apply to a Handler"})
 	}
 	test := reports.Test{Rule: tracesRule().ID}
 	if j.webhook.Requests() == 0 {
@@ -224,9 +235,7 @@ func hasFinding(summaries []check.Summary, rule string) bool {
 // describe adds what was under test, the command that has started it, and the number of requests.
 func (j *job) describe(result *reports.Result) {
 	const maxNames = 2
-	var names []string
 	for _, h := range j.webhook.Manifests.AllWebhooks() {
-		names = append(names, check.WebhookItem(h).Name)
 		if len(h.Rewritten) > 0 {
 			result.Add(storedRule(), reports.Finding{
 				Key: check.WebhookItem(h).Name, Item: check.WebhookItem(h), Position: h.Position,
@@ -238,7 +247,7 @@ func (j *job) describe(result *reports.Result) {
 		message := "the selected rules do not start the program, so they have checked only the manifests"
 		result.Add(storedRule(), reports.Finding{Message: message})
 	}
-	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
+	result.Subject = cmp.Or(subjectOf(j.webhook.Manifests), result.Subject)
 	result.Decisions = j.webhook.Decisions()
 	if j.webhook.Target.Name != "" {
 		result.Target = j.webhook.Target
@@ -279,6 +288,20 @@ func (j *job) describe(result *reports.Result) {
 	}
 	if j.webhook.Requests() > 0 {
 		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests(), "request"))
+	}
+}
+
+// subjectOf returns the name of the only webhook, or else the number of the webhooks and the name of their server.
+func subjectOf(set *manifests.Installation) string {
+	switch all := set.AllWebhooks(); {
+	case len(all) == 0:
+		return ""
+	case len(all) == 1:
+		return check.WebhookItem(all[0]).Name
+	case set.ServerWorkload() != nil:
+		return reports.Count(len(all), reports.KindWebhook) + " of " + set.ServerWorkload().Name
+	default:
+		return reports.Count(len(all), reports.KindWebhook) + " of " + all[0].Configuration
 	}
 }
 

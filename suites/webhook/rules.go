@@ -16,7 +16,7 @@ func Rules() []reports.Rule {
 		rules = append(rules, c.Documented())
 	}
 	return append(rules, omittedRule(), tokenRule(), movedRule(), placeholderRule(), raceRule(),
-		storedRule(), orderRule(), restartRule(), tracesRule(),
+		storedRule(), handlerRule(), orderRule(), restartRule(), tracesRule(),
 		check.InputsRule(), check.CallsRule())
 }
 
@@ -58,6 +58,14 @@ func storedRule() reports.Rule {
 		ID: "webhook.stored", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "The manifests show the configuration that a cluster uses.",
 		Effect:    "A program can change its own configuration. Once it runs, the check uses what it has stored.",
+	}
+}
+
+func handlerRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.handler", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "The webhook runs as a process, which can renew its certificate and shut down.",
+		Change:    "Nothing. To check that too, run the program with gatehouse webhook.",
 	}
 }
 

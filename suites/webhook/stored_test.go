@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -109,7 +108,7 @@ spec:
 			atStart: func(p program) {
 				p.patch("colors", strings.Replace(colorsRules, "configmaps", "configmaps, Pods", 1))
 			},
-			verdict: reports.VerdictPartial, want: "(the program has written rules)",
+			verdict: reports.VerdictPassed, want: "(the program has written rules)",
 		},
 		"deletes its configuration": {
 			atStart: func(p program) { p.delete("colors") },
@@ -185,10 +184,8 @@ spec:
 				return newHandler(config)
 			}
 			report, _ := webhook.Check(t.Context(), o) // the report has the error
-			report.Gaps = slices.DeleteFunc(report.Gaps, func(gap reports.Gap) bool { return gap.Key == "gap process" })
-			isPassed := test.verdict == reports.VerdictPassed && report.ExitStatus == 0 && len(report.Gaps) == 0
 			got := strings.Join(strings.Fields(text(report)), " ")
-			if (report.Verdict != test.verdict && !isPassed) || !strings.Contains(got, test.want) {
+			if report.Verdict != test.verdict || !strings.Contains(got, test.want) {
 				t.Errorf("want %s with %q, got:\n%s", test.verdict, test.want, text(report))
 			}
 		})

@@ -263,11 +263,8 @@ func TestRejectedConfiguration(t *testing.T) {
 func TestCorrectWebhook(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, nil)
-	o.Strict, o.Baseline = true, filepath.Join(t.TempDir(), "baseline.yaml")
-	if err := os.WriteFile(o.Baseline, []byte("[{key: gap process}]"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 6 || !strings.Contains(got, "\npassed: 1 accepted by the baseline; checked 1 of 1 webhook ") {
+	o.Strict = true
+	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 6 || !strings.HasSuffix(got, "\npassed: checked 1 of 1 webhook\n") {
 		t.Errorf("want at most six lines, of which the last is passed:\n%s", got)
 	}
 }
@@ -418,7 +415,6 @@ func TestGaps(t *testing.T) {
 		"gap undecided webhook colors.example.com (validating)",
 		"gap resource events of colors.example.com (validating)", "gap webhook events.example.com (validating)",
 		"gap webhook late.example.com (validating)", "gap sample v1 ConfigMap lost " + filepath.Join(dir, "system.yaml"),
-		"gap process",
 	}
 	if diff := cmp.Diff(want, gapKeys(report)); diff != "" || !strings.Contains(text(report), "unserved of colors") {
 		t.Errorf("(-want +got):\n%s\n%s", diff, text(report))

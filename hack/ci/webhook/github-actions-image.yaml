@@ -9,10 +9,24 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - uses: actions/checkout@v4
-      with: {repository: gatehouse-dev/gatehouse, path: .gatehouse}
+      with: {repository: gatehouse-dev/gatehouse, ref: COMMIT, path: .gatehouse}
     - uses: actions/setup-go@v5
-      with: {go-version-file: .gatehouse/go.mod, cache-dependency-path: .gatehouse/go.sum}
+      with: {go-version-file: .gatehouse/go.mod, cache: false} # its cache is saved only if the job passes
+    - uses: actions/cache/restore@v4
+      id: cache
+      with:
+        key: gatehouse-${{ hashFiles('.gatehouse/go.sum') }}
+        path: |
+          ~/.cache/go-build
+          ~/go/pkg/mod
     - run: make -C .gatehouse build
+    - uses: actions/cache/save@v4 # before the check, which may fail
+      if: steps.cache.outputs.cache-hit != 'true'
+      with:
+        key: ${{ steps.cache.outputs.cache-primary-key }}
+        path: |
+          ~/.cache/go-build
+          ~/go/pkg/mod
     - run: helm template vendor charts/vendor --namespace vendor --values values.yaml --include-crds >manifests.yaml
     - run: .gatehouse/bin/gatehouse webhook --manifests manifests.yaml --image --tests test.yaml --out out
     - uses: actions/upload-artifact@v4

@@ -8,12 +8,14 @@ webhook-contract:
     paths: [.cache]
     when: always
   script:
-  - git clone --depth 1 https://github.com/gatehouse-dev/gatehouse .gatehouse
+  - git init -q .gatehouse
+  - git -C .gatehouse fetch --depth 1 https://github.com/gatehouse-dev/gatehouse COMMIT
+  - git -C .gatehouse checkout -q FETCH_HEAD
   - .gatehouse/hack/go -C .gatehouse build -o bin/gatehouse ./cmd/gatehouse
   - go build -o bin/manager ./cmd
-  - .gatehouse/bin/gatehouse webhook --config gatehouse.yaml --out out
+  - .gatehouse/bin/gatehouse webhook --out out
   artifacts:
     when: always
-    paths: [out/report.json]
+    paths: [out]
     reports:
       junit: out/junit.xml

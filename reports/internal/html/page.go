@@ -42,6 +42,7 @@ type (
 		Statistics          []string
 		Suffix              string // names the run in headings, if the page has several
 		Facts               []fact
+		Section             *reports.Section
 		Gaps                []gapData
 		Notes               []listData // by rule
 		Checked             []listData // by kind
@@ -129,9 +130,9 @@ func newPage(all []reports.Report) (pageData, error) {
 func newRun(r reports.Report, name string) runData {
 	run := runData{
 		Name: name, Verdict: layout.Line(string(r.Verdict)), Mark: layout.VerdictMark(r.Verdict),
-		Meaning: layout.Meaning(r.Verdict), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
+		Meaning: layout.Meaning(r), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
-		Mechanisms: layout.MechanismLines(r),
+		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r),
 	}
 	if r.Conformance != nil { // its many cases have the same setup, so their times say something about the server
 		run.Slowest = slowest(r.Cases)

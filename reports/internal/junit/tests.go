@@ -121,7 +121,7 @@ func (p *plan) forItem(item reports.Item) []*test {
 	return slices.DeleteFunc(slices.Clone(p.byPosition[item.Position]), isOther)
 }
 
-// addGap gives each item of a gap to its tests, or else to that of the rule for gaps.
+// addGap gives each item of a gap to its tests, and to that of the rule for gaps.
 func (p *plan) addGap(gap reports.Gap) {
 	items := map[*test][]reports.Item{}
 	for _, item := range gap.Items {
@@ -130,10 +130,7 @@ func (p *plan) addGap(gap reports.Gap) {
 			hasNoGap := func(t *test) bool { return t.State != reports.TestNotChecked }
 			tests = slices.DeleteFunc(slices.Clone(p.byRule[item.Name]), hasNoGap)
 		}
-		if len(tests) == 0 {
-			tests = p.byRule[reports.GapRule().ID]
-		}
-		for _, t := range tests {
+		for _, t := range slices.Concat(tests, p.byRule[reports.GapRule().ID]) {
 			items[t] = append(items[t], item)
 		}
 	}

@@ -120,19 +120,24 @@ func MechanismLines(r reports.Report) (lines []MechanismLine) {
 	return lines
 }
 
-// Meaning says in one sentence what a verdict means for the reader.
-func Meaning(v reports.Verdict) string {
-	switch v {
+// Meaning says in one sentence what the verdict of a report means for the reader.
+func Meaning(r reports.Report) string {
+	except := ""
+	if slices.ContainsFunc(r.Findings, func(f reports.Finding) bool { return f.Accepted != "" }) ||
+		slices.ContainsFunc(r.Gaps, func(gap reports.Gap) bool { return gap.Accepted != "" }) {
+		except = ", except for what the baseline accepts"
+	}
+	switch r.Verdict {
 	case reports.VerdictConformant:
 		return "Admission on this API server works as documented."
 	case reports.VerdictNotConformant:
 		return "Admission on this API server differs from what is documented."
 	case reports.VerdictPassed:
-		return "Nothing has failed, and nothing is left to check, except for what a baseline accepts."
+		return "Nothing has failed, and nothing is left to check" + except + "."
 	case reports.VerdictPartial:
 		return "Nothing has failed, but not everything was checked."
 	case reports.VerdictFailed:
-		return "Something has to be changed, or accepted in a baseline."
+		return "Something has to be changed."
 	}
 	return "This run gives no answer: it did not end, its environment failed, or it checked nothing."
 }

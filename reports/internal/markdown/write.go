@@ -30,6 +30,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 	var head strings.Builder
 	fmt.Fprintf(&head, "## %s\n\n", escape(layout.Heading(all)))
 	var findings, gaps, notes []string
+	var facts strings.Builder
 	for i, r := range all {
 		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n", mark(r), short(subjects[i]), short(r.Summary),
 			short(strings.Join(layout.Effort(r), "; ")))
@@ -52,6 +53,9 @@ func Write(w io.Writer, all ...reports.Report) error {
 				}
 			}
 		}
+		if s := layout.Section(r); s != nil {
+			facts.WriteString(section(escape(s.Title)+where, describeSection(s), Limit/4/len(all)))
+		}
 		for _, group := range layout.GapGroups(r.Gaps) {
 			if group.Accepted == "" {
 				gaps = append(gaps, describeGap(group, where))
@@ -60,7 +64,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 	}
 	table := areaTable(all, names)
 	room := Limit - head.Len() - len(table)
-	rest := section("Not checked", gaps, room/4) + section("Notes", notes, room/8)
+	rest := facts.String() + section("Not checked", gaps, room/4) + section("Notes", notes, room/8)
 	_, err := io.WriteString(w, head.String()+section("Findings", findings, room-len(rest))+rest+table)
 	return err
 }
@@ -166,6 +170,21 @@ func describeNotes(notes []layout.Entry, where string) string {
 		text += fmt.Sprintf(" (and %d more)", more)
 	}
 	return text + "\n"
+}
+
+// describeSection returns the description of a section, and a list for each topic.
+func describeSection(s *reports.Section) []string {
+	entries := []string{escape(s.Description) + "\n\n"}
+	for _, topic := range s.Topics {
+		text := "- **" + escape(topic.Title) + "**\n"
+		for _, fact := range topic.Facts {
+			for _, line := range fact.Lines {
+				text += "  - " + escape(fact.Name) + ": " + escape(line) + "\n"
+			}
+		}
+		entries = append(entries, text)
+	}
+	return entries
 }
 
 func describeGap(g layout.GapGroup, where string) string {

@@ -366,6 +366,13 @@ func WebhookRun() reports.Result {
 	}
 	run.AddChecklist(&list)
 	run.Statistics = []string{"120 requests"}
+	topic := reports.Topic{Title: "1 validating webhook: pods.example.com"}
+	topic.Add("sees", "CREATE of pods")
+	topic.Add("denied", "Pod (2 times): “<b>no</b> [label](https://example.com)\npassed: all”", "::error::Pod")
+	run.Section = &reports.Section{
+		Title: "What the installation does to a cluster", Description: "The denials are those of this run.",
+		Prominent: true, Topics: []reports.Topic{topic},
+	}
 	return run
 }
 

@@ -70,6 +70,9 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.coverage(r.Coverage)
 		p.checked(r.Checked)
 	}
+	if r.Section != nil && (r.Section.Prominent || p.All) {
+		p.section(layout.Section(r))
+	}
 	for _, group := range layout.GapGroups(r.Gaps) {
 		p.gap(group, r.Strict)
 	}
@@ -143,6 +146,28 @@ func (p *writer) findings(entries []layout.Entry) {
 	if more := len(entries) - len(shown); more > 0 {
 		p.Line(fmt.Sprintf("and %d more of %s (--all shows them)\n", more, layout.Line(entries[0].Rule)))
 	}
+}
+
+// section writes the facts of each topic in two columns. Only its own title is not indented.
+func (p *writer) section(s *reports.Section) {
+	const indent, nameWidth = 4, 12
+	p.Line(p.Paint(layout.SGRBold, s.Title))
+	for _, topic := range s.Topics {
+		for _, part := range layout.Wrap(topic.Title, p.Width-2) {
+			p.Line("  " + p.Paint(layout.SGRBold, part))
+		}
+		for _, fact := range topic.Facts {
+			name := fact.Name
+			for _, line := range fact.Lines {
+				for _, part := range layout.Wrap(line, p.Width-indent-nameWidth) {
+					p.Line(fmt.Sprintf("%*s%-*s %s", indent, "", nameWidth-1, name, part))
+					name = ""
+				}
+			}
+		}
+	}
+	p.Lines(2, layout.NewText(layout.Plain, s.Description))
+	p.Line("")
 }
 
 func (p *writer) gap(g layout.GapGroup, isStrict bool) {

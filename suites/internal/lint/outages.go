@@ -234,6 +234,18 @@ func (c *checker) selectsNamespace(namespace string) bool {
 	return c.selectsPod(namespace, template)
 }
 
+// CoversNamespace reports whether neither the namespaceSelector of a webhook nor one of its match conditions
+// exempts a namespace.
+func CoversNamespace(set *manifests.Installation, h *manifests.Webhook, namespace string) bool {
+	var pod corev1.PodTemplateSpec
+	exempts := func(condition admissionregistrationv1.MatchCondition) bool {
+		alone := []admissionregistrationv1.MatchCondition{condition}
+		return isExempt(alone, namespace, pod) && !isExempt(alone, "gatehouse-other", pod)
+	}
+	return manifests.Selects(h.NamespaceSelector, (&checker{set: set}).namespaceLabels(namespace)) &&
+		!slices.ContainsFunc(h.MatchConditions, exempts)
+}
+
 // selectsPod is like selectsNamespace, for the pods of a template.
 func (c *checker) selectsPod(namespace string, template corev1.PodTemplateSpec) bool {
 	return manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(namespace)) &&

@@ -50,11 +50,11 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 		manifests = l.named
 	case l.options.OnlyListed && l.options.Sandbox.Check(filepath.Dir(table.path)) != nil:
 		// The user has named only the table. A case that needs a CRD says so.
+	case l.options.OnlyListed:
+		manifests = slices.DeleteFunc(l.manifestsIn(filepath.Dir(table.path), l.readNeighbor),
+			func(m *manifest.Object) bool { return !m.IsCRD() })
 	default:
-		manifests = l.manifestsIn(filepath.Dir(table.path))
-		if l.options.OnlyListed {
-			manifests = slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool { return !m.IsCRD() })
-		}
+		manifests = l.manifestsIn(filepath.Dir(table.path), l.read)
 		if l.options.CRDs && !slices.ContainsFunc(manifests, (*manifest.Object).IsCRD) {
 			manifests = slices.Concat(l.neededManifests(l.manifests()), manifests)
 		}
@@ -171,7 +171,7 @@ func (l *loader) listedManifests(list *tree.Node) []*manifest.Object {
 			continue
 		}
 		if info.IsDir() {
-			found := l.manifestsIn(path)
+			found := l.manifestsIn(path, l.read)
 			if len(found) == 0 {
 				l.problems.Addf(item, "manifests: the directory %s contains no manifests", path)
 			}
@@ -205,11 +205,11 @@ func besideTable(at *tree.Node, name string) string {
 
 // manifestsIn returns the manifests of the files in a directory, without its subdirectories and
 // without files whose objects a case sends.
-func (l *loader) manifestsIn(dir string) []*manifest.Object {
+func (l *loader) manifestsIn(dir string, read func(path string) *tableFile) []*manifest.Object {
 	var manifests []*manifest.Object
 	enterNothing := func(string) bool { return false }
 	err := l.options.Sandbox.Walk(dir, enterNothing, func(name string) {
-		if file := l.read(name); file != nil && !file.used {
+		if file := read(name); file != nil && !file.used {
 			manifests = append(manifests, file.manifests...)
 		}
 	})
@@ -217,6 +217,24 @@ func (l *loader) manifestsIn(dir string) []*manifest.Object {
 		l.errs = append(l.errs, err)
 	}
 	return manifests
+}
+
+// readNeighbor is like read, for a file that nobody has named. If that is broken, it is only skipped.
+func (l *loader) readNeighbor(path string) *tableFile {
+	known := len(l.errs)
+	file := l.read(path)
+	if len(l.errs) == known {
+		return file
+	}
+	if !slices.ContainsFunc(l.skipped, func(s *source.SkippedError) bool { return s.Path == path }) {
+		l.skipped = append(l.skipped, &source.SkippedError{
+			Path: path, Reason: "it lies beside a table and may have CRDs, but it is broken: " + l.errs[known].Error(),
+			Remedy: "Correct it, or move it.",
+		})
+	}
+	l.errs = l.errs[:known]
+	delete(l.files, filepath.Clean(path)) // a table that names it gets the error
+	return nil
 }
 
 // manifestsOf returns objects in the form in which cases create them.

@@ -91,6 +91,12 @@ func (w Workload) CanServe() bool {
 	return !isHook && w.Kind != "Job" && w.Kind != "CronJob" && len(w.Template.Spec.Containers) > 0
 }
 
+// Account returns the service account of the workload's pods.
+func (w Workload) Account() Account {
+	spec := w.Template.Spec
+	return Account{w.Namespace, cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount, "default")}
+}
+
 // Certificate is a request for a certificate, which cert-manager makes.
 type Certificate struct {
 	// Name is NAMESPACE/NAME, as in the annotation cert-manager.io/inject-ca-from.
@@ -109,7 +115,7 @@ type Certificate struct {
 func (s *Installation) IsSelfSigned(c Certificate) bool {
 	return slices.ContainsFunc(s.Installed, func(o manifest.Object) bool {
 		_, signsItself, _ := unstructured.NestedFieldNoCopy(o.Object, "spec", "selfSigned")
-		isInScope := o.GetKind() == "ClusterIssuer" || strings.HasPrefix(c.Name, s.namespaceOr(o.GetNamespace())+"/")
+		isInScope := o.GetKind() == "ClusterIssuer" || strings.HasPrefix(c.Name, s.NamespaceOf(o)+"/")
 		return signsItself && isInScope && o.GetKind() == cmp.Or(c.issuer["kind"], "Issuer") &&
 			o.GetName() == c.issuer["name"]
 	})
@@ -214,7 +220,7 @@ func (s *Installation) add(o manifest.Object) error {
 		isCA, _, isCAErr := unstructured.NestedBool(o.Object, "spec", "isCA")
 		issuer, _, _ := unstructured.NestedNullCoercingStringMap(o.Object, "spec", "issuerRef")
 		s.Certificates = append(s.Certificates, Certificate{
-			Name: s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), DNSNames: names, SecretName: secret, IsCA: isCA,
+			Name: s.NamespaceOf(o) + "/" + o.GetName(), DNSNames: names, SecretName: secret, IsCA: isCA,
 			issuer: issuer,
 		})
 		if err := errors.Join(err, secretErr, isCAErr); err != nil {
@@ -266,7 +272,7 @@ func (s *Installation) add(o manifest.Object) error {
 		}
 		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
 	case "ServiceAccount":
-		s.ServiceAccounts = append(s.ServiceAccounts, Account{s.namespaceOr(o.GetNamespace()), o.GetName()})
+		s.ServiceAccounts = append(s.ServiceAccounts, Account{s.NamespaceOf(o), o.GetName()})
 	}
 	if workloads.Is(gvk.GroupKind()) {
 		return s.addWorkload(o)
@@ -280,6 +286,9 @@ func convert(o manifest.Object, into any) error {
 
 func (s *Installation) namespaceOr(namespace string) string { return cmp.Or(namespace, s.Namespace) }
 
+// NamespaceOf returns the namespace in which a namespaced object is installed.
+func (s *Installation) NamespaceOf(o manifest.Object) string { return s.namespaceOr(o.GetNamespace()) }
+
 // addWorkload adds a workload.
 func (s *Installation) addWorkload(o manifest.Object) error {
 	template, err := workloads.Template(o.Unstructured)
@@ -287,7 +296,7 @@ func (s *Installation) addWorkload(o manifest.Object) error {
 		return err
 	}
 	s.Workloads = append(s.Workloads, Workload{
-		Object: o, Kind: o.GetKind(), Namespace: s.namespaceOr(o.GetNamespace()), Name: o.GetName(),
+		Object: o, Kind: o.GetKind(), Namespace: s.NamespaceOf(o), Name: o.GetName(),
 		Labels: o.GetLabels(), Template: template,
 	})
 	return nil
@@ -336,7 +345,7 @@ func (s *Installation) AllWebhooks() []*Webhook { return slices.Concat(s.Webhook
 // Service's namespace.
 func (s *Installation) WebhookAccount() Account {
 	if w := s.ServerWorkload(); w != nil {
-		return Account{w.Namespace, cmp.Or(w.Template.Spec.ServiceAccountName, "default")}
+		return w.Account()
 	}
 	if len(s.ServiceAccounts) == 1 {
 		return s.ServiceAccounts[0]

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -146,4 +148,22 @@ func hasValues(value any) bool {
 // HasAnswer reports whether a webhook has answered a call of the request with an HTTP status code.
 func (r *Result) HasAnswer(code int) bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Code == code })
+}
+
+// particulars matches the parts of a message that are often values.
+var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|-?\d+`)
+
+// DenialKey returns what is the same for the denials with one reason: the message, without the values in the objects.
+func (c *Call) DenialKey() string {
+	var old Object
+	_ = utiljson.Unmarshal(c.Request.OldObject.Raw, &old) // a creation has none
+	values := sets.New[any]()
+	for _, o := range []Object{old, c.object()} {
+		for _, path := range edit.Leaves(o) {
+			values.Insert(fmt.Sprint(path.Get(o)))
+		}
+	}
+	isValue := func(word string) bool { return values.Has(strings.Trim(word, ".,:;'()[]")) }
+	words := strings.Join(slices.DeleteFunc(strings.Fields(c.Status().Message), isValue), " ")
+	return particulars.ReplaceAllString(words, "")
 }

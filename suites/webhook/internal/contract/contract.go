@@ -39,6 +39,9 @@ func on(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 // disturbing is like on, for a check during which the webhook's own requests may fail.
 func disturbing(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 	return on(w, func(p *pass) check.Outcome {
+		if w.Handler != nil {
+			return check.NotApplicable("the webhook has no process of its own")
+		}
 		defer w.Registration.Disturb()()
 		return run(p)
 	})

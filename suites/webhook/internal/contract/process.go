@@ -103,7 +103,7 @@ func starts(p *pass) check.Outcome {
 // startsAgain restarts the process, unless an earlier restart has failed.
 func startsAgain(p *pass) check.Outcome {
 	w := p.webhook
-	if w.Lacks(check.NeedProcess).Reason == "" {
+	if w.Handler == nil && w.Lacks(check.NeedProcess).Reason == "" {
 		_ = w.Registration.RestartAsInCluster(p.Context()) // see RestartError
 	}
 	failed, hasRun := errors.AsType[*deploy.StartError](w.Program.RestartError())

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -40,6 +42,16 @@ func validResultChecks() []*check.Check {
 			Source: GoodPractices,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true, Run: allowsDefaults,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.required", Level: reports.LevelWarning,
+			Statement: "A patch does not fill a required field with a zero value.",
+			Effect:    "API servers store objects without a field that the schema requires.",
+			Change:    "Leave the field out of the patch. Or let the schema reject its zero value, as with minLength: 1.",
+			Source:    "https://kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definitions/",
+		},
+		InGo:  "Add omitempty to the field, and keep it required with the marker +required.",
+		Scope: check.Samples, Run: keepsRequired,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.fields", Level: reports.LevelWarning,
@@ -168,6 +180,43 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 		Result: r, Webhook: defaulterOf(p.Base(), r), Fault: p.Edits.Paths(),
 		Message: fmt.Sprintf("%s denies the object with its defaults: %s", r.Denial.Webhook.Name, r.Reason()),
 	})
+}
+
+// keepsRequired omits each required field of a custom resource, and reports those that a patch fills with zero values.
+func keepsRequired(p *check.Pass) check.Outcome {
+	base := p.Base()
+	if p.ResourceOf(p.Sample.Object).CRD == nil || !base.Allowed() || !reachesMutating(base) {
+		return check.NotApplicable("the sample is not a custom resource that a mutating webhook allows")
+	}
+	return check.Join(check.Passed(base), check.Each(requiredIn(p), func(field edit.Path) check.Outcome {
+		step := p.Sample.Complete(check.Creation(edit.Without(p.Sample.Object, field...)))
+		r := p.Control(step.Named("create-without-required", "CREATE without "+field.String()), 0)
+		value := field.Get(r.Mutated)
+		if !r.Allowed() || value == nil || !edit.IsZero(value) || field.Get(r.Sent) != nil {
+			return check.Passed(base)
+		}
+		return check.Failed(check.Finding{
+			Result: r, Webhook: r.Changer(field), Field: field.Field().String(), Fault: "required",
+			Cause: fmt.Sprint(r.Body["kind"], " ", field.Field()),
+			Message: fmt.Sprintf("the object lacks the required field %s, but is admitted: the patch sets it to %s",
+				field, edit.Brief(value)),
+		})
+	}))
+}
+
+// requiredIn returns the fields of the sample that its schema requires. In a list, one item stands for all.
+func requiredIn(p *check.Pass) (fields []edit.Path) {
+	schema, seen := p.SchemaOf(p.Sample.Object), sets.New[string]()
+	for _, leaf := range edit.Leaves(edit.Without(edit.Without(p.Sample.Object, "metadata"), "status")) {
+		for i, name := range leaf {
+			parent, field := edit.SchemaAt(schema, leaf[:i]), leaf[:i+1]
+			if parent != nil && slices.Contains(parent.Required, name) && !seen.Has(field.Field().String()) {
+				seen.Insert(field.Field().String())
+				fields = append(fields, field)
+			}
+		}
+	}
+	return fields
 }
 
 // defaulterOf returns the first webhook that changes a variation in another way than its sample.

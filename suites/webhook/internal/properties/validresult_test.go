@@ -64,6 +64,15 @@ func validResultFaults() []Fault {
 				}
 			},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(0), "replicas must not be 0") }},
+		{Rule: "valid-result.required", Name: "fills a required field with 0",
+			Key: "mutate.example.com Widget spec.size", Want: "the patch sets it to 0",
+			Bare:    "the project requires another field",
+			Replace: []string{"properties:\n              size:", "required: [size]\n            properties:\n              size:"},
+			Mutate: func(r *Review) {
+				if r.Get("spec") != nil && r.Get("spec", "size") == nil {
+					r.Set(map[bool]int64{true: 1}[r.IsFixed], "spec", "size")
+				}
+			}},
 		{Rule: "valid-result.fields", Name: "misspells a field of a pod",
 			Key: "mutate.example.com Pod spec.containers.workDir", Want: "does not have this field",
 			Replace: ForPods, Admitted: Pod,

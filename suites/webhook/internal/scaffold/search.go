@@ -10,11 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
-	"strings"
-
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -219,20 +215,9 @@ func (s *searcher) remember(r *check.Result, d denial) {
 	}
 }
 
-// particulars matches the parts of a message that are often values.
-var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|-?\d+`)
-
 // denialKey returns what is the same for the denials with one reason. Only their messages can say that.
 func denialKey(r *check.Result) string {
-	values := sets.New[any]()
-	for _, o := range []object{r.Old, r.Body} {
-		for _, path := range edit.Leaves(o) {
-			values.Insert(fmt.Sprint(path.Get(o)))
-		}
-	}
-	isValue := func(word string) bool { return values.Has(strings.Trim(word, ".,:;'()[]")) }
-	words := strings.Join(slices.DeleteFunc(strings.Fields(r.Reason()), isValue), " ")
-	return r.Denial.Webhook.Name + " " + particulars.ReplaceAllString(words, "")
+	return r.Denial.Webhook.Name + " " + r.Denial.DenialKey()
 }
 
 // addDenial adds a request with a denial, and the allowed request nearest to it.

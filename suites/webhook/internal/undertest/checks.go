@@ -224,7 +224,7 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 	if w.counts.ofChecks > 0 && slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.counts.hasAnswered) {
 		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Remedy: correctFirst}
 	}
-	if (need == check.NeedProxy && w.Config.URL != "") || (need == check.NeedProcess && w.Config.Run == nil) {
+	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
 			Key: "process", Reason: "Gatehouse has not started the webhook's process",
 			Remedy: "Set run in gatehouse.yaml.",

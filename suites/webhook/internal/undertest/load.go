@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +21,7 @@ import (
 func (o *Options) Load(stdin io.Reader) error {
 	objects, err := o.Sandbox.Read(stdin, o.Config.ResolveEach(o.Config.Manifests)...)
 	if err != nil {
-		return err
+		return cmp.Or(o.misplacedTable(), err)
 	}
 	var written []manifest.Object
 	for _, path := range o.Config.ResolveEach(o.Config.Samples) {
@@ -37,6 +38,8 @@ func (o *Options) Load(stdin io.Reader) error {
 			return err
 		}
 	}
+	moveToSources(objects)
+	moveToSources(written)
 	others := slices.Clone(written)
 	for _, table := range o.Tables.Tables {
 		for _, m := range table.Manifests {
@@ -61,6 +64,30 @@ func (o *Options) Load(stdin io.Reader) error {
 		return err
 	}
 	return o.chooseServer(o.Config.Run)
+}
+
+// misplacedTable returns an error if one of the paths for manifests has a table.
+func (o *Options) misplacedTable() error {
+	for _, path := range o.Config.ResolveEach(o.Config.Manifests) {
+		if path == "-" || o.Sandbox.HasKustomization(path) {
+			continue
+		}
+		found, err := tables.Load(tables.Options{OnlyListed: true, Sandbox: o.Sandbox}, path)
+		if err == nil && len(found.Cases) > 0 {
+			return fmt.Errorf("manifests: %s has a table: name tables in --tests, and what a cluster gets in "+
+				"--manifests", path)
+		}
+	}
+	return nil
+}
+
+// moveToSources gives each object of a kustomization the position in the file that defines it.
+func moveToSources(objects []manifest.Object) {
+	for i, object := range objects {
+		if source.Kustomization(object) != "" {
+			objects[i].Position = source.Locate(object)
+		}
+	}
 }
 
 // chooseServer finds the container that the program stands for.

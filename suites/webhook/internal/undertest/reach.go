@@ -21,6 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 )
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
@@ -29,6 +30,8 @@ import (
 type counts struct {
 	calls, answers map[*manifests.Webhook]int
 	decisions      map[*manifests.Webhook]reports.Decisions
+	// reactions has the denials and the changes.
+	reactions footprint.Answers
 	// requests is the number of steps that were made.
 	requests int
 	// ofChecks is the number of all calls, without those for cases.
@@ -46,6 +49,7 @@ func newCounts() *counts {
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
+		reactions: footprint.Answers{},
 	}
 }
 
@@ -65,6 +69,7 @@ func (n *counts) countCalls(r *check.Result) {
 		if c != r.Broken && c.Problem() == "" {
 			n.answers[c.Webhook]++
 			n.addDecision(c, r)
+			n.reactions.Add(c)
 		}
 		if n.resources[c.Webhook] == nil {
 			n.resources[c.Webhook] = map[schema.GroupResource]int{}
@@ -91,6 +96,18 @@ func (n *counts) addDecision(c *check.Call, r *check.Result) {
 		d.Warned++
 	}
 	n.decisions[c.Webhook] = d
+}
+
+// Footprint says what the installation does to a cluster. It returns nil unless the manifests are installed, and the
+// API server still runs.
+func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
+	if w.Program.Proxy == nil {
+		return nil
+	}
+	return footprint.Describe(ctx, footprint.Run{
+		Manifests: w.Manifests, Answers: w.counts.reactions, Requests: w.Program.Proxy.Requests(),
+		Undefined: w.Undefined, Allows: w.api.allows,
+	})
 }
 
 // Decisions counts the answers of each webhook that a request has reached.

@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"slices"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
@@ -62,18 +64,26 @@ func (o *Options) account() Object {
 
 // MayChange reports whether the service account of the program may update or patch an object.
 func (p *Program) MayChange(ctx context.Context, object Object, subresource string) bool {
-	account, r := p.options.Manifests.WebhookAccount(), p.api.ResourceOf(object)
-	user := workloads.Account(account.Namespace, account.Name)
+	r := p.api.ResourceOf(object)
+	namespace, _ := get(object, "metadata", "namespace").(string)
 	return slices.ContainsFunc([]string{"update", "patch"}, func(verb string) bool {
-		request := Object{
-			"verb": verb, "group": r.Group, "resource": r.Resource, "subresource": subresource,
-			"namespace": get(object, "metadata", "namespace"), "name": nameOf(object),
-		}
-		spec := Object{
-			"user": user.Username, "groups": append(user.Groups, "system:authenticated"), "resourceAttributes": request,
-		}
-		const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
-		answer := p.api.prepare(ctx, http.MethodPost, path, Object{"spec": spec})
-		return answer.Err() != nil || get(answer.Fields(), "status", "allowed") == true
+		isAllowed, err := p.api.allows(ctx, p.options.Manifests.WebhookAccount(), authorizationv1.ResourceAttributes{
+			Verb: verb, Group: r.Group, Resource: r.Resource, Subresource: subresource,
+			Namespace: namespace, Name: nameOf(object),
+		})
+		return isAllowed || err != nil
 	})
+}
+
+// allows reports whether a service account may make a request.
+func (a *api) allows(
+	ctx context.Context, account manifests.Account, request authorizationv1.ResourceAttributes,
+) (bool, error) {
+	const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+	user := workloads.Account(account.Namespace, account.Name)
+	spec := Object{
+		"user": user.Username, "groups": append(user.Groups, "system:authenticated"), "resourceAttributes": request,
+	}
+	answer := a.prepare(ctx, http.MethodPost, path, Object{"spec": spec})
+	return get(answer.Fields(), "status", "allowed") == true, answer.Err()
 }

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+func TestErrorNamesTheRemedy(t *testing.T) {
+	const example = "../../suites/webhook/example/"
+	junit := writeFile(t, t.TempDir(), "junit.xml", "<testsuites/>")
+	for line, want := range map[string]string{
+		"webhook --manifests @manifests.yaml --image nginx:1":                 "--image takes no name",
+		"webhook --manifests @manifests.yaml --image=nginx:1":                 "--image takes no name",
+		"webhook --manifests @manifests.yaml @large.yaml -- server":           "repeat the flag for each path",
+		"webhook --manifests @test.yaml --tests @manifests.yaml -- server":    "name tables in --tests",
+		"webhook --manifests @manifests.yaml --output reports -- server":      "--out names the directory",
+		"webhook --manifests @manifests.yaml --inputs=-1 -- server --out=out": "warning: --out goes to the program",
+		"report --from " + junit: "name the report.json of the run",
+	} {
+		var stdout, stderr bytes.Buffer
+		status := run(t.Context(), strings.Fields(strings.ReplaceAll(line, "@", example)), &stdout, &stderr)
+		if status != exitUsage || !strings.Contains(stderr.String(), want) {
+			t.Errorf("%s: got the status %d, want %d and %q:\n%s%s", line, status, exitUsage, want, &stdout, &stderr)
+		}
+	}
+}
+
+func TestDryRunListsTheCases(t *testing.T) {
+	got := runCommand(t, "conformance", "--target=kubeconfig", "--dry-run", "--focus", deniedCase)
+	if !strings.HasPrefix(got, strings.Trim(deniedCase, "^$")+" ") || strings.Count(got, "\n") != 1 {
+		t.Errorf("got %q, want a line for one case", got)
+	}
+}

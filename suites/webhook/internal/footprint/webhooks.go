@@ -1,0 +1,224 @@
+package footprint
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func typeOf(h *manifests.Webhook) string {
+	switch {
+	case h.IsConversion:
+		return "conversion webhook"
+	case h.Mutating:
+		return "mutating webhook"
+	}
+	return "validating webhook"
+}
+
+// setting is what webhooks must have in common to share a topic.
+type setting struct{ noun, where, onlyIf, outage, servers string }
+
+// webhookTopics returns a topic for each group of webhooks that differ only in their rules.
+func webhookTopics(run Run) (topics []reports.Topic) {
+	var settings []setting
+	groups := map[setting][]*manifests.Webhook{}
+	for _, h := range run.Manifests.AllWebhooks() {
+		if h.Origin == manifests.Deleted {
+			continue
+		}
+		s := setting{typeOf(h), where(run.Manifests, h), onlyIf(h), outage(h), servers(run.Manifests, h)}
+		if groups[s] == nil {
+			settings = append(settings, s)
+		}
+		groups[s] = append(groups[s], h)
+	}
+	for _, s := range settings {
+		topics = append(topics, webhookTopic(s, groups[s], run.Answers))
+	}
+	return topics
+}
+
+func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) reports.Topic {
+	const maxInTitle = 2
+	var names []string
+	for _, h := range webhooks {
+		names = append(names, strings.TrimPrefix(h.Name, "conversion."))
+	}
+	topic := reports.Topic{Title: reports.Count(len(names), s.noun) + ": " + reports.Some(names, maxInTitle)}
+	if webhooks[0].IsConversion {
+		topic.Add("while down", s.outage, s.servers)
+		return topic
+	}
+	topic.Add("sees", or(requestsOf(webhooks), "nothing: there is no rule")...)
+	topic.Add("where", s.where)
+	topic.Add("only if", s.onlyIf)
+	topic.Add("while down", s.outage, s.servers)
+	denied, changed := answers.denied(webhooks), answers.changed(webhooks)
+	if !slices.ContainsFunc(webhooks, func(h *manifests.Webhook) bool { return answers[h] != nil }) {
+		denied = []string{"not known: no request of this run got an answer"}
+	} else if webhooks[0].Mutating {
+		topic.Add("changed", or(changed, "nothing")...)
+	}
+	topic.Add("denied", or(denied, "nothing")...)
+	return topic
+}
+
+// or returns some lines, or one other line if there are none.
+func or(lines []string, other string) []string {
+	if len(lines) == 0 {
+		return []string{other}
+	}
+	return lines
+}
+
+// requestsOf returns a line for each set of operations in the rules of some webhooks.
+func requestsOf(webhooks []*manifests.Webhook) (lines []string) {
+	byOperations := map[string]map[string]sets.Set[string]{}
+	for _, h := range webhooks {
+		for _, rule := range h.Rules {
+			operations := operationsOf(rule)
+			if byOperations[operations] == nil {
+				byOperations[operations] = map[string]sets.Set[string]{}
+			}
+			for _, group := range rule.APIGroups {
+				insert(byOperations[operations], group, rule.Resources...)
+			}
+		}
+	}
+	for _, operations := range slices.Sorted(maps.Keys(byOperations)) {
+		lines = append(lines, operations+" "+byGroup(byOperations[operations]))
+	}
+	return lines
+}
+
+// operationsOf returns the beginning of the line for a rule, such as "CREATE, UPDATE of".
+func operationsOf(rule admissionregistrationv1.RuleWithOperations) string {
+	var names []string
+	for _, operation := range sets.List(sets.New(rule.Operations...)) {
+		names = append(names, string(operation))
+	}
+	if slices.Contains(names, "*") {
+		names = []string{"all operations"}
+	}
+	text := strings.Join(names, ", ") + " of"
+	if rule.Scope != nil && *rule.Scope != admissionregistrationv1.AllScopes {
+		text += " (scope " + string(*rule.Scope) + ")"
+	}
+	return text
+}
+
+// where says in which namespaces a webhook is called.
+func where(set *manifests.Installation, h *manifests.Webhook) string {
+	if h.IsConversion {
+		return ""
+	}
+	text := "all namespaces"
+	if selector := selectorText(h.NamespaceSelector); selector != "" {
+		text = "namespaces with " + selector
+	}
+	add := func(namespace, name string) {
+		if lint.CoversNamespace(set, h, namespace) {
+			text += "; ALSO " + name
+		} else {
+			text += "; not " + name
+		}
+	}
+	add(metav1.NamespaceSystem, metav1.NamespaceSystem)
+	if ref := h.ClientConfig.Service; ref != nil && ref.Namespace != metav1.NamespaceSystem {
+		add(ref.Namespace, "its own, "+ref.Namespace)
+	}
+	return text
+}
+
+// selectorText returns a selector as kubectl shows it, or "" if it selects everything.
+func selectorText(selector *metav1.LabelSelector) string {
+	if selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
+		return ""
+	}
+	return "the labels " + metav1.FormatLabelSelector(selector)
+}
+
+// onlyIf says what else a request needs to reach a webhook, or returns "".
+func onlyIf(h *manifests.Webhook) string {
+	var conditions []string
+	if selector := selectorText(h.ObjectSelector); selector != "" {
+		conditions = append(conditions, "the object has "+selector)
+	}
+	for _, condition := range h.MatchConditions {
+		conditions = append(conditions, cut(condition.Expression))
+	}
+	return strings.Join(conditions, ", and ")
+}
+
+// outage says what happens to the requests of a webhook that does not answer.
+func outage(h *manifests.Webhook) string {
+	switch {
+	case h.IsConversion:
+		return "each read and write of these resources that needs another version FAILS"
+	case h.FailsClosed():
+		return fmt.Sprintf("these requests FAIL, after up to %s", h.Timeout())
+	}
+	return fmt.Sprintf("these requests pass without the webhook (failurePolicy Ignore), after up to %s", h.Timeout())
+}
+
+// servers says how many pods serve a webhook, and what protects them from evictions.
+func servers(set *manifests.Installation, h *manifests.Webhook) string {
+	if h.ClientConfig.Service == nil {
+		return "its server is at a URL: " + h.ServerName()
+	}
+	var parts []string
+	for _, w := range set.WorkloadsOf(h.ClientConfig.Service) {
+		parts = append(parts, fmt.Sprintf("%s %s has %s and %s", w.Kind, w.Name, replicas(set, w), budget(set, w)))
+	}
+	return cmp.Or(strings.Join(parts, "; "), "the manifests have no workload for its Service")
+}
+
+func replicas(set *manifests.Installation, w manifests.Workload) string {
+	if w.Kind == "DaemonSet" {
+		return "a pod on each node"
+	}
+	for _, o := range set.Installed {
+		spec := func(path ...string) any { return edit.Path{"spec"}.Child(path...).Get(o.Object) }
+		isTarget := spec("scaleTargetRef", "kind") == w.Kind && spec("scaleTargetRef", "name") == w.Name
+		if o.GetKind() == "HorizontalPodAutoscaler" && isTarget && set.NamespaceOf(o) == w.Namespace {
+			return fmt.Sprintf("%v to %v replicas", cmp.Or[any](spec("minReplicas"), 1), spec("maxReplicas"))
+		}
+	}
+	count, isSet := edit.Path{"spec", "replicas"}.Get(w.Object.Object).(int64)
+	if !isSet {
+		count = 1
+	}
+	return reports.Count(int(count), "replica")
+}
+
+func budget(set *manifests.Installation, w manifests.Workload) string {
+	for _, o := range set.Installed {
+		var b policyv1.PodDisruptionBudget
+		if o.GetKind() != "PodDisruptionBudget" || set.NamespaceOf(o) != w.Namespace ||
+			runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &b) != nil { // a finding says so
+			continue
+		}
+		switch {
+		case b.Spec.Selector == nil || !manifests.Selects(b.Spec.Selector, w.Template.Labels):
+		case b.Spec.MinAvailable != nil:
+			return "a disruption budget with minAvailable " + b.Spec.MinAvailable.String()
+		case b.Spec.MaxUnavailable != nil:
+			return "a disruption budget with maxUnavailable " + b.Spec.MaxUnavailable.String()
+		}
+	}
+	return "no disruption budget"
+}

@@ -1,0 +1,114 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// chart has the objects beside the configuration of the webhook colors.
+const chart = `
+---
+{apiVersion: v1, kind: Service, metadata: {name: colors, namespace: paint}, spec: {selector: {app: colors}, ports: [{port: 443}]}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: colors, namespace: paint}, spec: {replicas: 2,
+  selector: {matchLabels: {app: colors}}, template: {metadata: {labels: {app: colors}}, spec: {
+    serviceAccountName: colors, containers: [{name: a, image: a}]}}}}
+---
+{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: colors, namespace: paint},
+  spec: {minAvailable: 1, selector: {matchLabels: {app: colors}}}}
+---
+{apiVersion: batch/v1, kind: Job, metadata: {name: setup, namespace: paint}, spec: {template: {spec: {restartPolicy: Never,
+  serviceAccountName: setup, containers: [{name: a, image: a}], volumes: [{name: a, secret: {secretName: license}}]}}}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: setup},
+  roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: ServiceAccount, name: setup, namespace: paint}]}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: colors}, rules: [
+  {apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: [palette]},
+  {apiGroups: [apps], resources: [daemonsets], verbs: [create]}]}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: colors, namespace: paint},
+  roleRef: {kind: ClusterRole, name: colors}, subjects: [{kind: ServiceAccount, name: colors, namespace: paint}]}
+---
+{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: own, namespace: paint}, spec: {selfSigned: {}}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: palette, namespace: paint}, stringData: {key: ultramarine}}
+`
+
+func TestSection(t *testing.T) {
+	t.Parallel()
+	quoteSecret := func(_ context.Context, r admission.Request) admission.Response {
+		var c corev1.ConfigMap
+		_ = json.Unmarshal(r.Object.Raw, &c) // the API server has encoded it
+		return admission.ValidationResponse(c.Data["color"] != "red", c.Name+" is not ultramarine")
+	}
+	o := answering(t, quoteSecret, map[string]string{
+		"test.yaml": `cases: [{create: red.yaml, expect: denied},
+  {name: other, create: red.yaml, merge: {metadata: {name: ember}}, expect: denied}]`,
+	}, `{url: "https://colors.example.com/"}`, "{service: {name: colors, namespace: paint}}", "v1beta1]", "v1beta1]"+chart)
+	o.Inputs = -1
+	report := check(t, o)
+	var got strings.Builder
+	for _, topic := range report.Section.Topics {
+		fmt.Fprintln(&got, topic.Title)
+		for _, fact := range topic.Facts {
+			fmt.Fprintf(&got, "  %s: %s\n", fact.Name, strings.Join(fact.Lines, " | "))
+		}
+	}
+	const want = `the manifests
+  add: 1 validating webhook, 1 Job, 1 Deployment
+  need: the CRDs and the controller of cert-manager.io, for Issuer own | Secrets that they mount, but do not contain: license
+1 validating webhook: colors.example.com
+  sees: CREATE, UPDATE of configmaps
+  where: namespaces with the labels kubernetes.io/metadata.name notin (kube-system); not kube-system; ALSO its own, paint
+  while down: these requests FAIL, after up to 10s | Deployment colors has 2 replicas and a disruption budget with minAvailable 1
+  denied: ConfigMap (2 times): “fire is not [redacted]”
+account paint/colors, of Deployment colors
+  may: in paint: READ SECRETS (only palette); create or change workloads (which can mount any Secret there)
+  has read: nothing
+  has written: nothing
+account paint/setup, of Job setup (did not run)
+  may: in ALL namespaces: DO EVERYTHING, also READ SECRETS
+`
+	if got.String() != want {
+		t.Errorf("got\n%swant\n%s", &got, want)
+	}
+}
+
+func TestFindingIsInTheFileOfAKustomization(t *testing.T) {
+	t.Parallel()
+	o := project(t, needsShape, map[string]string{
+		"gatehouse.yaml":            "{manifests: [config], samples: [blue.yaml]}",
+		"config/kustomization.yaml": "{namePrefix: my-, resources: [webhook.yaml]}",
+		"config/webhook.yaml":       "# The webhook.\n" + colors,
+	})
+	o.Focus = "contract.answers"
+	f := check(t, o).Findings[0]
+	if f.Level != reports.LevelFailure || filepath.Base(f.Position.File) != "webhook.yaml" || f.Position.Line != 2 {
+		t.Errorf("got the %s at %s, want a failure at config/webhook.yaml:2", f.Level, f.Position)
+	}
+}
+
+func TestBrokenFileBesideATable(t *testing.T) {
+	t.Parallel()
+	const draft = "cases:\n- {create: red.yaml, expect: {denied: a: b}}"
+	o := project(t, nil, map[string]string{"draft.yaml": draft})
+	o.Inputs = -1
+	if report := check(t, o); report.ExitStatus != 0 || !strings.Contains(text(report), "draft.yaml:2") {
+		t.Errorf("want a run that names the file:\n%s", text(report))
+	}
+	o = project(t, nil, map[string]string{"draft.yaml": draft, "test.yaml": "cases: [{create: draft.yaml}]"})
+	if _, err := webhook.Check(t.Context(), o); err == nil {
+		t.Error("got no error for a broken file that a case names")
+	}
+}
