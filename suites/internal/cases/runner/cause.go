@@ -25,6 +25,8 @@ var (
 	inReview = regexp.MustCompile(`^expect\.calls[\[\]\d]+\.(request\.(\w+).*)`)
 	// ofExpression matches the errors of expressions, and captures the first line of the first one.
 	ofExpression = regexp.MustCompile(`(?:resulted in error|ERROR: <input>:\d+:\d+): (.*?)(?:, expression '|\]?(?:\n|$))`)
+	// goStruct matches a value as Go prints it, such as the user of a request.
+	goStruct = regexp.MustCompile(`&\{(\$\{case\}|[^{}])*\}`)
 	// uniqueID matches the numbers by which the errors of equal requests can differ, such as UIDs and ports.
 	uniqueID = regexp.MustCompile(`\b[0-9a-f]*[0-9][0-9a-f]*(-[0-9a-f]+)*\b|\b[a-f]{8}(-[0-9a-f]+){4}\b`)
 )
@@ -60,6 +62,8 @@ func causeOf(r *run, err error, rejection string) string {
 		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
 	case f.Path == "expect.error.code" && ending != Crash, f.Path == "expect.error.reason":
 		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
+	case isUnexpected(r.last.expect, got) && !isDenial && got.Code == http.StatusUnprocessableEntity:
+		return "the object is invalid: " + generalize(rejection, r.vars) // the message names the field
 	case isUnexpected(r.last.expect, got) && !isDenial:
 		// Most errors have the same code and reason, so errors with different messages stay apart too.
 		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code, generalize(rejection, r.vars))
@@ -70,7 +74,7 @@ func causeOf(r *run, err error, rejection string) string {
 
 // generalize returns an error without what differs between cases.
 func generalize(message string, vars format.Vars) string {
-	return uniqueID.ReplaceAllString(WithoutNames(message, vars), "N")
+	return uniqueID.ReplaceAllString(goStruct.ReplaceAllString(WithoutNames(message, vars), "&{}"), "N")
 }
 
 // absentField returns a field that each AdmissionRequest has, but that a call lacks, if the failed expectation

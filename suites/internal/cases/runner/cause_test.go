@@ -42,6 +42,11 @@ func TestCauses(t *testing.T) {
 		{{"two", "PUT", 200, "", "expect.calls[0].request.object.data"}},
 		{{"one", "PUT", 500, "error in request 17", "expect"}, {"two", "PUT", 500, "error in request a4f0", "expect"}},
 		{{"one", "DELETE", 500, "error in request 17", "expect"}},
+		{
+			{"one", "PUT", 422, "spec.a: Forbidden: user &{one-a []} may not", "expect"},
+			{"two", "PATCH", 422, "spec.a: Forbidden: user &{b [two-b]} may not", "expect"},
+		},
+		{{"one", "PUT", 422, "spec.b: Forbidden: user &{one-a []} may not", "expect"}},
 		{{"one", "PUT", 403, denied, "expect"}, {"one", "DELETE", 403, denied, "expect"}},
 		{{"two", "PUT", 403, denied, "expect"}},
 	}
