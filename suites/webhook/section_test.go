@@ -55,7 +55,8 @@ func TestSection(t *testing.T) {
 	o := answering(t, quoteSecret, map[string]string{
 		"test.yaml": `cases: [{create: red.yaml, expect: denied},
   {name: other, create: red.yaml, merge: {metadata: {name: ember}}, expect: denied}]`,
-	}, `{url: "https://colors.example.com/"}`, "{service: {name: colors, namespace: paint}}", "v1beta1]", "v1beta1]"+chart)
+	}, `{url: "https://colors.example.com/"}`, "{service: {name: colors, namespace: paint}}",
+		"v1beta1]", "v1beta1]"+chart)
 	o.Inputs = -1
 	report := check(t, o)
 	var got strings.Builder

@@ -158,7 +158,7 @@ func (p *writer) section(s *reports.Section) {
 		}
 		for _, fact := range topic.Facts {
 			name := fact.Name
-			for _, line := range fact.Lines {
+			for _, line := range p.linesOf(fact) {
 				for _, part := range layout.Wrap(line, p.Width-indent-nameWidth) {
 					p.Line(fmt.Sprintf("%*s%-*s %s", indent, "", nameWidth-1, name, part))
 					name = ""
@@ -168,6 +168,21 @@ func (p *writer) section(s *reports.Section) {
 	}
 	p.Lines(2, layout.NewText(layout.Plain, s.Description))
 	p.Line("")
+}
+
+// linesOf returns the lines of a fact, or without All its beginning.
+func (p *writer) linesOf(fact reports.Fact) (lines []string) {
+	const maxLines, maxBytes = 3, 240
+	if p.All {
+		return fact.Lines
+	}
+	for i, line := range fact.Lines {
+		if i == maxLines && len(fact.Lines) > maxLines+1 {
+			return append(lines, "and more (--all)")
+		}
+		lines = append(lines, layout.Cut(line, maxBytes))
+	}
+	return lines
 }
 
 func (p *writer) gap(g layout.GapGroup, isStrict bool) {

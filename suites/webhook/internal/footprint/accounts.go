@@ -58,8 +58,8 @@ func rights() []right {
 		{"use the API of kubelets (nodes/proxy)", "get create", "nodes/proxy", clusterWide},
 		{"approve certificate requests", "update patch", "certificatesigningrequests.certificates.k8s.io/approval",
 			clusterWide},
-		{"change webhook configurations", "create update patch delete", "mutating" + admission + " validating" + admission,
-			clusterWide},
+		{"change webhook configurations", "create update patch delete",
+			"mutating" + admission + " validating" + admission, clusterWide},
 	}
 }
 

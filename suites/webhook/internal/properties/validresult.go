@@ -107,14 +107,14 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	return check.Failed(f)
 }
 
-// needsMadeUpStatus reports whether a request works without the status that Gatehouse has generated for it.
+// needsMadeUpStatus reports whether an object is valid without the status that Gatehouse has generated for it.
 func needsMadeUpStatus(p *check.Pass, r *check.Result) bool {
 	if p.Edits.Touch("status") {
 		return true // or the finding would be that of the sample, or of the other edits
 	}
 	empty := r.Step
 	empty.Body = object{"status": object{}}
-	return r.ID == "status" && p.Control(empty, 0).Allowed()
+	return r.ID == "status" && !p.Control(empty, 0).Rejected()
 }
 
 func madeInvalid(p *check.Pass, r *check.Result) check.Finding {
