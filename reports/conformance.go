@@ -29,6 +29,8 @@ type Conformance struct {
 	Behaviors []Behavior `json:"behaviors"`
 	// Faults are the known faults of Kubernetes, with their states on this server.
 	Faults []Fault `json:"faults,omitempty"`
+	// Reasons have the statements of the documents that no case requires.
+	Reasons []model.Reason `json:"reasons,omitempty"`
 }
 
 // Area is an area of behaviors.yaml with the counts of its behaviors and cases.
@@ -373,6 +375,7 @@ func newConformance(source *model.BehaviorList, target TargetInfo, cases []Case)
 	l := &Conformance{
 		Profile: target.Profile(), Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases),
 		Faults: faultsOf(source, target, cases), Mechanisms: mechanismsOf(source, target, cases),
+		Reasons: source.Reasons,
 	}
 	index := map[string]int{}
 	countsOf := func(area model.Area) *Counts {
@@ -410,6 +413,7 @@ func (l *Conformance) source() *model.BehaviorList {
 	for _, b := range l.Behaviors {
 		source.Behaviors = append(source.Behaviors, b.Behavior)
 	}
+	source.Reasons = l.Reasons
 	for _, f := range l.Faults {
 		source.Faults = append(source.Faults, f.Fault)
 	}

@@ -34,7 +34,8 @@ func behaviorsCommand() *cobra.Command {
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
 which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it. With WORDs,
 lists those that have each of them in their id, statement, sources or notes. A word can be a field of the API
-reference, or the anchor of a section on the website.
+reference, or the anchor of a section on the website. It also finds the statements of the documents that no case
+requires, such as those from which kube-apiserver differs.
 
 The line of each area says how many of its behaviors are covered by cases.
 
@@ -93,9 +94,13 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 	if area != "" || flags.changed != "" {
 		rules = nil
 	}
+	var reasons []model.Reason
+	if id != "" && area+flags.changed == "" {
+		reasons = format.FindOmissions(set.BehaviorList, id)
+	}
 	if id != "" {
 		found, err := format.FindBehaviors(set.BehaviorList, id)
-		if err != nil && len(rules) == 0 {
+		if err != nil && len(rules)+len(reasons) == 0 {
 			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.BehaviorList))))
 		}
 		selected = found
@@ -114,9 +119,28 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 			set.BehaviorList.Newest(), out)
 	}
 	if len(selected) == 1 && selected[0].ID == id {
-		return explainBehavior(set, selected[0], out)
+		return cmp.Or(explainBehavior(set, selected[0], out), listReasons(reasons, out))
 	}
-	return cmp.Or(listBehaviors(set, selected, area, out), listRules(rules, len(selected) > 0, out))
+	return cmp.Or(listBehaviors(set, selected, area, out), listRules(rules, len(selected) > 0, out),
+		listReasons(reasons, out))
+}
+
+// listReasons writes statements of the documents that are not behaviors, under the headings of their reasons.
+func listReasons(reasons []model.Reason, out io.Writer) error {
+	w := bufio.NewWriter(out)
+	for _, r := range reasons {
+		fmt.Fprintf(w, "\nnot required: %s\n", r.Title)
+		for _, o := range r.Omissions {
+			fmt.Fprintf(w, "  %s\n    %s\n", strings.Join(o.Places, ", "), o.Text)
+			if o.Server != "" {
+				fmt.Fprintln(w, "    kube-apiserver:", strings.TrimSpace(o.Server+" "+o.Issue))
+			}
+			if len(o.See) > 0 {
+				fmt.Fprintln(w, "    see:", strings.Join(o.See, ", "))
+			}
+		}
+	}
+	return w.Flush()
 }
 
 // listBehaviors writes each behavior with its statement, under the heading of its area.

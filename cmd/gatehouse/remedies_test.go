@@ -32,3 +32,11 @@ func TestDryRunListsTheCases(t *testing.T) {
 		t.Errorf("got %q, want a line for one case", got)
 	}
 }
+
+func TestBehaviorsFindsWhatNoCaseRequires(t *testing.T) {
+	expectTexts(t, "the output", runCommand(t, "behaviors", "concatenation"), "Probable defects", "as plain lists")
+	var stdout, stderr bytes.Buffer
+	if status := run(t.Context(), []string{"behaviors", "access-authn-authz"}, &stdout, &stderr); status != exitUsage {
+		t.Errorf("a part of a URL finds behaviors:\n%.500s", &stdout)
+	}
+}

@@ -14,9 +14,11 @@ import (
 // coverage is the content of COVERAGE.md.
 type coverage struct {
 	Documents documents
+	// Differences are the reasons that say what kube-apiserver does instead, and Reasons the other ones.
+	Differences, Reasons []model.Reason
 	// Reference has the places of the API reference, sorted by name.
 	Reference []string
-	// Rows has the row of each place; see omission.Places.
+	// Rows has the row of each place; see model.Omission.Places.
 	Rows map[string]*row
 
 	BehaviorCount, OmissionCount int
@@ -59,12 +61,12 @@ func newCoverage(docs documents, entries []apireference.Entry, set *format.Set) 
 			c.addBehavior(b)
 		}
 	}
-	for _, r := range docs.Reasons {
+	for _, r := range set.BehaviorList.Reasons {
 		c.addReason(r)
 	}
 	for _, place := range required {
 		if c.Rows[place].IsEmpty() {
-			c.problemf("%s is not covered: cite it in a documented behavior, or give a reason in documents.yaml", place)
+			c.problemf("%s is not covered: cite it in a documented behavior, or give a reason in behaviors.yaml", place)
 		}
 	}
 	return c
@@ -82,7 +84,7 @@ func tablesOf(set *format.Set) map[string][]string {
 
 func (c *coverage) addBehavior(b model.Behavior) {
 	if len(c.tables[b.ID]) == 0 {
-		c.problemf("behavior %s has no case: add one, or move the statement to documents.yaml", b.ID)
+		c.problemf("behavior %s has no case: add one, or move the statement to the reasons", b.ID)
 		return
 	}
 	hasRow := false
@@ -114,19 +116,24 @@ func (c *coverage) placeOf(source string) string {
 	return ""
 }
 
-func (c *coverage) addReason(why reason) {
-	c.OmissionCount += len(why.Omissions)
+func (c *coverage) addReason(why model.Reason) {
+	if slices.ContainsFunc(why.Omissions, func(o model.Omission) bool { return o.Server != "" }) {
+		c.Differences = append(c.Differences, why)
+	} else {
+		c.Reasons = append(c.Reasons, why)
+		c.OmissionCount += len(why.Omissions)
+	}
 	for _, o := range why.Omissions {
 		for _, place := range o.Places {
 			if r := c.Rows[place]; r != nil {
 				r.Reasons = appendNew(r.Reasons, why.Title)
 			} else {
-				c.problemf("documents.yaml: unknown place %q: use Type, Type.field or page#anchor", place)
+				c.problemf("behaviors.yaml: reasons: unknown place %q: use Type, Type.field or page#anchor", place)
 			}
 		}
 		for _, id := range o.See {
 			if len(c.tables[id]) == 0 {
-				c.problemf("documents.yaml: see: %q is not a behavior with a case", id)
+				c.problemf("behaviors.yaml: reasons: see: %q is not a behavior with a case", id)
 			}
 		}
 	}

@@ -15,7 +15,6 @@ type documents struct {
 	Pages []page `json:"pages"`
 	// SharedFields are the types and fields of k8s.io/apimachinery that get a row.
 	SharedFields []string `json:"sharedFields"`
-	Reasons      []reason `json:"reasons"`
 }
 
 // page is a page of the Kubernetes website.
@@ -28,21 +27,6 @@ type page struct {
 	Version string `json:"version"`
 	// Sections are the anchors of the headings.
 	Sections []string `json:"sections"`
-}
-
-// reason says why some statements have no case.
-type reason struct {
-	Title     string     `json:"title"`
-	Omissions []omission `json:"omissions"`
-}
-
-// omission is a documented statement without a case.
-type omission struct {
-	// Places have the forms Type, Type.field and page#anchor.
-	Places []string `json:"places"`
-	Text   string   `json:"text"`
-	// See are the ids of behaviors that show what the server does instead, or a part of the statement.
-	See []string `json:"see"`
 }
 
 func readDocuments() (documents, error) {

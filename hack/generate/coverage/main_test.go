@@ -31,13 +31,30 @@ func TestDocumentationIsCovered(t *testing.T) {
 	}
 }
 
+func TestProbableDefectIsOptional(t *testing.T) {
+	set, err := format.Builtin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defects := set.BehaviorList.Reasons[0]
+	if !strings.HasPrefix(defects.Title, "Probable defects") {
+		t.Fatalf("got the first reason %q, want the probable defects", defects.Title)
+	}
+	for _, o := range defects.Omissions {
+		for _, id := range o.See {
+			for _, c := range set.CasesCovering(id) {
+				if !c.IsOptional() {
+					t.Errorf("%s requires the probable defect %s: want only behaviors of the level may", c.ID, id)
+				}
+			}
+		}
+	}
+}
+
 func TestProblems(t *testing.T) {
 	const api, url = "k8s.io/api admission/v1 ", "https://example.com/"
 	docs := documents{
 		Pages: []page{{Name: "page", URL: url, Sections: []string{"cited", "omitted", "forgotten"}}},
-		Reasons: []reason{{Title: "Advice", Omissions: []omission{
-			{Places: []string{"page#omitted", "page#typo"}, See: []string{"tested", "removed"}},
-		}}},
 	}
 	entries := []apireference.Entry{{Name: "T"}, {Name: "T.cited"}, {Name: "T.observed"}, {Name: "T.untested"}}
 	set := &format.Set{
@@ -49,6 +66,9 @@ func TestProblems(t *testing.T) {
 		}},
 		Cases: []*format.LoadedCase{{ID: "area/table/case", Behaviors: []string{"tested", "typos", "observed"}}},
 	}
+	set.BehaviorList.Reasons = []model.Reason{{Title: "Advice", Omissions: []model.Omission{
+		{Places: []string{"page#omitted", "page#typo"}, See: []string{"tested", "removed"}},
+	}}}
 	want := []string{
 		`unknown source "` + api + `T.typo"`,
 		`unknown source "` + url + `"`,

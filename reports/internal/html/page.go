@@ -33,6 +33,7 @@ type (
 		Verdicts     []string // the verdicts that the filter offers
 		Levels       []string
 		HasBehaviors bool
+		Reasons      []listData
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
@@ -112,6 +113,7 @@ func newPage(all []reports.Report) (pageData, error) {
 		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
+	page.Reasons = newReasons(layout.ConformanceOf(all[0]).Reasons)
 	page.Heading = layout.Heading(all)
 	page.Matrix, page.Total = layout.AreaTable(all)
 	page.Matrix = slices.DeleteFunc(page.Matrix, func(row layout.AreaRow) bool { return !isSelected(all, row.ID) })
@@ -167,6 +169,24 @@ func newGaps(r reports.Report) (gaps []gapData) {
 		gaps = append(gaps, gap)
 	}
 	return gaps
+}
+
+func newReasons(reasons []model.Reason) (lists []listData) {
+	for _, r := range reasons {
+		list := listData{Title: layout.Line(r.Title)}
+		for _, o := range r.Omissions {
+			line := strings.Join(o.Places, ", ") + ": " + o.Text
+			if o.Server != "" {
+				line += " kube-apiserver: " + o.Server + " " + o.Issue
+			}
+			if len(o.See) > 0 {
+				line += " See " + strings.Join(o.See, ", ")
+			}
+			list.Lines = append(list.Lines, layout.Line(line))
+		}
+		lists = append(lists, list)
+	}
+	return lists
 }
 
 func itemLine(item reports.Item) string {

@@ -13,14 +13,14 @@
   if (!form) return;
   const shown = document.getElementById("shown");
   const fields = [...form.elements].filter((e) => e.name);
-  const entries = [...document.querySelectorAll(".problem, .behavior")].map((element) => ({
+  const entries = [...document.querySelectorAll(".problem, .behavior, .omission")].map((element) => ({
     element,
-    text: element.textContent.toLowerCase(),
+    text: element.textContent.toLowerCase().replace(/https?:\/\/[^\s#]*/g, ""),
     area: element.dataset.area ?? element.parentElement.dataset.area,
     level: element.dataset.level.split(","),
     verdict: element.dataset.verdict.split(","),
   }));
-  const areas = [...document.querySelectorAll(".area, .deselected")];
+  const areas = [...document.querySelectorAll(".area, .deselected, .reason")];
   const opened = new Map(areas.map((area) => [area, area.open]));
   let filtered = false;
 
@@ -29,27 +29,28 @@
     const want = Object.fromEntries(fields.map((f) => [f.name, f.value.trim()]));
     const words = want.q.toLowerCase().split(/\s+/).filter(Boolean);
     const active = fields.some((f) => f.value.trim() !== "");
-    const counts = { behavior: [0, 0], problem: [0, 0] };
+    const counts = { behavior: [0, 0], problem: [0, 0], omission: [0, 0] };
     for (const entry of entries) {
       const fits = words.every((word) => entry.text.includes(word)) &&
         (!want.area || entry.area === want.area) &&
         (!want.level || entry.level.includes(want.level)) &&
         (!want.verdict || entry.verdict.includes(want.verdict));
       entry.element.hidden = !fits;
-      const count = counts[entry.element.classList.contains("behavior") ? "behavior" : "problem"];
+      const count = counts[Object.keys(counts).find((name) => entry.element.classList.contains(name))];
       count[0] += fits ? 1 : 0;
       count[1]++;
     }
     for (const area of areas) {
-      area.hidden = active && !area.querySelector(".behavior:not([hidden])");
+      area.hidden = active && !area.querySelector(".behavior:not([hidden]), .omission:not([hidden])");
       if (active) area.open = !area.hidden;
       else if (filtered) area.open = opened.get(area);
     }
     // Nothing may stand between the filter and its hits.
     for (const part of document.querySelectorAll("#details, #areas, #times")) part.hidden = active;
     for (const part of document.querySelectorAll("#problems")) part.hidden = active && !counts.problem[0];
+    for (const part of document.querySelectorAll("#reasons")) part.hidden = active && !counts.omission[0];
     filtered = active;
-    document.getElementById("none").hidden = counts.behavior[0] + counts.problem[0] > 0;
+    document.getElementById("none").hidden = counts.behavior[0] + counts.problem[0] + counts.omission[0] > 0;
     shown.textContent = active
       ? `${counts.behavior[0]} of ${counts.behavior[1]} behaviors` +
         (counts.problem[1] ? `, ${counts.problem[0]} of ${counts.problem[1]} findings` : "")
