@@ -66,9 +66,9 @@ func TestSection(t *testing.T) {
 			fmt.Fprintf(&got, "  %s: %s\n", fact.Name, strings.Join(fact.Lines, " | "))
 		}
 	}
-	const want = `the manifests
-  add: 1 validating webhook, 1 Job, 1 Deployment
-  need: the CRDs and the controller of cert-manager.io, for Issuer own | Secrets that they mount, but do not contain: license
+	const want = `the installation
+  adds: 1 validating webhook, 1 Job, 1 Deployment
+  needs: the CRDs and the controller of cert-manager.io, for Issuer own | Secrets that you or one of its programs must create: license
 1 validating webhook: colors.example.com
   sees: CREATE, UPDATE of configmaps
   where: namespaces with the labels kubernetes.io/metadata.name notin (kube-system); not kube-system; ALSO its own, paint

@@ -186,6 +186,13 @@ spec: {podSelector: {matchLabels: {app: webhook}}, ingress: [{ports: [{port: ALL
 			if (test.want == "") != (got == "") || !strings.Contains(got, test.want) {
 				t.Errorf("%q, want %q", got, test.want)
 			}
+			if test.object != knob {
+				return
+			}
+			text = knob + "\n---\n" + strings.TrimSuffix(text, knob)
+			if found := lint.Check(parse(t, text), time.Now()); len(found) > 0 {
+				t.Errorf("an object before the configuration: got %q", found[0].Message)
+			}
 		})
 	}
 }

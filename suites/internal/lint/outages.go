@@ -122,7 +122,8 @@ func (c *checker) bootstrap() {
 	}
 }
 
-// installation reports a webhook that fails closed and that matches a custom resource in the same manifests.
+// installation reports a webhook that fails closed and that matches a custom resource after it in the manifests.
+// Installers create the objects in this order.
 func (c *checker) installation() {
 	ref := c.webhook.ClientConfig.Service
 	if !c.webhook.FailsClosed() || ref == nil || len(c.set.WorkloadsOf(ref)) == 0 || len(c.webhook.MatchConditions) > 0 {
@@ -131,7 +132,10 @@ func (c *checker) installation() {
 	if c.webhook.Origin != manifests.FromManifests { // it does not exist before its process runs
 		return
 	}
-	for _, object := range c.set.Installed {
+	isOwn := func(o manifest.Object) bool {
+		return o.IsWebhookConfiguration() && o.GetName() == c.webhook.Configuration && o.Position == c.webhook.Position
+	}
+	for _, object := range c.set.All[slices.IndexFunc(c.set.All, isOwn)+1:] {
 		i := slices.IndexFunc(c.set.CRDs, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
 			return crd.Spec.Group == object.GroupVersionKind().Group && crd.Spec.Names.Kind == object.GetKind()
 		})

@@ -14,6 +14,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/component-base/version"
 )
 
 // StartError is the error of a process that has not become ready.
@@ -109,7 +110,7 @@ func (s *Endpoint) runProbe(ctx context.Context, probe *corev1.Probe) error {
 	if err != nil {
 		return err
 	}
-	request.Header.Set("User-Agent", "kube-probe")
+	request.Header.Set("User-Agent", "kube-probe/"+version.DefaultKubeBinaryVersion) // some servers look for the slash
 	for _, header := range get.HTTPHeaders {
 		request.Header.Set(header.Name, header.Value)
 	}

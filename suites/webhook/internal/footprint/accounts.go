@@ -75,6 +75,9 @@ func accountTopics(ctx context.Context, run Run) (topics []reports.Topic) {
 			accounts = append(accounts, w.Account())
 		}
 		name := w.Kind + " " + w.Name
+		if hook := w.Object.GetAnnotations()[helmHook]; hook != "" {
+			name += " (Helm hook " + hook + ")"
+		}
 		if server := run.Manifests.ServerWorkload(); server == nil || server.Object.ID() != w.Object.ID() {
 			name += " (did not run)"
 		}
@@ -87,7 +90,7 @@ func accountTopics(ctx context.Context, run Run) (topics []reports.Topic) {
 			topic.Add("may", fmt.Sprintf("not known: Gatehouse asks only about %d accounts", maxAccounts))
 			return append(topics, topic)
 		}
-		topic.Add("may", or(rightsOf(ctx, run, account), "none of these things")...)
+		topic.Add("may", or(rightsOf(ctx, run, account), "do nothing far-reaching; its other rights are not listed")...)
 		if run.Manifests.ServerWorkload() != nil && account == run.Manifests.WebhookAccount() {
 			read, written := accessed(run.Requests)
 			topic.Add("has read", cmp.Or(read, "nothing"))
@@ -209,8 +212,9 @@ func accessed(requests []apiproxy.Request) (read, written string) {
 	reads, writes := map[string]sets.Set[string]{}, map[string]sets.Set[string]{}
 	for _, r := range requests {
 		info := r.Info()
+		isAbsent := r.Method == http.MethodGet && r.Code == http.StatusNotFound && info.Name != ""
 		switch name := path.Join(info.Resource, info.Subresource); {
-		case info.Resource == "" || r.Code/100 != 2 || r.DryRun:
+		case info.Resource == "" || (r.Code/100 != 2 && !isAbsent) || r.DryRun:
 		case r.Method == http.MethodGet:
 			insert(reads, info.APIGroup, name)
 		case !strings.HasSuffix(info.Resource, "reviews"): // they store nothing

@@ -70,15 +70,17 @@ func (a *answers) addDenial(key string, d denial) {
 // denied returns a line for each of the most frequent denials of some webhooks.
 func (all Answers) denied(webhooks []*manifests.Webhook) (lines []string) {
 	const maxLines = 10
-	var denials []*denial
+	counts := map[denial]int{} // equal texts can have different keys
 	for _, h := range webhooks {
-		denials = slices.AppendSeq(denials, maps.Values(cmp.Or(all[h], &answers{}).denials))
+		for _, d := range cmp.Or(all[h], &answers{}).denials {
+			counts[denial{kind: d.kind, message: d.message}] += d.count
+		}
 	}
-	slices.SortFunc(denials, func(a, b *denial) int {
-		return cmp.Or(b.count-a.count, cmp.Compare(a.kind, b.kind), cmp.Compare(a.message, b.message))
+	denials := slices.SortedFunc(maps.Keys(counts), func(a, b denial) int {
+		return cmp.Or(counts[b]-counts[a], cmp.Compare(a.kind, b.kind), cmp.Compare(a.message, b.message))
 	})
 	for _, d := range denials[:min(len(denials), maxLines)] {
-		lines = append(lines, fmt.Sprintf("%s (%s): “%s”", d.kind, reports.Count(d.count, "time"), d.message))
+		lines = append(lines, fmt.Sprintf("%s (%s): “%s”", d.kind, reports.Count(counts[d], "time"), d.message))
 	}
 	if len(denials) > maxLines {
 		lines = append(lines, fmt.Sprintf("and %d rarer ones", len(denials)-maxLines))

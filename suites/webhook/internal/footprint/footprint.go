@@ -35,11 +35,14 @@ type Run struct {
 // maxNames is the length of a list in one line, unless each of its items matters.
 const maxNames = 8
 
+// helmHook is the annotation of the objects that Helm creates only for a step, such as pre-install or test.
+const helmHook = "helm.sh/hook"
+
 // Describe returns the section of a report about an installation.
 func Describe(ctx context.Context, run Run) *reports.Section {
-	whole := reports.Topic{Title: "the manifests"}
-	whole.Add("add", additions(run.Manifests)...)
-	whole.Add("need", needs(run)...)
+	whole := reports.Topic{Title: "the installation"}
+	whole.Add("adds", additions(run.Manifests)...)
+	whole.Add("needs", needs(run)...)
 	return &reports.Section{
 		Title: "What the installation does to a cluster",
 		Description: "The denials, the changes and the requests of the program are only those of this run. The " +
@@ -57,7 +60,9 @@ func additions(set *manifests.Installation) (lines []string) {
 		}
 	}
 	for _, w := range set.Workloads {
-		counts[w.Kind]++
+		if !strings.HasPrefix(w.Object.GetAnnotations()[helmHook], "test") {
+			counts[w.Kind]++
+		}
 	}
 	for _, o := range set.Installed {
 		switch {
@@ -89,7 +94,7 @@ func needs(run Run) (lines []string) {
 			reports.Some(objects[group], maxNames)))
 	}
 	if names := missingSecrets(run.Manifests); len(names) > 0 {
-		lines = append(lines, "Secrets that they mount, but do not contain: "+reports.Some(names, maxNames))
+		lines = append(lines, "Secrets that you or one of its programs must create: "+reports.Some(names, maxNames))
 	}
 	return lines
 }

@@ -22,8 +22,8 @@ func validResultChecks() []*check.Check {
 			ID: "contract.valid-result", Level: reports.LevelFailure,
 			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A " +
 				"finding is a warning if the patch only fills an empty object with zero values, or if it needs a " +
-				"status that Gatehouse has made up. It is a note if the object has no spec and an empty spec is " +
-				"also invalid.",
+				"status or a denied object that Gatehouse has made up. It is a note if the object has no spec and " +
+				"an empty spec is also invalid.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
@@ -103,8 +103,17 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	case needsMadeUpStatus(p, r):
 		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" generated"
 		f.Effect = "If a controller writes such a status, its request fails."
+	case isMadeUpAndDenied(p, r):
+		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" denied"
+		f.Effect = "Users who omit these fields get an error about the patch, not that of the validating webhook."
 	}
 	return check.Failed(f)
+}
+
+// isMadeUpAndDenied reports whether Gatehouse has generated the sample, and a validating webhook denies the request
+// without the patch. Then nothing shows that users could make it.
+func isMadeUpAndDenied(p *check.Pass, r *check.Result) bool {
+	return p.Sample.Source == check.FromSchema && p.Control(r.Step, check.MutatingWebhooks).Denied()
 }
 
 // needsMadeUpStatus reports whether an object is valid without the status that Gatehouse has generated for it.

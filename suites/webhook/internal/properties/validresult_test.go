@@ -128,3 +128,22 @@ func TestGeneratedStatusIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestGeneratedObjectThatIsDeniedIsAWarning(t *testing.T) {
+	t.Parallel()
+	for want, needsColor := range map[reports.Level]bool{reports.LevelWarning: true, "": false} {
+		f := Fault{
+			Rule: "valid-result", Bare: "the validator of the project needs a default", Admitted: Widget,
+			Replace: []string{"served: false", "served: true"},
+			Mutate: func(r *Review) {
+				if r.Get("spec") != nil && r.Get("spec", "color") == nil {
+					r.Set("", "spec", "color")
+				}
+			},
+			Validate: func(r *Review) { r.DenyIf(needsColor && r.Get("spec", "color") == nil, "no color") },
+		}
+		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
+			t.Errorf("want the level %q for\n%s", want, Describe(found))
+		}
+	}
+}
