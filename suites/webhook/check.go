@@ -299,7 +299,8 @@ func subjectOf(set *manifests.Installation) string {
 	case len(all) == 1:
 		return check.WebhookItem(all[0]).Name
 	case set.ServerWorkload() != nil:
-		return reports.Count(len(all), reports.KindWebhook) + " of " + set.ServerWorkload().Name
+		return reports.Count(len(all), reports.KindWebhook) + " of " + set.ServerWorkload().Namespace + "/" +
+			set.ServerWorkload().Name
 	default:
 		return reports.Count(len(all), reports.KindWebhook) + " of " + all[0].Configuration
 	}

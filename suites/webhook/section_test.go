@@ -71,7 +71,7 @@ func TestSection(t *testing.T) {
   needs: the CRDs and the controller of cert-manager.io, for Issuer own | Secrets that you or one of its programs must create: license
 1 validating webhook: colors.example.com
   sees: CREATE, UPDATE of configmaps
-  where: namespaces with the labels kubernetes.io/metadata.name notin (kube-system); not kube-system; ALSO its own, paint
+  where: namespaces without the label kubernetes.io/metadata.name=kube-system; not kube-system; INCLUDING its own, paint
   while down: these requests FAIL, after up to 10s | Deployment colors has 2 replicas and a disruption budget with minAvailable 1
   denied: ConfigMap (2 times): “fire is not [redacted]”
 account paint/colors, of Deployment colors

@@ -45,8 +45,9 @@ func Describe(ctx context.Context, run Run) *reports.Section {
 	whole.Add("needs", needs(run)...)
 	return &reports.Section{
 		Title: "What the installation does to a cluster",
-		Description: "The denials, the changes and the requests of the program are only those of this run. The " +
-			"rights are those that Kubernetes' good practices for RBAC name as risks.",
+		Description: "The denials, the changes and the requests of the program are only those of this run, which " +
+			"generates most of its objects. Far-reaching rights are those that Kubernetes' good practices for " +
+			"RBAC name as risks.",
 		Topics: slices.Concat([]reports.Topic{whole}, webhookTopics(run), accountTopics(ctx, run)),
 	}
 }

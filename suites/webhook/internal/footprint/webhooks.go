@@ -65,7 +65,7 @@ func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) rep
 	}
 	topic.Add("sees", or(requestsOf(webhooks), "nothing: there is no rule")...)
 	topic.Add("where", s.where)
-	topic.Add("only if", s.onlyIf)
+	topic.Add("only for", s.onlyIf)
 	topic.Add("while down", s.outage, s.servers)
 	denied, changed := answers.denied(webhooks), answers.changed(webhooks)
 	if !slices.ContainsFunc(webhooks, func(h *manifests.Webhook) bool { return answers[h] != nil }) {
@@ -128,11 +128,11 @@ func where(set *manifests.Installation, h *manifests.Webhook) string {
 	}
 	text := "all namespaces"
 	if selector := selectorText(h.NamespaceSelector); selector != "" {
-		text = "namespaces with " + selector
+		text = "namespaces " + selector
 	}
 	add := func(namespace, name string) {
 		if lint.CoversNamespace(set, h, namespace) {
-			text += "; ALSO " + name
+			text += "; INCLUDING " + name
 		} else {
 			text += "; not " + name
 		}
@@ -144,22 +144,35 @@ func where(set *manifests.Installation, h *manifests.Webhook) string {
 	return text
 }
 
-// selectorText returns a selector as kubectl shows it, or "" if it selects everything.
+// selectorText returns a selector in words, such as "with the label a=b and without the label c", or "" if it selects
+// everything.
 func selectorText(selector *metav1.LabelSelector) string {
-	if selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
-		return ""
+	selector = cmp.Or(selector, &metav1.LabelSelector{})
+	var parts []string
+	for _, key := range slices.Sorted(maps.Keys(selector.MatchLabels)) {
+		parts = append(parts, "with the label "+key+"="+selector.MatchLabels[key])
 	}
-	return "the labels " + metav1.FormatLabelSelector(selector)
+	for _, r := range selector.MatchExpressions {
+		text := "with the label " + r.Key
+		if r.Operator == metav1.LabelSelectorOpNotIn || r.Operator == metav1.LabelSelectorOpDoesNotExist {
+			text = "without the label " + r.Key
+		}
+		if len(r.Values) > 0 {
+			text += "=" + reports.JoinOr(r.Values)
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, " and ")
 }
 
 // onlyIf says what else a request needs to reach a webhook, or returns "".
 func onlyIf(h *manifests.Webhook) string {
 	var conditions []string
 	if selector := selectorText(h.ObjectSelector); selector != "" {
-		conditions = append(conditions, "the object has "+selector)
+		conditions = append(conditions, "an object "+selector)
 	}
 	for _, condition := range h.MatchConditions {
-		conditions = append(conditions, cut(condition.Expression))
+		conditions = append(conditions, "requests with "+cut(condition.Expression))
 	}
 	return strings.Join(conditions, ", and ")
 }

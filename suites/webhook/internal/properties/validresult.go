@@ -44,7 +44,7 @@ func validResultChecks() []*check.Check {
 		Scope: check.Inputs, IsKeyedByInput: true, Run: allowsDefaults,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.valid-result.required", Level: reports.LevelWarning,
+			ID: "contract.valid-result.required", Level: reports.LevelNote,
 			Statement: "A patch does not fill a required field with a zero value.",
 			Effect:    "API servers store objects without a field that the schema requires.",
 			Change:    "Leave the field out of the patch. Or let the schema reject its zero value, as with minLength: 1.",
@@ -113,7 +113,8 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 // isMadeUpAndDenied reports whether Gatehouse has generated the sample, and a validating webhook denies the request
 // without the patch. Then nothing shows that users could make it.
 func isMadeUpAndDenied(p *check.Pass, r *check.Result) bool {
-	return p.Sample.Source == check.FromSchema && p.Control(r.Step, check.MutatingWebhooks).Denied()
+	sample := r.Input.Sample // the pass of a check without inputs has none
+	return sample != nil && sample.Source == check.FromSchema && p.Control(r.Step, check.MutatingWebhooks).Denied()
 }
 
 // needsMadeUpStatus reports whether an object is valid without the status that Gatehouse has generated for it.
@@ -198,19 +199,38 @@ func keepsRequired(p *check.Pass) check.Outcome {
 		return check.NotApplicable("the sample is not a custom resource that a mutating webhook allows")
 	}
 	return check.Join(check.Passed(base), check.Each(requiredIn(p), func(field edit.Path) check.Outcome {
-		step := p.Sample.Complete(check.Creation(edit.Without(p.Sample.Object, field...)))
-		r := p.Control(step.Named("create-without-required", "CREATE without "+field.String()), 0)
-		value := field.Get(r.Mutated)
-		if !r.Allowed() || value == nil || !edit.IsZero(value) || field.Get(r.Sent) != nil {
+		r := createWithZero(p, field)
+		if r == nil {
 			return check.Passed(base)
 		}
 		return check.Failed(check.Finding{
 			Result: r, Webhook: r.Changer(field), Field: field.Field().String(), Fault: "required",
 			Cause: fmt.Sprint(r.Body["kind"], " ", field.Field()),
 			Message: fmt.Sprintf("the object lacks the required field %s, but is admitted: the patch sets it to %s",
-				field, edit.Brief(value)),
+				field, edit.Brief(field.Get(r.Mutated))),
 		})
 	}))
+}
+
+// createWithZero returns a creation without a required field that is admitted with its zero value, or nil. It also
+// omits the optional fields beside it, because controller-runtime sends a patch only if it has set a default.
+func createWithZero(p *check.Pass, field edit.Path) *check.Result {
+	without, parent := edit.Without(p.Sample.Object, field...), field[:len(field)-1]
+	smallest, required := without, edit.SchemaAt(p.SchemaOf(without), parent).Required
+	siblings, _ := parent.Get(without).(object)
+	for name := range siblings {
+		if len(parent) > 0 && !slices.Contains(required, name) {
+			smallest = edit.Without(smallest, parent.Child(name)...)
+		}
+	}
+	for _, o := range []object{without, smallest} {
+		step := check.Creation(o).Named("create-without-required", "CREATE without "+field.String())
+		r := p.Control(p.Sample.Complete(step), 0)
+		if value := field.Get(r.Mutated); r.Allowed() && value != nil && edit.IsZero(value) && field.Get(r.Sent) == nil {
+			return r
+		}
+	}
+	return nil
 }
 
 // requiredIn returns the fields of the sample that its schema requires. In a list, one item stands for all.

@@ -64,12 +64,13 @@ func validResultFaults() []Fault {
 				}
 			},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(0), "replicas must not be 0") }},
-		{Rule: "valid-result.required", Name: "fills a required field with 0",
+		{Rule: "valid-result.required", Name: "fills a required field with 0 when it sets a default",
 			Key: "mutate.example.com Widget spec.size", Want: "the patch sets it to 0",
 			Bare:    "the project requires another field",
 			Replace: []string{"properties:\n              size:", "required: [size]\n            properties:\n              size:"},
 			Mutate: func(r *Review) {
-				if r.Get("spec") != nil && r.Get("spec", "size") == nil {
+				if r.Get("spec") != nil && r.Get("spec", "size") == nil && r.Get("spec", "color") == nil {
+					r.Set("green", "spec", "color")
 					r.Set(map[bool]int64{true: 1}[r.IsFixed], "spec", "size")
 				}
 			}},
@@ -142,6 +143,8 @@ func TestGeneratedObjectThatIsDeniedIsAWarning(t *testing.T) {
 			},
 			Validate: func(r *Review) { r.DenyIf(needsColor && r.Get("spec", "color") == nil, "no color") },
 		}
+		withTLS := func(id string) bool { return id == "contract.valid-result" || id == "contract.endpoint.tls" }
+		f.RunChecks(t, Options{Checks: withTLS}) // its requests have no input
 		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
 			t.Errorf("want the level %q for\n%s", want, Describe(found))
 		}
