@@ -142,9 +142,9 @@ func doWhenKindIsKnown(ctx context.Context, s *Runner, request *client.Request) 
 func (f *fixture) assertedIn(value any) any { return f.owner.WithoutKeys(value, f.run.vars) }
 
 func (f *fixture) check(
-	ctx context.Context, step format.Step, got *client.Response,
+	ctx context.Context, step format.Step, _ *client.Response,
 ) (*client.Response, []reports.Failure, error) {
-	got = f.owner.WithoutWarnings(ctx, f.evidence())
+	got := f.owner.WithoutWarnings(ctx, f.evidence())
 	got.Object = f.assertedIn(got.Object)
 	failures, err := f.run.checkAnswer(step.Expect, got)
 	return got, failures, err
