@@ -97,9 +97,9 @@ endif
 # These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other
 # internal packages concurrently, and those of suites/webhook run the checks.
 CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook audit datafile memconn recent server store) \
-  $(addprefix suites/,admission policy target webhook) \
+  $(addprefix suites/,admission policy target target/internal/probe webhook) \
   $(addprefix suites/webhook/internal/,deploy deploy/apiproxy undertest) \
-  $(addprefix suites/internal/,process cases/runner cases/webhookserver)
+  $(addprefix suites/internal/,process cluster cases/runner cases/webhookserver)
 
 .PHONY: test-race
 test-race: ## Run the quick tests of concurrent code with the race detector, which needs a C compiler.
