@@ -39,12 +39,19 @@ func on(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 // disturbing is like on, for a check during which the webhook's own requests may fail.
 func disturbing(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 	return on(w, func(p *pass) check.Outcome {
-		if w.Handler != nil {
-			return check.NotApplicable("the webhook has no process of its own")
-		}
 		defer w.Registration.Disturb()()
 		return run(p)
 	})
+}
+
+// ifProcess returns a function that does not apply to a Handler.
+func ifProcess(run func(*pass) check.Outcome) func(*pass) check.Outcome {
+	return func(p *pass) check.Outcome {
+		if p.webhook.Handler != nil {
+			return check.NotApplicable("the webhook has no process of its own")
+		}
+		return run(p)
+	}
 }
 
 type object = check.Object

@@ -61,7 +61,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Source: caBundle,
 		},
 		InGo:  "Use tls.Config.GetCertificate.",
-		Needs: check.NeedProcess, Run: disturbing(w, reloadsCertificate),
+		Needs: check.NeedProcess, Run: disturbing(w, ifProcess(reloadsCertificate)),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
@@ -72,7 +72,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Source: properties.GoodPractices,
 		},
 		InGo:  "Use http.Server.Shutdown.",
-		Needs: check.NeedProcess, Run: disturbing(w, shutsDownGracefully),
+		Needs: check.NeedProcess, Run: disturbing(w, ifProcess(shutsDownGracefully)),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.process.starts", Level: reports.LevelFailure,
