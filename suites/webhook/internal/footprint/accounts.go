@@ -90,7 +90,8 @@ func accountTopics(ctx context.Context, run Run) (topics []reports.Topic) {
 			topic.Add("may", fmt.Sprintf("not known: Gatehouse asks only about %d accounts", maxAccounts))
 			return append(topics, topic)
 		}
-		topic.Add("may", or(rightsOf(ctx, run, account), "do nothing far-reaching; its other rights are not listed")...)
+		held := rightsOf(ctx, run, account)
+		topic.Add("may", linesOr(held, "do nothing far-reaching; its other rights are not listed")...)
 		if run.Manifests.ServerWorkload() != nil && account == run.Manifests.WebhookAccount() {
 			read, written := accessed(run.Requests)
 			topic.Add("has read", cmp.Or(read, "nothing"))
@@ -154,10 +155,12 @@ func (q *questioner) rightsIn(ctx context.Context, namespace string) (names []st
 		allowed := slices.DeleteFunc(objects[:min(len(objects), maxObjects)], func(name string) bool {
 			return !q.has(ctx, r, namespace, name)
 		})
-		if len(objects) > maxObjects {
-			allowed = append(allowed, "perhaps others that the roles name")
-		}
-		if len(allowed) > 0 {
+		switch {
+		case len(objects) > maxObjects && len(allowed) == 0:
+			names = append(names, "not known whether it may "+r.name+" for some of the objects that roles name")
+		case len(objects) > maxObjects:
+			names = append(names, r.name+" ("+strings.Join(allowed, ", ")+", and perhaps others that roles name)")
+		case len(allowed) > 0:
 			names = append(names, r.name+" (only "+strings.Join(allowed, ", ")+")")
 		}
 	}

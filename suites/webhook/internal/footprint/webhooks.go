@@ -63,7 +63,7 @@ func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) rep
 		topic.Add("while down", s.outage, s.servers)
 		return topic
 	}
-	topic.Add("sees", or(requestsOf(webhooks), "nothing: there is no rule")...)
+	topic.Add("sees", linesOr(requestsOf(webhooks), "nothing: there is no rule")...)
 	topic.Add("where", s.where)
 	topic.Add("only for", s.onlyIf)
 	topic.Add("while down", s.outage, s.servers)
@@ -71,16 +71,16 @@ func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) rep
 	if !slices.ContainsFunc(webhooks, func(h *manifests.Webhook) bool { return answers[h] != nil }) {
 		denied = []string{"not known: no request of this run got an answer"}
 	} else if webhooks[0].Mutating {
-		topic.Add("changed", or(changed, "nothing")...)
+		topic.Add("changed", linesOr(changed, "nothing")...)
 	}
-	topic.Add("denied", or(denied, "nothing")...)
+	topic.Add("denied", linesOr(denied, "nothing")...)
 	return topic
 }
 
-// or returns some lines, or one other line if there are none.
-func or(lines []string, other string) []string {
+// linesOr returns the lines, or the fallback if the list is empty.
+func linesOr(lines []string, fallback string) []string {
 	if len(lines) == 0 {
-		return []string{other}
+		return []string{fallback}
 	}
 	return lines
 }
