@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/net/html"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -143,6 +144,20 @@ func TestInBrowser(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFilterFindsReasons(t *testing.T) {
+	chromium := browser(t)
+	report := reports.New(samples.BadRun())
+	report.Conformance.Reasons = []model.Reason{{Title: "Probable defects", Omissions: []model.Omission{
+		{Text: "Sets are merged by concatenation.", Server: "It treats them as lists."},
+		{Text: "A webhook gets credentials.", Issue: "https://example.com/concatenation"},
+	}}}
+	root := browse(t, chromium, write(t, report), "#?q=concatenation")
+	shown := withClass(root, "omission", false)
+	if len(shown) != 1 || !strings.Contains(textContent(shown[0]), "kube-apiserver: It treats them as lists.") {
+		t.Errorf("%d statements are shown, want only the one with the word in its text", len(shown))
 	}
 }
 

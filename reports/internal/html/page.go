@@ -33,7 +33,7 @@ type (
 		Verdicts     []string // the verdicts that the filter offers
 		Levels       []string
 		HasBehaviors bool
-		Reasons      []listData
+		Reasons      []reasonData
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
@@ -171,22 +171,27 @@ func newGaps(r reports.Report) (gaps []gapData) {
 	return gaps
 }
 
-func newReasons(reasons []model.Reason) (lists []listData) {
+// reasonData is a model.Reason on the page.
+type reasonData struct {
+	Title     string
+	Omissions []omissionData
+}
+
+// omissionData is a model.Omission on the page.
+type omissionData struct{ Text, Server, Places, See, Issue string }
+
+func newReasons(reasons []model.Reason) (shown []reasonData) {
 	for _, r := range reasons {
-		list := listData{Title: layout.Line(r.Title)}
+		reason := reasonData{Title: layout.Line(r.Title)}
 		for _, o := range r.Omissions {
-			line := strings.Join(o.Places, ", ") + ": " + o.Text
-			if o.Server != "" {
-				line += " kube-apiserver: " + o.Server + " " + o.Issue
-			}
-			if len(o.See) > 0 {
-				line += " See " + strings.Join(o.See, ", ")
-			}
-			list.Lines = append(list.Lines, layout.Line(line))
+			reason.Omissions = append(reason.Omissions, omissionData{
+				Text: layout.Line(o.Text), Server: layout.Line(o.Server), Issue: layout.Line(o.Issue),
+				Places: layout.Line(strings.Join(o.Places, ", ")), See: layout.Line(strings.Join(o.See, ", ")),
+			})
 		}
-		lists = append(lists, list)
+		shown = append(shown, reason)
 	}
-	return lists
+	return shown
 }
 
 func itemLine(item reports.Item) string {
