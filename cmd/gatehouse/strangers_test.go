@@ -511,6 +511,8 @@ func TestTablesLackTheStepsOfFixtures(t *testing.T) {
 - {name: b, steps: [{staticFile: {directory: mutating-webhooks}}]}
 - {name: c, steps: [{id: a, list: {apiVersion: v1, kind: Pod}}, {http: "${steps.a.object.data}"}]}
 - {name: d, webhooks: {a: {answer: [{write: {}}]}}, list: {apiVersion: v1, kind: Pod}}
+- {name: order, steps: [{restart: true, staticOrder: ByName}]}
 `}).expect(t, "policy test .", exitUsage, "test.yaml:2:19: http is only for", "test.yaml:3:34: staticFile is only for",
+		"staticOrder is only for",
 		"test.yaml:4:72: http is only for", "test.yaml:5:45: write is only for")
 }

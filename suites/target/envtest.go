@@ -50,6 +50,7 @@ type envtestTarget struct {
 	// These fields are empty if another target has started the server.
 	processes         *process.Group
 	plane             *envtest.ControlPlane
+	admission         admissionConfig
 	controllerManager string       // the path of the binary; "" if no controllers run
 	egress            *egressProxy // nil unless the server is isolated
 
@@ -132,17 +133,16 @@ func (t *envtestTarget) configure(options Options, release *version.Version) (ma
 		release = options.EmulatedVersion
 		flags["emulated-version"] = []string{release.String()}
 	}
-	admission := admissionConfig{
-		Dir: t.StaticDir(), CredentialsPort: options.CredentialsPort,
-		HasManifests: release.AtLeast(staticSince), HasOrder: release.AtLeast(staticOrderSince),
+	t.admission = admissionConfig{
+		Dir: t.StaticDir(), CredentialsPort: options.CredentialsPort, HasManifests: release.AtLeast(staticSince),
 	}
-	if len(admission.abilities()) > 0 {
-		config, err := admission.write()
+	if len(t.admission.abilities()) > 0 {
+		config, err := t.admission.write()
 		if err != nil {
 			return nil, err
 		}
 		flags["admission-control-config-file"] = []string{config}
-		t.shared.Abilities = append(t.shared.Abilities, admission.abilities()...)
+		t.shared.Abilities = append(t.shared.Abilities, t.admission.abilities()...)
 	}
 	if options.Isolated {
 		if t.egress, err = startEgressProxy(t.processes, options.Reachable); err != nil {
@@ -331,11 +331,17 @@ func (t *envtestTarget) StoreRaw(ctx context.Context, object []byte) error {
 
 func (t *envtestTarget) StaticDir() string { return filepath.Join(t.shared.Dir, "static") }
 
-func (t *envtestTarget) Restart(ctx context.Context) error {
+func (t *envtestTarget) Restart(ctx context.Context, order format.StaticOrder) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped || t.plane == nil {
 		return errors.New("restart the API server: the target has been stopped, or has not started it")
+	}
+	if t.admission.HasManifests {
+		t.admission.Order = order
+		if err := t.admission.writeConfiguration(); err != nil {
+			return fmt.Errorf("set staticOrder: %w", err)
+		}
 	}
 	// The watches of a controller manager that kept running would back off for up to a minute.
 	if err := t.stopControllers(); err != nil {

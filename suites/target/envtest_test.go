@@ -183,7 +183,7 @@ func TestEnvtest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := server.Restart(t.Context()); err != nil {
+		if err := server.Restart(t.Context(), ""); err != nil {
 			t.Fatal(err)
 		}
 		after, err := client.CoreV1().ConfigMaps("default").Get(t.Context(), "audited", metav1.GetOptions{})
@@ -232,7 +232,7 @@ func TestEnvtest(t *testing.T) {
 		if err := server.WaitUntilEffective(t.Context(), namespaces); err == nil {
 			t.Error("WaitUntilEffective of a stopped target succeeds")
 		}
-		if err := server.Restart(t.Context()); err == nil {
+		if err := server.Restart(t.Context(), ""); err == nil {
 			t.Error("a stopped target starts again")
 		}
 	})

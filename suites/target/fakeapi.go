@@ -135,7 +135,10 @@ func (t *fakeTarget) StoreRaw(ctx context.Context, object []byte) error {
 
 func (t *fakeTarget) StaticDir() string { return t.admission.Dir }
 
-func (t *fakeTarget) Restart(ctx context.Context) error {
+func (t *fakeTarget) Restart(ctx context.Context, order format.StaticOrder) error {
+	if order != "" {
+		return fmt.Errorf("staticOrder %s: the field is new in Kubernetes 1.38: give the case since: \"1.38\"", order)
+	}
 	return t.server.Restart(context.WithoutCancel(ctx)) // the server must outlive ctx
 }
 

@@ -50,7 +50,10 @@ func TestFakeAPI(t *testing.T) {
 		"webhooks":[{"name":"a.example.com","sideEffects":"Some","admissionReviewVersions":["v1"],"clientConfig":{"url":"https://127.0.0.1:1/"}}]}`)); err != nil {
 		t.Error(err)
 	}
-	if err := server.Restart(t.Context()); err != nil {
+	if err := server.Restart(t.Context(), "ByName"); err == nil || !strings.Contains(err.Error(), "1.38") {
+		t.Errorf("a restart with a staticOrder: got %v, want an error that names the version", err)
+	}
+	if err := server.Restart(t.Context(), ""); err != nil {
 		t.Fatal(err)
 	}
 	stored, err := client.AdmissionregistrationV1().ValidatingWebhookConfigurations().Get(t.Context(), "raw",

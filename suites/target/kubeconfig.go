@@ -269,7 +269,7 @@ func (t *clusterTarget) StoreRaw(context.Context, []byte) error { return errExis
 
 func (t *clusterTarget) StaticDir() string { return "" }
 
-func (t *clusterTarget) Restart(context.Context) error { return errExistingServer }
+func (t *clusterTarget) Restart(context.Context, format.StaticOrder) error { return errExistingServer }
 
 var errExistingServer = errors.New("target kubeconfig: this is possible only with a server that the suite has started")
 

@@ -25,15 +25,14 @@ var staticFiles embed.FS
 // staticSince is the first release that reads such files without a feature gate.
 var staticSince = version.MajorMinor(1, 37)
 
-// staticOrderSince added the field staticOrder. Older releases do not start if it is set.
-var staticOrderSince = version.MajorMinor(1, 38)
-
 // admissionConfig says what the AdmissionConfiguration of a server has. Its template reads the fields.
 type admissionConfig struct {
 	// Dir is a new directory for the files.
 	Dir string
-	// HasManifests and HasOrder set staticManifestsDir and staticOrder.
-	HasManifests, HasOrder bool
+	// HasManifests sets staticManifestsDir.
+	HasManifests bool
+	// Order is the staticOrder. Releases before 1.38 do not start if it is set.
+	Order format.StaticOrder
 	// CredentialsPort is that of Options.
 	CredentialsPort int
 }
@@ -63,8 +62,14 @@ func (c admissionConfig) write() (string, error) {
 			return "", fmt.Errorf("write the credentials for webhooks: %w", err)
 		}
 	}
-	path := filepath.Join(c.Dir, "admission.yaml")
-	return path, writeTemplate(path, "static/admission.yaml", c)
+	return c.path(), c.writeConfiguration()
+}
+
+func (c admissionConfig) path() string { return filepath.Join(c.Dir, "admission.yaml") }
+
+// writeConfiguration writes only the AdmissionConfiguration, and not the files that it names.
+func (c admissionConfig) writeConfiguration() error {
+	return writeTemplate(c.path(), "static/admission.yaml", c)
 }
 
 // writeCredentials writes the kubeConfigFile of a plugin, with a new client certificate.

@@ -46,8 +46,9 @@ type Target interface {
 	// plugin; see format.StaticDirectory. It has a meaning only with format.NeedStaticConfigurations.
 	StaticDir() string
 	// Restart stops the API server and starts it again with the same store. The target must support
-	// format.NeedRestart.
-	Restart(ctx context.Context) error
+	// format.NeedRestart. An order that is not empty needs format.NeedStaticConfigurations and
+	// Kubernetes 1.38.
+	Restart(ctx context.Context, order format.StaticOrder) error
 	// Explain describes in words how the server decided on the request with this Audit-ID. It
 	// returns "" if the target does not record decisions.
 	Explain(auditID string) string

@@ -30,6 +30,7 @@ func addShortForms(document *jsonschema.Schema) {
 	entry.Properties.Delete("behaviors")
 	step.Properties.Delete("http")
 	step.Properties.Delete("staticFile")
+	step.Properties.Delete("staticOrder")
 	delete(document.Definitions, "HTTPRequest")
 	delete(document.Definitions, "StaticFile")
 

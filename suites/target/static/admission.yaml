@@ -8,7 +8,7 @@ plugins:
     kind: WebhookAdmissionConfiguration
     {{if .CredentialsPort}}kubeConfigFile: {{.Dir}}/mutating.kubeconfig{{end}}
     {{if .HasManifests}}staticManifestsDir: {{.Dir}}/mutating-webhooks{{end}}
-    {{if .HasOrder}}staticOrder: ByName{{end}}
+    {{if .Order}}staticOrder: {{.Order}}{{end}}
 - name: ValidatingAdmissionWebhook
   configuration:
     apiVersion: apiserver.config.k8s.io/v1

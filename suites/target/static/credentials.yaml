@@ -12,7 +12,7 @@ users:
 - name: "gatehouse-token.default.svc:{{.Port}}"
   user: {token: "{{.Plugin}}-service"}
 - name: "gatehouse-password.default.svc:{{.Port}}"
-  user: {username: "{{.Plugin}}", password: example}
+  user: {username: "{{.Plugin}}", password: "a:b???>>>"} # a colon, and / and + in base64
 - name: "gatehouse-certificate.default.svc:{{.Port}}"
   user: {client-certificate-data: "{{.Certificate}}", client-key-data: "{{.Key}}"} # the common name is Plugin
 - name: gatehouse-token.default.svc

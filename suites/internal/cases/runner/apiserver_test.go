@@ -210,7 +210,8 @@ type fakeTarget struct {
 	version string
 	waitErr error
 
-	waited []string // the sorted resources of each call of WaitUntilEffective
+	waited   []string // the sorted resources of each call of WaitUntilEffective
+	restarts []format.StaticOrder
 }
 
 func (f *fakeTarget) Info() reports.TargetInfo {
@@ -220,13 +221,18 @@ func (f *fakeTarget) RESTConfig() *rest.Config      { return rest.CopyConfig(f.c
 func (f *fakeTarget) WebhookAddress() string        { return "" }
 func (f *fakeTarget) IsExistingCluster() bool       { return false }
 func (f *fakeTarget) Labels() map[string]string     { return nil }
-func (f *fakeTarget) Restart(context.Context) error { return nil }
 func (f *fakeTarget) Explain(auditID string) string { return "decided on " + auditID }
 func (f *fakeTarget) Logs() string                  { return "last line\n" }
 func (f *fakeTarget) StaticDir() string             { return "" }
 func (f *fakeTarget) Stop() error                   { return nil }
 func (f *fakeTarget) Abilities() sets.Set[format.Need] {
-	return sets.New(format.NeedAudit, format.NeedRawStore, format.NeedDisposable)
+	return sets.New(format.NeedAudit, format.NeedRawStore, format.NeedDisposable, format.NeedRestart,
+		format.NeedStaticConfigurations)
+}
+
+func (f *fakeTarget) Restart(_ context.Context, order format.StaticOrder) error {
+	f.restarts = append(f.restarts, order)
+	return nil
 }
 
 func (f *fakeTarget) WaitUntilEffective(_ context.Context, resources ...schema.GroupResource) error {

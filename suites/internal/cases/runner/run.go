@@ -55,6 +55,8 @@ type run struct {
 	left     *leftovers
 	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
 	staticFiles sets.Set[string]
+	// staticOrder is that of the last restart.
+	staticOrder format.StaticOrder
 	// last is the request of the running step or of the setup, or nil.
 	last *lastRequest
 }
@@ -340,7 +342,11 @@ func (r *run) cleanUp(ctx context.Context) (err error) {
 		paths = paths[:len(paths)-1]
 	}
 	err = removeStaticFiles(r.runner.target.StaticDir(), r.staticFiles)
-	return cluster.JoinErrors(err, r.runner.Remove(context.WithoutCancel(ctx), paths))
+	ctx = context.WithoutCancel(ctx)
+	if r.staticOrder != "" { // other cases expect the default
+		err = cluster.JoinErrors(err, r.runner.target.Restart(ctx, ""))
+	}
+	return cluster.JoinErrors(err, r.runner.Remove(ctx, paths))
 }
 
 // close closes the webhook servers. Call it last, because configurations can be in effect until they are deleted.

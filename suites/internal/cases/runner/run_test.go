@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -266,6 +267,24 @@ func TestPanicIsAnErrorOfTheCase(t *testing.T) {
 	checkResult(t, got.Case, reports.Error, []string{"steps[0]  2"}, "please report it: a bug")
 	if !got.IsLast {
 		t.Error("the case may run again, which could hide a mismatch")
+	}
+}
+
+func TestStaticOrderEndsWithTheCase(t *testing.T) {
+	const failing = "{get: {apiVersion: v1, kind: ConfigMap, metadata: {name: missing}}}"
+	for restart, want := range map[string][]format.StaticOrder{
+		"{restart: true}":                          {""},
+		"{restart: true, staticOrder: StaticLast}": {"StaticLast", ""},
+	} {
+		_, apiTarget := newAPIServer(t)
+		s, err := New(apiTarget, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		runFixture(t.Context(), s, caseOf(t, "serial: true\nsteps: ["+restart+", "+failing+"]"))
+		if !slices.Equal(apiTarget.restarts, want) {
+			t.Errorf("%s: got restarts with the orders %q, want %q", restart, apiTarget.restarts, want)
+		}
 	}
 }
 

@@ -40,7 +40,8 @@ func (r *run) step(ctx context.Context, index int) error {
 	}
 	if step.Restart {
 		r.journal.addAction("(restart of the API server)", "")
-		return r.runner.target.Restart(ctx)
+		r.staticOrder = step.StaticOrder
+		return r.runner.target.Restart(ctx, step.StaticOrder)
 	}
 	if step.StaticFile != nil {
 		return r.changeStaticFile(ctx, step)

@@ -26,7 +26,7 @@ type APIServer interface {
 	AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error)
 	StoreRaw(ctx context.Context, object []byte) error
 	StaticDir() string
-	Restart(ctx context.Context) error
+	Restart(ctx context.Context, order format.StaticOrder) error
 	Explain(auditID string) string
 	Logs() string
 }
