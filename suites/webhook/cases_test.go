@@ -222,10 +222,10 @@ func TestCases(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
-	if report.Rule("webhook.token-mount").ID == "" {
+	if !slices.Contains(keys(report, reports.LevelNote), "webhook.pod token-mount") {
 		t.Error("no note says that the sidecar has no token")
 	}
-	if got := keys(report, reports.LevelNote); !slices.Contains(got, "webhook.ca-bundle MutatingWebhookConfiguration shop") {
+	if got := keys(report, reports.LevelNote); !slices.Contains(got, "webhook.pod ca-bundle MutatingWebhookConfiguration shop") {
 		t.Errorf("no note in %q is about the placeholder", got)
 	}
 }
@@ -490,7 +490,7 @@ func TestOneNamespaceWithTwoSetsOfLabels(t *testing.T) {
 	})
 	o.Inputs = 1
 	report := check(t, o)
-	if report.Rule("webhook.namespace").ID == "" {
+	if !slices.Contains(keys(report, reports.LevelNote), "webhook.pod namespace") {
 		t.Error("no note says that the variations of the second case are in another namespace")
 	}
 	for _, c := range report.Cases {

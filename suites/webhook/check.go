@@ -133,6 +133,8 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	driver.AddInvalid(result, j.webhook.Rejected...)
 	j.addSampleFindings(result)
 	j.addProgramFindings(result)
+	j.noteProcessDifferences(result)
+	j.noteRequestDifferences(result)
 	j.describe(result)
 	return j.redact(err)
 }
@@ -156,14 +158,6 @@ func (j *job) addSampleFindings(result *reports.Result) {
 
 // addProgramFindings adds what the program has done outside of reviews.
 func (j *job) addProgramFindings(result *reports.Result) {
-	if j.webhook.Program.HasExitedOnce {
-		message := "the program exited with status 0 before it was ready, so Gatehouse started it again"
-		result.Add(restartRule(), reports.Finding{Message: message})
-	}
-	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
-	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
-		result.Add(handlerRule(), reports.Finding{Message: "the rules about a process do not apply to a Handler"})
-	}
 	test := reports.Test{Rule: tracesRule().ID}
 	if j.webhook.Requests() == 0 {
 		test.State = reports.TestNotApplicable
@@ -173,6 +167,64 @@ func (j *job) addProgramFindings(result *reports.Result) {
 		result.Add(tracesRule(), reports.Finding{
 			Message:  "the program prints the trace of a panic or an exception, even when it receives no review",
 			Evidence: []reports.Evidence{{Title: "output of the program", Text: trace}},
+		})
+	}
+}
+
+// noteProcessDifferences adds a note for each way in which the webhook did not run as in its pod.
+func (j *job) noteProcessDifferences(result *reports.Result) {
+	program := j.webhook.Program
+	if program.HasExitedOnce {
+		result.Add(podRule(), reports.Finding{
+			Key:     "restart",
+			Message: "the program exited with status 0 before it was ready, so Gatehouse started it again",
+			Change:  "Nothing, if it exits after it has written its certificate: a kubelet starts it again too.",
+		})
+	}
+	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
+	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
+		result.Add(podRule(), reports.Finding{
+			Key: "handler", Message: "the rules about a process do not apply to a Handler",
+			Change: "Nothing. To check that too, run the program with gatehouse webhook.",
+		})
+	}
+	if program.CommandLine == nil {
+		return
+	}
+	item := objectItem(&j.webhook.Manifests.ServerWorkload().Object)
+	for _, omitted := range program.Container.Omitted {
+		result.Add(podRule(), reports.Finding{
+			Key: omitted, Item: item, Position: item.Position, Message: omitted,
+			Change: "If the webhook needs it, add it to the manifests, or set other flags and variables in " +
+				"gatehouse.yaml.",
+		})
+	}
+}
+
+// noteRequestDifferences adds a note for each way in which the webhook was not called as in a cluster.
+func (j *job) noteRequestDifferences(result *reports.Result) {
+	const maxNames = 2
+	for _, o := range j.webhook.Manifests.Placeholders {
+		result.Add(podRule(), reports.Finding{
+			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
+			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, another program must replace it",
+			Change:  "Nothing, if a script or a program replaces it in a cluster.",
+		})
+	}
+	if added := j.webhook.ContainersWithoutToken(); len(added) > 0 {
+		result.Add(podRule(), reports.Finding{
+			Key: "token-mount",
+			Message: "unlike in a cluster, these added containers got no token mount: " +
+				j.webhook.Redactor.Text(reports.Some(added, maxNames)),
+			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
+		})
+	}
+	if moved := j.webhook.Sampler.MovedNamespaces(); len(moved) > 0 {
+		result.Add(podRule(), reports.Finding{
+			Key: "namespace",
+			Message: fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
+				"namespace with another name", reports.Some(moved, maxNames)),
+			Change: "Use one namespace for each set of labels.",
 		})
 	}
 }
@@ -234,7 +286,6 @@ func hasFinding(summaries []check.Summary, rule string) bool {
 
 // describe adds what was under test, the command that has started it, and the number of requests.
 func (j *job) describe(result *reports.Result) {
-	const maxNames = 2
 	for _, h := range j.webhook.Manifests.AllWebhooks() {
 		if len(h.Rewritten) > 0 {
 			result.Add(storedRule(), reports.Finding{
@@ -252,33 +303,10 @@ func (j *job) describe(result *reports.Result) {
 	if j.webhook.Target.Name != "" {
 		result.Target = j.webhook.Target
 	}
-	for _, o := range j.webhook.Manifests.Placeholders {
-		result.Add(placeholderRule(), reports.Finding{
-			Key: o.ID().String(), Item: objectItem(&o), Position: o.Position,
-			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, another " +
-				"program must replace it",
-		})
-	}
 	if words := j.webhook.Program.CommandLine; words != nil {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
 			Title: "the command", Text: j.webhook.Redactor.Text(output.CommandLine(words)),
 		})
-		workload := j.webhook.Manifests.ServerWorkload().Object
-		for _, omitted := range j.webhook.Program.Container.Omitted {
-			item := objectItem(&workload)
-			note := reports.Finding{Key: omitted, Item: item, Position: item.Position, Message: omitted}
-			result.Add(omittedRule(), note)
-		}
-	}
-	if added := j.webhook.ContainersWithoutToken(); len(added) > 0 {
-		message := "unlike in a cluster, these added containers got no token mount: " +
-			j.webhook.Redactor.Text(reports.Some(added, maxNames))
-		result.Add(tokenRule(), reports.Finding{Message: message})
-	}
-	if moved := j.webhook.Sampler.MovedNamespaces(); len(moved) > 0 {
-		message := fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
-			"namespace with another name", reports.Some(moved, maxNames))
-		result.Add(movedRule(), reports.Finding{Message: message})
 	}
 	if images := j.webhook.Program.Images; images != nil {
 		for _, name := range slices.Sorted(maps.Keys(images.ByName)) {

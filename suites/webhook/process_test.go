@@ -320,7 +320,7 @@ func TestFirstStart(t *testing.T) {
 		want         string
 		replacements []string
 	}{
-		"exits once":  {"NOTE webhook.restart", []string{"usual", "exits-once"}},
+		"exits once":  {"exited with status 0 before", []string{"usual", "exits-once"}},
 		"a Helm test": {"passed:", []string{account, testPod + account}},
 		"a Secret for another account": {"has put a certificate into the Secret certs", []string{
 			account, emptySecret + role + account, "cluster-admin", "own",

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -44,16 +42,6 @@ func validResultChecks() []*check.Check {
 		Scope: check.Inputs, IsKeyedByInput: true, Run: allowsDefaults,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.valid-result.required", Level: reports.LevelNote,
-			Statement: "A patch does not fill a required field with a zero value.",
-			Effect:    "API servers store objects without a field that the schema requires.",
-			Change:    "Leave the field out of the patch. Or let the schema reject its zero value, as with minLength: 1.",
-			Source:    "https://kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definitions/",
-		},
-		InGo:  "Add omitempty to the field, and keep it required with the marker +required.",
-		Scope: check.Samples, Run: keepsRequired,
-	}, {
-		Rule: reports.Rule{
 			ID: "contract.valid-result.fields", Level: reports.LevelWarning,
 			Statement: "A patch sets only fields that the kind has.",
 			Effect:    "The change has no effect, because API servers drop unknown fields without an error.",
@@ -62,17 +50,6 @@ func validResultChecks() []*check.Check {
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
 		Scope: check.Inputs, Requests: sendRequests, Observe: noUnknownFields,
-	}, {
-		Rule: reports.Rule{
-			ID: "contract.valid-result.containers", Level: reports.LevelNote,
-			Statement: "Containers that a webhook adds or changes can start, have resource requests or limits, " +
-				"and cannot change the network of their node.",
-			Effect: "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
-			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
-				"those that must run as root. Leave pods with hostNetwork: true unchanged.",
-			Source: "https://kubernetes.io/docs/concepts/policy/resource-quotas/",
-		},
-		Scope: check.Inputs, Run: usableContainers,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
@@ -192,62 +169,6 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 	})
 }
 
-// keepsRequired omits each required field of a custom resource, and reports those that a patch fills with zero values.
-func keepsRequired(p *check.Pass) check.Outcome {
-	base := p.Base()
-	if p.ResourceOf(p.Sample.Object).CRD == nil || !base.Allowed() || !reachesMutating(base) {
-		return check.NotApplicable("the sample is not a custom resource that a mutating webhook allows")
-	}
-	return check.Join(check.Passed(base), check.Each(requiredIn(p), func(field edit.Path) check.Outcome {
-		r := createWithZero(p, field)
-		if r == nil {
-			return check.Passed(base)
-		}
-		return check.Failed(check.Finding{
-			Result: r, Webhook: r.Changer(field), Field: field.Field().String(), Fault: "required",
-			Cause: fmt.Sprint(r.Body["kind"], " ", field.Field()),
-			Message: fmt.Sprintf("the object lacks the required field %s, but is admitted: the patch sets it to %s",
-				field, edit.Brief(field.Get(r.Mutated))),
-		})
-	}))
-}
-
-// createWithZero returns a creation without a required field that is admitted with its zero value, or nil. It also
-// omits the optional fields beside it, because controller-runtime sends a patch only if it has set a default.
-func createWithZero(p *check.Pass, field edit.Path) *check.Result {
-	without, parent := edit.Without(p.Sample.Object, field...), field[:len(field)-1]
-	smallest, required := without, edit.SchemaAt(p.SchemaOf(without), parent).Required
-	siblings, _ := parent.Get(without).(object)
-	for name := range siblings {
-		if len(parent) > 0 && !slices.Contains(required, name) {
-			smallest = edit.Without(smallest, parent.Child(name)...)
-		}
-	}
-	for _, o := range []object{without, smallest} {
-		step := check.Creation(o).Named("create-without-required", "CREATE without "+field.String())
-		r := p.Control(p.Sample.Complete(step), 0)
-		if value := field.Get(r.Mutated); r.Allowed() && value != nil && edit.IsZero(value) && field.Get(r.Sent) == nil {
-			return r
-		}
-	}
-	return nil
-}
-
-// requiredIn returns the fields of the sample that its schema requires. In a list, one item stands for all.
-func requiredIn(p *check.Pass) (fields []edit.Path) {
-	schema, seen := p.SchemaOf(p.Sample.Object), sets.New[string]()
-	for _, leaf := range edit.Leaves(edit.Without(edit.Without(p.Sample.Object, "metadata"), "status")) {
-		for i, name := range leaf {
-			parent, field := edit.SchemaAt(schema, leaf[:i]), leaf[:i+1]
-			if parent != nil && slices.Contains(parent.Required, name) && !seen.Has(field.Field().String()) {
-				seen.Insert(field.Field().String())
-				fields = append(fields, field)
-			}
-		}
-	}
-	return fields
-}
-
 // defaulterOf returns the first webhook that changes a variation in another way than its sample.
 func defaulterOf(sample, variation *check.Result) *manifests.Webhook {
 	for _, c := range variation.Calls {
@@ -304,58 +225,6 @@ func withoutName(r *check.Result) string {
 		return reason
 	}
 	return r.Reason()
-}
-
-// containersOf returns the init containers and the containers in the spec of a pod.
-func containersOf(spec any) []any {
-	first, _ := get(spec, "initContainers").([]any)
-	others, _ := get(spec, "containers").([]any)
-	return slices.Concat(first, others)
-}
-
-func usableContainers(p *check.Pass) check.Outcome {
-	if podSpecPath(p.ResourceOf(p.Sample.Object)) == nil {
-		return check.NotApplicable("the object has no containers")
-	}
-	return ifPatched(addsNoProblem)(p)
-}
-
-func addsNoProblem(p *check.Pass, created *check.Result) check.Outcome {
-	spec := podSpecPath(p.ResourceOf(created.Body))
-	outcome, before := check.Passed(created), containerProblems(spec.Get(created.Sent))
-	for _, f := range containerProblems(spec.Get(created.Mutated)) {
-		if !slices.ContainsFunc(before, func(old check.Finding) bool { return old.Message == f.Message }) {
-			f.Result, f.Message = created, "after the patch, "+f.Message
-			outcome = check.Join(outcome, check.Failed(f))
-		}
-	}
-	return outcome
-}
-
-func containerProblems(spec any) []check.Finding {
-	var problems []check.Finding
-	for _, container := range containersOf(spec) {
-		add := func(cause, message string) {
-			problems = append(problems, problem(cause, "the container %v %s", get(container, "name"), message))
-		}
-		security := func(name string) any {
-			if own := get(container, "securityContext", name); own != nil {
-				return own
-			}
-			return get(spec, "securityContext", name)
-		}
-		if edit.IsZero(get(container, "resources")) && get(spec, "resources") == nil {
-			add("resources", "has no requests or limits")
-		}
-		if security("runAsNonRoot") == true && security("runAsUser") == int64(0) {
-			add("runAsUser", "can never start: it has runAsUser: 0 and runAsNonRoot: true")
-		}
-		capabilities, _ := get(container, "securityContext", "capabilities", "add").([]any)
-		if get(spec, "hostNetwork") == true && slices.Contains(capabilities, "NET_ADMIN") {
-			add("hostNetwork", "can change the network of its node: it has NET_ADMIN in a pod with hostNetwork")
-		}
-	}
-	return problems
 }
 
 func generatedName(p *check.Pass, created *check.Result) check.Outcome {

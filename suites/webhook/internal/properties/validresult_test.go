@@ -28,16 +28,6 @@ func validResultFaults() []Fault {
 					r.Set(r.Name, "metadata", "labels", "name")
 				}
 			}},
-		{Rule: "valid-result.containers", Name: "adds a container without resources",
-			Key: "mutate.example.com resources", Want: "agent has no requests or limits",
-			Replace: ForPods, Admitted: Pod,
-			Mutate: func(r *Review) {
-				agent := object{"name": "agent", "image": "agent:v1"}
-				if r.IsFixed {
-					agent["resources"] = object{"requests": object{"cpu": "1"}}
-				}
-				r.Set([]any{agent}, "spec", "initContainers")
-			}},
 		{Rule: "valid-result.generated-name", Name: "copies a name that does not exist yet",
 			Key: "mutate.example.com create-generate-name", Want: "metadata.annotations.name",
 			Mutate: func(r *Review) {
@@ -64,16 +54,6 @@ func validResultFaults() []Fault {
 				}
 			},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(0), "replicas must not be 0") }},
-		{Rule: "valid-result.required", Name: "fills a required field with 0 when it sets a default",
-			Key: "mutate.example.com Widget spec.size", Want: "the patch sets it to 0",
-			Bare:    "the project requires another field",
-			Replace: []string{"properties:\n              size:", "required: [size]\n            properties:\n              size:"},
-			Mutate: func(r *Review) {
-				if r.Get("spec") != nil && r.Get("spec", "size") == nil && r.Get("spec", "color") == nil {
-					r.Set("green", "spec", "color")
-					r.Set(map[bool]int64{true: 1}[r.IsFixed], "spec", "size")
-				}
-			}},
 		{Rule: "valid-result.fields", Name: "misspells a field of a pod",
 			Key: "mutate.example.com Pod spec.containers.workDir", Want: "does not have this field",
 			Replace: ForPods, Admitted: Pod,
