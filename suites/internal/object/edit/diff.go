@@ -111,6 +111,9 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	match(reflect.DeepEqual)
 	match(func(a, b any) bool { return keyOf(a) != nil && reflect.DeepEqual(keyOf(a), keyOf(b)) })
 	isReordered = !slices.IsSorted(slices.DeleteFunc(slices.Clone(partners), func(j int) bool { return j < 0 }))
+	match(func(a, b any) bool { // the item got a default for its key
+		return len(keyOf(a)) < len(keyOf(b)) && keepsValues(Items(list), a, b)
+	})
 	match(func(a, b any) bool { return keyOf(a) == nil && keyOf(b) == nil })
 	for i, j := range partners {
 		pairs = append(pairs, Change{Old: from[i]})
@@ -124,6 +127,11 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 		}
 	}
 	return pairs, isReordered
+}
+
+// keepsValues reports whether to has all values of from, except for zero values.
+func keepsValues(schema *Schema, from, to any) bool {
+	return !slices.ContainsFunc(diff(schema, nil, from, to), func(c Change) bool { return !IsZero(c.Old) })
 }
 
 // isEquivalent reports whether two values are equal, or the same quantity, duration or time.

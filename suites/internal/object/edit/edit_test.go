@@ -49,7 +49,7 @@ func TestApply(t *testing.T) {
 
 func TestDiff(t *testing.T) {
 	schema := parse[*Schema](t, `properties: {set: {x-kubernetes-list-type: set},
-  ports: {x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [port]},
+  ports: {x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [port, protocol]},
   memory: {oneOf: [{type: string}, {type: number}]}}`)
 	for _, test := range []struct{ from, to, want string }{
 		{`{ports: [{port: 1}, {port: 2}], set: [1, 2]}`, `{ports: [{port: 2}, {port: 1}], set: [2, 1]}`, "[]"},
@@ -59,6 +59,10 @@ func TestDiff(t *testing.T) {
 		{`{version: "1.10"}`, `{version: "1.1"}`, `[version changes from "1.10" to "1.1"]`},
 		{`{a: [{name: x, v: 1}]}`, `{a: [{name: w}, {name: x, v: 2}]}`, `[a[0].v changes from 1 to 2 a[1] is added: {"name":"w"}]`},
 		{`{a: [{name: x}]}`, `{a: [{name: z}]}`, `[a[0] is removed: {"name":"x"} a[1] is added: {"name":"z"}]`},
+		{`{a: [{v: 1}]}`, `{a: [{v: 2}, {name: x, v: 1}]}`, `[a[0].name is added: "x" a[1] is added: {"v":2}]`},
+		{`{a: [{name: "", v: 1}]}`, `{a: [{name: x, v: 1}]}`, `[a[0].name changes from "" to "x"]`},
+		{`{a: [{v: 1}]}`, `{a: [{name: x, v: 2}]}`, `[a[0] is removed: {"v":1} a[1] is added: {"name":"x","v":2}]`},
+		{`{ports: [{port: 1}]}`, `{ports: [{port: 1, protocol: TCP}]}`, `[ports[0].protocol is added: "TCP"]`},
 		{`{a: [p, q], b: false}`, `{a: [r]}`, `[a[0] changes from "p" to "r" a[1] is removed: "q" b is removed: false]`},
 	} {
 		got := fmt.Sprint(Diff(schema, parse[Object](t, test.from), parse[Object](t, test.to)))

@@ -35,8 +35,8 @@ func preservesChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelNote,
-			Statement: "A mutating webhook does not replace a value that the user has set. If it replaces 0 or " +
-				"false in a custom resource, the finding is a warning.",
+			Statement: "A mutating webhook does not replace a value that the user has set. The finding is a " +
+				"warning if it replaces a text by an empty one, or if it replaces 0 or false in a custom resource.",
 			Effect: "The stored value differs from the value that the user wrote.",
 			Change: "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
 			Source: GoodPractices,
@@ -109,6 +109,8 @@ type patchEffect struct {
 	written sets.Set[any]
 	// removed has the pointers of the fields that a patch has removed, even if they have a default afterward.
 	removed sets.Set[string]
+	// emptied has the pointers of the fields that a patch has set to "", likewise.
+	emptied sets.Set[string]
 	// replaced has the old values in the changes of the patches themselves, whatever their versions are.
 	replaced sets.Set[any]
 }
@@ -116,7 +118,7 @@ type patchEffect struct {
 func effectOf(p *check.Pass, r *check.Result) patchEffect {
 	e := patchEffect{
 		Result: r, schema: p.SchemaOf(r.Body), changes: p.Diff(r.Sent, r.Mutated),
-		written: sets.New[any](), removed: sets.New[string](), replaced: sets.New[any](),
+		written: sets.New[any](), removed: sets.New[string](), emptied: sets.New[string](), replaced: sets.New[any](),
 	}
 	for _, change := range e.changes {
 		e.written.Insert(scalarsIn(change.New)...)
@@ -126,6 +128,9 @@ func effectOf(p *check.Pass, r *check.Result) patchEffect {
 			e.replaced.Insert(scalarsIn(change.Old)...)
 			if change.IsRemoval() {
 				e.removed.Insert(change.Path.Pointer())
+			}
+			if change.New == "" {
+				e.emptied.Insert(change.Path.Pointer())
 			}
 		}
 	}
@@ -140,6 +145,12 @@ func (e patchEffect) isRemoved(change edit.Change) bool {
 		}
 	}
 	return change.IsRemoval()
+}
+
+// isEmptied reports whether a patch has replaced a text by "", even if the field has then got a default.
+func (e patchEffect) isEmptied(change edit.Change) bool {
+	text, _ := change.Old.(string)
+	return strings.TrimSpace(text) != "" && (change.New == "" || e.emptied.Has(change.Path.Pointer()))
 }
 
 // isWrittenElsewhere reports whether the patch writes all values of a removed field to other places.
@@ -278,6 +289,11 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 		isCustomZero := isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil
 		if isCustomZero && !slices.ContainsFunc(invalidAsWritten(), isChanged) {
 			f = ofZero(f, change)
+		}
+		if effect.isEmptied(change) {
+			f.Level, f.Cause = reports.LevelWarning, f.Cause+" emptied"
+			f.Effect = "The value that the user wrote is lost."
+			f.Change = "Do not set the field to an empty text. If users must not set it, deny the request."
 		}
 		return check.Failed(f)
 	}))

@@ -22,6 +22,18 @@ func preservesFaults() []Fault {
 				}
 				r.Set(append(ports, object{"name": "admin"}), "spec", "ports")
 			}},
+		{Rule: "preserves", Name: "replaces an item without a name, or gives it one",
+			Key: "mutate.example.com Widget spec.ports", Want: "the patch removes spec.ports[0]", Inputs: 10,
+			Replace:  []string{"{name: {type: string}}", "{name: {type: string}, port: {type: integer}}"},
+			Admitted: strings.Replace(Widget, "size: 3", "ports: [{port: 80}]", 1),
+			Mutate: func(r *Review) {
+				first := edit.Path{"spec", "ports", edit.Index(0)}
+				if !r.IsFixed {
+					r.Set(object{"name": "admin", "port": int64(9000)}, first...)
+				} else if r.Get(first.Child("name")...) == nil {
+					r.Set("first", first.Child("name")...)
+				}
+			}},
 		{Rule: "preserves", Name: "removes a field, or moves it",
 			Key: "mutate.example.com Widget spec.color", Want: "removes spec.color",
 			Mutate: func(r *Review) {
@@ -74,6 +86,23 @@ func preservesFaults() []Fault {
 			Mutate: func(r *Review) {
 				if size := r.Get("spec", "size"); size == nil || (size == int64(0) && !r.IsFixed) {
 					r.Set(int64(3), "spec", "size")
+				}
+			}},
+		{Rule: "preserves.values", Name: "empties a text", Level: reports.LevelWarning, IsIdleIfFixed: true,
+			Key: "mutate.example.com Widget metadata.labels.team emptied", Want: `changes from "shop" to ""`,
+			Admitted: strings.Replace(Widget, "name: small", "name: small, labels: {team: shop}", 1),
+			Mutate: func(r *Review) {
+				if !r.IsFixed {
+					r.Set("", "metadata", "labels", "team")
+				}
+			}},
+		{Rule: "preserves.values", Name: "empties a text that has a default", Level: reports.LevelWarning,
+			Key: "mutate.example.com Pod spec.restartPolicy emptied", Want: `from "Never" to "Always"`,
+			IsIdleIfFixed: true,
+			Replace:       ForPods, Admitted: strings.Replace(Pod, "spec: {", "spec: {restartPolicy: Never, ", 1),
+			Mutate: func(r *Review) {
+				if !r.IsFixed {
+					r.Set("", "spec", "restartPolicy")
 				}
 			}},
 		{Rule: "preserves", Name: "renames a key in two maps", Level: reports.LevelWarning, Inputs: 1,
