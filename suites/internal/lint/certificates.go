@@ -52,11 +52,7 @@ func valueOf(secret manifests.Secret, key string) []byte {
 // mountedSecrets returns the names of the Secrets that the container of the webhook mounts.
 func (c *checker) mountedSecrets() (names []string) {
 	for _, w := range c.set.WorkloadsOf(c.webhook.ClientConfig.Service) {
-		if len(w.Template.Spec.Containers) == 0 {
-			continue
-		}
-		index, _ := c.set.ServerContainer(&w)
-		mounts := w.Template.Spec.Containers[index].VolumeMounts
+		mounts := c.set.ContainerOf(c.webhook, &w).VolumeMounts
 		for _, volume := range w.Template.Spec.Volumes {
 			isVolume := func(m corev1.VolumeMount) bool { return m.Name == volume.Name }
 			for _, source := range manifests.Projections(volume) {

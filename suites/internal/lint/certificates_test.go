@@ -128,3 +128,45 @@ func TestShortKey(t *testing.T) {
 		}
 	}
 }
+
+func TestEachContainerHasItsOwnCertificate(t *testing.T) {
+	const pod = `
+apiVersion: v1
+kind: Pod
+metadata: {name: both, namespace: ns, labels: {app: both}}
+spec:
+  containers:
+  - {name: a, ports: [{name: a, containerPort: 8443}], volumeMounts: [{name: a}]}
+  - {name: b, ports: [{name: b, containerPort: 9443}], volumeMounts: [{name: b}]}
+  volumes: [{name: a, secret: {secretName: a}}, {name: b, secret: {secretName: b}}]`
+	const objects = `
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: %[1]s}
+webhooks: [{name: %[1]s.example.com, clientConfig: {service: {name: %[1]s, namespace: ns}}}]
+---
+{apiVersion: v1, kind: Service, metadata: {name: %[1]s, namespace: ns},
+  spec: {selector: {app: both}, ports: [{port: 443, targetPort: %[1]s}]}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: %[1]s, namespace: ns}, stringData: {tls.crt: %[2]q, tls.key: a}}`
+	webhook := func(name, host string) string {
+		certificate, _, err := cert.GenerateSelfSignedCertKey(host, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return fmt.Sprintf(objects, name, certificate)
+	}
+	for host, want := range map[string]string{"b.ns.svc": "", "a.ns.svc": "Secret ns/b"} {
+		got := ""
+		for _, f := range lint.Check(parse(t, pod+webhook("a", "a.ns.svc")+webhook("b", host)), time.Now()) {
+			if f.Rule == "contract.registration.certificate-names" {
+				secret, _, _ := strings.Cut(f.Message, ":")
+				got += secret
+			}
+		}
+		if got != want {
+			t.Errorf("the second container has a certificate for %s: got findings for %q, want %q", host, got, want)
+		}
+	}
+}

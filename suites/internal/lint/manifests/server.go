@@ -136,6 +136,16 @@ func (s *Installation) PortOf(h *Webhook) int {
 	return PortNumber(&w.Template.Spec.Containers[i], s.targetPort(h))
 }
 
+// ContainerOf returns the container that serves a webhook, in a workload that its Service selects.
+// That is the one with the target port, or the ServerContainer if no container lists that port.
+func (s *Installation) ContainerOf(h *Webhook, w *Workload) *corev1.Container {
+	i := w.containerWith(s.targetPort(h))
+	if i < 0 {
+		i, _ = s.ServerContainer(w)
+	}
+	return &w.Template.Spec.Containers[i]
+}
+
 // targetPort returns the port of the pods behind a webhook, or 0. The manifests must have its Service.
 func (s *Installation) targetPort(h *Webhook) intstr.IntOrString {
 	ref := h.ClientConfig.Service
