@@ -334,3 +334,30 @@ func TestBaselineHoldsARace(t *testing.T) {
 		t.Errorf("got the failures %q, want one for the second field", got)
 	}
 }
+
+func TestSampleOfAnUnknownKindIsOneFailure(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [monitor.yaml, blue.yaml], tests: [test.yaml]}",
+		"monitor.yaml":   "{apiVersion: example.com/v1, kind: Monitor, metadata: {name: a}}",
+	})
+	o.Inputs = 1
+	report := check(t, o)
+	failures := keys(report, reports.LevelFailure)
+	if len(failures) != 1 || !strings.Contains(failures[0], "Monitor") || len(report.Gaps) > 0 {
+		t.Errorf("want one failure for the Monitor, and no gap:\n%s", text(report))
+	}
+}
+
+func TestCopiesOfARejectedSampleHaveItsName(t *testing.T) {
+	t.Parallel()
+	invalidLabel := func(_ context.Context, r admission.Request) admission.Response {
+		if !strings.HasPrefix(r.Name, "sky") {
+			t.Errorf("got an object with the name %q", r.Name)
+		}
+		return admission.Patched("", jsonpatch.NewOperation("add", "/metadata/labels/a", "not valid"))
+	}
+	o := answering(t, invalidLabel, map[string]string{"gatehouse.yaml": onlySamples}, "Validating", "Mutating")
+	o.Focus = "contract.consistent.load"
+	check(t, o)
+}

@@ -65,7 +65,8 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 
 // survivesStorage stores each object that the author has written, also if no webhook gets it, and reads it again.
 func survivesStorage(p *pass) check.Outcome {
-	samples := slices.Clone(p.webhook.Written)
+	isRejected := func(s *check.Sample) bool { return s.Rejection != nil } // which is a failure of its own
+	samples := slices.DeleteFunc(slices.Clone(p.webhook.Written), isRejected)
 	for _, s := range p.Samples {
 		if s.IsFromCase && s.Source != check.Denied {
 			samples = append(samples, s)

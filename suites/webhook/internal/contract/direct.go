@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -272,9 +273,14 @@ func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
 // review that gets the result of another one can be seen.
 func withOtherNames(p *pass, typical *check.Result) []*check.Call {
 	calls := slices.Clone(typical.Calls)
+	name, _ := get(typical.Body, "metadata", "name").(string)
+	prefix, _ := get(typical.Body, "metadata", "generateName").(string)
+	if name != "" {
+		prefix = name + "-"
+	}
 	for i := 1; i < 4 && typical.Verb == check.Create; i++ {
-		step, name := typical.Step, fmt.Sprint(get(typical.Stored(), "metadata", "name"), "-", i)
-		step.Body = edit.With(step.Body, name, "metadata", "name")
+		step := typical.Step
+		step.Body = edit.With(step.Body, prefix+strconv.Itoa(i), "metadata", "name")
 		other := p.Do(step)
 		at := slices.IndexFunc(other.Calls, func(c *check.Call) bool { return c.Webhook == calls[0].Webhook })
 		if at >= 0 && other.Broken == nil {
