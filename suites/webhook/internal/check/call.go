@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	jsonpatch "github.com/evanphx/json-patch/v5"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
@@ -116,18 +116,29 @@ func (c *Call) object() (object Object) {
 
 // Patched returns the object of the review after the patch. It is not redacted.
 func (c *Call) Patched() (patched Object) {
-	_ = utiljson.Unmarshal(c.applyPatch(), &patched) // a deletion has no object
+	_ = utiljson.Unmarshal(c.patchedJSON(), &patched) // a deletion has no object
 	return patched
 }
 
-// applyPatch returns the encoded object of the review, with the patch if that applies.
-func (c *Call) applyPatch() []byte {
+// patchedJSON returns the encoded object of the review, with the patch if that applies.
+func (c *Call) patchedJSON() []byte {
 	if patch, err := jsonpatch.DecodePatch(c.Response.Patch); err == nil && c.Response.Allowed {
-		if patched, err := patch.Apply(c.Request.Object.Raw); err == nil {
+		if patched, err := applyPatch(patch, c.Request.Object.Raw); err == nil {
 			return patched
 		}
 	}
 	return c.Request.Object.Raw
+}
+
+// applyPatch applies a patch with the library of API servers. Its later versions differ: they
+// reject replace for an absent field. Package manifest sets its limit for copies.
+func applyPatch(patch jsonpatch.Patch, object []byte) (patched []byte, err error) {
+	defer func() {
+		if problem := recover(); problem != nil { // the library panics for some invalid patches
+			err = fmt.Errorf("invalid patch: %v", problem)
+		}
+	}()
+	return patch.Apply(object)
 }
 
 // changesBetween compares two objects. It ignores the empty objects that a webhook adds when it

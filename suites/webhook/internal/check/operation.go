@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	jsonpatch "github.com/evanphx/json-patch/v5"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	admissionv1 "k8s.io/api/admission/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
@@ -46,37 +46,52 @@ func (r *Result) applyOperations() (all []Operation) {
 			continue
 		}
 		object := c.object()
+		applied, err := countApplicable(patch, c.Request.Object.Raw)
 		for i, operation := range patch {
 			o := Operation{Call: c, Index: i, Verb: operation.Kind()}
 			o.Pointer, _ = operation.Path() // without one, it does not apply
-			object, o.Changes, o.Err = c.apply(operation, object)
-			all = append(all, o)
-			if o.Err != nil {
-				return all
+			if i == applied {
+				o.Err = err
+				return append(all, o)
 			}
+			object, o.Changes = c.apply(operation, object)
+			all = append(all, o)
 		}
 	}
 	return all
 }
 
+// countApplicable returns the number of operations that apply, and the error of the next one.
+// Single operations would not show that, because the limit for copies is for the whole patch.
+func countApplicable(patch jsonpatch.Patch, object []byte) (int, error) {
+	_, err := applyPatch(patch, object)
+	if err == nil {
+		return len(patch), nil
+	}
+	return sort.Search(len(patch), func(i int) bool {
+		_, err := applyPatch(patch[:i+1], object)
+		return err != nil
+	}), err
+}
+
 // apply applies an operation to an object, which it may change. It encodes and compares only the field in which
 // the operation works, because a patch can have an operation for each of thousands of fields.
-func (c *Call) apply(operation jsonpatch.Operation, object Object) (Object, []edit.Change, error) {
+func (c *Call) apply(operation jsonpatch.Operation, object Object) (Object, []edit.Change) {
 	scope := scopeOf(operation, object)
 	before := object
 	if len(scope) > 0 {
 		before = partOf(object, scope)
 	}
 	encoded, _ := json.Marshal(before) // no error for decoded JSON
-	encoded, err := jsonpatch.Patch{operation}.Apply(encoded)
-	if err != nil {
-		return object, nil, err
+	encoded, err := applyPatch(jsonpatch.Patch{operation}, encoded)
+	if err != nil { // countApplicable decides whether it applies
+		return object, nil
 	}
 	var after Object
 	_ = utiljson.Unmarshal(encoded, &after) // anything else has no fields
 	changes := c.changesBetween(before, after)
 	if len(scope) == 0 {
-		return runtime.DeepCopyJSON(after), changes, nil
+		return runtime.DeepCopyJSON(after), changes
 	}
 	parent, name := scope[:len(scope)-1], scope[len(scope)-1]
 	fields, patched := parent.Get(object).(Object), parent.Get(after).(Object)
@@ -84,7 +99,7 @@ func (c *Call) apply(operation jsonpatch.Operation, object Object) (Object, []ed
 	if value, exists := patched[name]; exists {
 		fields[name] = runtime.DeepCopyJSONValue(value)
 	}
-	return object, changes, nil
+	return object, changes
 }
 
 // scopeOf returns a field outside of which an operation neither reads nor writes. Its parents are objects that exist.

@@ -1,48 +1,170 @@
 package check
 
 import (
+	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"reflect"
+	"strings"
 	"testing"
 
-	jsonpatch "github.com/evanphx/json-patch/v5"
+	"github.com/onsi/gomega"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
+
+const document = `{"kind": "K", "a": {"a": 1, "b": [{"a": 2}, 3], "c/d": {"a": null}}, "b": [4, {"b": {"a": 5}}], "": {"a": 6}}`
+
+// randomPatch returns a patch with some values for document, which is at a pointer.
+func randomPatch(random *rand.Rand, at string, values ...any) []byte {
+	pick := func(values ...any) any { return values[random.IntN(len(values))] }
+	pointer := func() string {
+		text := at
+		for range 1 + random.IntN(3) {
+			text += fmt.Sprint("/", pick("a", "a", "a", "b", "b", "b", "c~1d", "0", "1", "-", "-1", "kind"))
+		}
+		return text
+	}
+	var operations []Object
+	for range 1 + random.IntN(3) {
+		o := Object{"op": pick("add", "add", "remove", "replace", "replace", "move", "copy", "test"), "path": pointer()}
+		if o["op"] == "move" || o["op"] == "copy" {
+			o["from"] = pointer()
+		} else {
+			o["value"] = pick(values...)
+		}
+		operations = append(operations, o)
+	}
+	patch, _ := json.Marshal(operations)
+	return patch
+}
+
+const patchingManifests = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: notes.example.com}
+spec:
+  group: example.com
+  scope: Cluster
+  names: {plural: notes, kind: Note}
+  versions:
+  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: notes}
+webhooks:
+- name: notes.example.com
+  clientConfig: {url: %q, caBundle: %s}
+  rules: [{operations: [CREATE], apiGroups: [example.com], apiVersions: [v1], resources: [notes]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]`
+
+// startPatching starts an API server with a webhook that answers with the field patch of a Note.
+func startPatching(t *testing.T, name string) *client.Client {
+	g := gomega.NewWithT(t)
+	webhook := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var review admissionv1.AdmissionReview
+		_ = json.NewDecoder(r.Body).Decode(&review) // the API server has encoded it
+		review.Response = &admissionv1.AdmissionResponse{
+			UID: review.Request.UID, Allowed: true, PatchType: new(admissionv1.PatchTypeJSONPatch),
+			Patch: []byte((&Call{Request: review.Request}).object()["patch"].(string)),
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(review)
+	}))
+	t.Cleanup(webhook.Close)
+	server, err := target.Open(t.Context(), target.Options{Name: name})
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	t.Cleanup(func() { g.Expect(server.Stop()).To(gomega.Succeed()) })
+	api, err := client.New(server.RESTConfig())
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+
+	issuer := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: webhook.Certificate().Raw})
+	text := fmt.Appendf(nil, patchingManifests, webhook.URL, base64.StdEncoding.EncodeToString(issuer))
+	objects, err := manifest.Parse("test.yaml", text)
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	for _, o := range objects {
+		resource, _ := meta.UnsafeGuessKindToResource(o.GroupVersionKind())
+		body, _ := o.MarshalJSON()
+		g.Expect(post(t, api, o.GetAPIVersion()+"/"+resource.Resource, body).Err()).To(gomega.Succeed())
+		g.Expect(server.WaitUntilEffective(t.Context(), resource.GroupResource())).To(gomega.Succeed())
+	}
+	return api
+}
+
+func post(t *testing.T, api *client.Client, path string, body []byte) *client.Response {
+	return api.Send(t.Context(), &client.Request{
+		Method: http.MethodPost, Path: "/apis/" + path, ContentType: "application/json", Body: body,
+	})
+}
+
+// TestPatchesApplyAsOnTheServer uses a real kube-apiserver if KUBEBUILDER_ASSETS is set.
+func TestPatchesApplyAsOnTheServer(t *testing.T) {
+	name := target.FakeAPI
+	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
+		name = target.Envtest
+	}
+	const copyAndRemove = `{"op": "copy", "from": "/patch", "path": "/a"}, {"op": "remove", "path": "/a"}`
+	patches := [][]byte{
+		[]byte(`[{"op": "replace", "path": "/spec/absent", "value": 1}]`),
+		[]byte(`[{"op": "add", "path": "/spec/a"}]`),
+		[]byte(`[{"op": "replace", "path": ""}]`),
+		[]byte("[" + strings.Repeat(copyAndRemove+",", 300) + copyAndRemove + "]"),
+	}
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 1000 {
+		patches = append(patches, randomPatch(random, "/spec", nil, 1, math.MaxInt64, Object{"b": nil}, []any{9}))
+	}
+	api, applied := startPatching(t, name), 0
+	for _, patch := range patches {
+		const note = `{"apiVersion": "example.com/v1", "kind": "Note", "metadata": {"name": "a"}, "spec": %s, "patch": %q}`
+		c := &Call{Request: &admissionv1.AdmissionRequest{}}
+		c.Request.Object.Raw = fmt.Appendf(nil, note, document, patch)
+		c.Response.Allowed, c.Response.Patch = true, patch
+		response := post(t, api, "example.com/v1/notes?dryRun=All", c.Request.Object.Raw)
+		if applies := (&Result{Calls: []*Call{c}}).patchesApply(); applies != response.Succeeded() {
+			t.Fatalf("%.300s: applies is %t, but the server's error is %v", patch, applies, response.Err())
+		}
+		if !response.Succeeded() {
+			continue
+		}
+		applied++
+		if got, want := c.Patched()["spec"], response.Fields()["spec"]; !reflect.DeepEqual(got, want) {
+			t.Fatalf("%s: got %v, want %v", patch, got, want)
+		}
+	}
+	if applied < 100 {
+		t.Errorf("only %d patches applied", applied)
+	}
+}
 
 // TestOperationsAgreeWithTheWholePatch compares the operations, which are applied to parts of an object, with what
 // the library makes of the whole object.
 func TestOperationsAgreeWithTheWholePatch(t *testing.T) {
-	const object = `{"kind": "K", "a": {"a": 1, "b": [{"a": 2}, 3], "c/d": {"a": null}}, "b": [4, {"b": {"a": 5}}], "": {"a": 6}}`
 	random := rand.New(rand.NewPCG(1, 2))
-	pick := func(values ...any) any { return values[random.IntN(len(values))] }
-	pointer := func() (text string) {
-		for range 1 + random.IntN(3) {
-			text += fmt.Sprint("/", pick("a", "a", "b", "b", "c~1d", "0", "1", "-", "kind"))
-		}
-		return text
-	}
 	applied := 0
 	for range 3000 {
-		var operations []Object
-		for range 1 + random.IntN(3) {
-			o := Object{"op": pick("add", "add", "remove", "replace", "move", "copy"), "path": pointer()}
-			if o["op"] == "move" || o["op"] == "copy" {
-				o["from"] = pointer()
-			} else {
-				o["value"] = pick(7, Object{"b": 8}, []any{9})
-			}
-			operations = append(operations, o)
-		}
-		c := &Call{Request: &admissionv1.AdmissionRequest{Object: runtime.RawExtension{Raw: []byte(object)}}}
-		c.Response.Patch, _ = json.Marshal(operations)
+		c := &Call{Request: &admissionv1.AdmissionRequest{Object: runtime.RawExtension{Raw: []byte(document)}}}
+		c.Response.Patch = randomPatch(random, "", 7, Object{"b": 8}, []any{9})
 		patch, _ := jsonpatch.DecodePatch(c.Response.Patch)
 
 		whole := c.Request.Object.Raw
 		for i, got := range (&Result{Calls: []*Call{c}}).Operations() {
-			patched, err := patch[i : i+1].Apply(whole)
+			patched, err := applyPatch(patch[:i+1], []byte(document))
 			var before, after Object
 			_, _ = utiljson.Unmarshal(whole, &before), utiljson.Unmarshal(patched, &after)
 			if (err == nil) != (got.Err == nil) ||
