@@ -56,14 +56,54 @@ func (r *Result) IsExcused() bool { return r.Assessment.excuse() != "" }
 // HasCrashed reports whether a call has no valid answer, and nothing excuses that.
 func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsExcused() }
 
-// Assess returns the assessment of a result. The first call may make control requests.
+// Assess returns the assessment of a result, by the object that was sent. The first call may make
+// control requests.
 func (p *Pass) Assess(r *Result) Assessment {
 	if r.Assessment == "" {
 		own := *p
-		own.Input = r.Input
+		own.Input = p.SentInput(r)
 		r.Assessment = own.assess(r)
 	}
 	return r.Assessment
+}
+
+// SentInput returns the object of a request as a sample with edits. It differs from r.Input if a
+// check has changed its input before it sent it, or has sent another object.
+func (p *Pass) SentInput(r *Result) Input {
+	in := r.Input
+	switch {
+	case r.Verb == Create && (in.Sample == nil || !reflect.DeepEqual(r.Body, in.Object())):
+		return p.nearestInput(r)
+	case r.Verb == Patch && r.Subresource == "" && in.Sample != nil && !in.IsEdited():
+		// Checks change the metadata only in harmless ways, so a denial of that change waives nothing.
+		in.Edits = edit.Between(r.Old, edit.Merged(r.Old, edit.Without(r.Body, "metadata")))
+	}
+	return in
+}
+
+// nearestInput returns the object of a creation as the sample or the setup object that needs the
+// fewest edits. If none has its kind, it counts as a generated sample.
+func (p *Pass) nearestInput(r *Result) Input {
+	var inputs []Input
+	add := func(s Sample) {
+		if s.Object["apiVersion"] == r.Body["apiVersion"] && s.Object["kind"] == r.Body["kind"] {
+			s.User, s.Setup = r.User, r.Setup // for the control requests
+			inputs = append(inputs, Input{Sample: &s, Edits: edit.Between(s.Object, r.Body)})
+		}
+	}
+	if r.Input.Sample != nil {
+		add(*r.Input.Sample)
+	}
+	for _, s := range p.Samples {
+		add(*s)
+		for _, object := range s.Setup {
+			add(Sample{Object: object, Source: Admitted})
+		}
+	}
+	if len(inputs) == 0 {
+		add(Sample{Object: r.Body, Source: FromSchema})
+	}
+	return slices.MinFunc(inputs, func(a, b Input) int { return len(a.Edits) - len(b.Edits) })
 }
 
 func (p *Pass) assess(r *Result) Assessment {

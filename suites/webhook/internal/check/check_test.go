@@ -78,7 +78,7 @@ func allows() *check.Check {
 	}}
 }
 
-func run(t *testing.T, tested *fake, o check.Options) check.Summary {
+func run(t *testing.T, tested check.UnderTest, o check.Options) check.Summary {
 	t.Helper()
 	o.Samples = []*check.Sample{sample()}
 	summaries, _, err := check.Run(t.Context(), tested, o)

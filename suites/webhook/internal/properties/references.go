@@ -74,14 +74,30 @@ func varySetup(p *check.Pass, samples []*check.Sample) {
 		})
 		for _, e := range edits[:min(len(edits), perObject)] {
 			setup := slices.Clone(complete)
-			setup[i] = e.Apply(other)
-			creation := check.Step{Body: setup[i], Setup: slices.Delete(slices.Clone(setup), i, i+1), IsEarly: true}
-			if p.Matches(p.ResourceOf(other), "", "CREATE") && p.DoUnobserved(creation).Denied() {
-				continue // no cluster has such an object
+			setup[i] = asAdmitted(p, e.Apply(other), slices.Delete(slices.Clone(complete), i, i+1))
+			if setup[i] != nil {
+				create("create-with-setup"+e.Paths(), "CREATE with an object in the setup "+e.String(), setup)
 			}
-			create("create-with-setup"+e.Paths(), "CREATE with an object in the setup "+e.String(), setup)
 		}
 	}
+}
+
+// asAdmitted returns an object with the defaults that admission gives it while some other objects
+// exist. It returns nil if no cluster can have the object.
+func asAdmitted(p *check.Pass, o object, others []object) object {
+	if !p.Matches(p.ResourceOf(o), "", "CREATE") {
+		return o
+	}
+	step := check.Creation(o).Named("create-varied-setup", "CREATE of a setup object that lacks a field")
+	step.Setup, step.IsEarly = others, true
+	r := p.DoUnobserved(step)
+	if !r.Allowed() {
+		return nil
+	}
+	if uid := get(o, "metadata", "uid"); uid != nil { // the objects that it owns refer to it
+		return edit.With(r.Stored(), uid, "metadata", "uid")
+	}
+	return r.Stored()
 }
 
 // removeLast removes a stored sample after those in the setup whose deletion the webhook allows while it exists.

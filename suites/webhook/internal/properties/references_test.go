@@ -2,9 +2,12 @@ package properties_test
 
 import (
 	"bytes"
+	"strings"
+	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -32,5 +35,34 @@ func referenceFaults() []Fault {
 				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
 				r.DenyIf(err != nil && r.Object != nil, "unknown color")
 			}},
+	}
+}
+
+// TestVariedSetupHasItsDefaults has a webhook that needs a field of another object.
+func TestVariedSetupHasItsDefaults(t *testing.T) {
+	t.Parallel()
+	f := Fault{
+		Bare: "the setup must have only this object", Replace: []string{Widgets, Widgets + ", " + Pods},
+		Setup: strings.Replace(Widget, "size: 3, ", "", 1), Admitted: Pod,
+		Mutate: func(r *Review) {
+			if r.Kind.Kind == "Widget" {
+				if r.IsFixed && r.Get("spec", "color") == nil {
+					r.Set("gray", "spec", "color")
+				}
+				return
+			}
+			path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/widgets/small"
+			widget, err := r.Client.RESTClient().Get().AbsPath(path).DoRaw(r.HTTP.Context())
+			r.DenyIf(err != nil, "the widget is missing")
+			if err == nil && !bytes.Contains(widget, []byte(`"color"`)) {
+				r.Set("", "spec", "containers", edit.Index(0), "image")
+			}
+		},
+	}
+	isSelected := func(id string) bool { return id == "contract.valid-result" || id == "contract.removable.references" }
+	for _, hasDefault := range []bool{false, true} {
+		if found := f.Run(t, Options{IsFixed: hasDefault, Checks: isSelected}).Findings; hasDefault != (len(found) == 0) {
+			t.Errorf("the field has a default: %t; got the findings\n%s", hasDefault, Describe(found))
+		}
 	}
 }

@@ -203,8 +203,9 @@ func hasOnlyInvalidZeros(p *check.Pass, r *check.Result) bool {
 	if r.Mutated == nil || len(invalid) == 0 {
 		return false
 	}
+	edits := p.SentInput(r).Edits
 	for _, c := range p.Diff(r.Sent, r.Mutated) {
-		isEdited := slices.ContainsFunc(p.Edits, func(e edit.Edit) bool { return c.Path.HasPrefix(e.Path) })
+		isEdited := slices.ContainsFunc(edits, func(e edit.Edit) bool { return c.Path.HasPrefix(e.Path) })
 		if c.Old == nil && hasZero(c.New) && isEdited {
 			invalid = slices.DeleteFunc(invalid, func(field edit.Path) bool {
 				return field.HasPrefix(c.Path) || c.Path.HasPrefix(field)
