@@ -44,9 +44,9 @@ var errNoBuilder = errors.New("a kustomization can start git and fetch URLs, so 
 
 type buildRequest struct {
 	Directory string
-	// IsConfined and Reach are those of the Sandbox.
-	IsConfined bool
-	Reach      []string
+	// Confinement and Reach are those of the Sandbox.
+	Confinement confinement
+	Reach       []string
 }
 
 type buildResponse struct {
@@ -207,7 +207,7 @@ func serveBuild(request buildRequest, transport *refusingTransport) buildRespons
 	}
 	transport.refused = ""
 	files := &buildFiles{
-		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{isConfined: request.IsConfined, reach: request.Reach},
+		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{confinement: request.Confinement, reach: request.Reach},
 	}
 	response := kustomize(files, request.Directory)
 	if response.Problem != "" {

@@ -27,7 +27,7 @@ func (s *Sandbox) build(directory string) (built buildResponse, err error) {
 	if s == nil {
 		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk()}, directory)
 	} else {
-		built, err = s.builder.build(buildRequest{Directory: directory, IsConfined: s.isConfined, Reach: s.reach})
+		built, err = s.builder.build(buildRequest{Directory: directory, Confinement: s.confinement, Reach: s.reach})
 	}
 	switch {
 	case err != nil:
@@ -121,7 +121,14 @@ func (s *Sandbox) readKustomization(file string) types.Kustomization {
 // kustomize builds a kustomization in this process.
 func kustomize(files *buildFiles, directory string) buildResponse {
 	built, err := runKustomize(files, directory, types.LoadRestrictionsRootOnly)
-	if err != nil && files.refusal == nil && strings.Contains(err.Error(), "is not in or below") { // it has no type
+	switch outside := restrictedFile(err); {
+	case outside == "" || files.refusal != nil:
+	case files.sandbox != nil && files.sandbox.confinement == withinKustomization:
+		files.refusal = fmt.Errorf("the file %s is outside the directory of its kustomization, and the webhook's "+
+			"image could read it: move or remove it. Only if that is intended, run: kustomize build "+
+			"--load-restrictor LoadRestrictionsNone %s | gatehouse webhook --image --manifests -",
+			outside, argument(directory))
+	default:
 		*files = buildFiles{FileSystem: files.FileSystem, sandbox: files.sandbox}
 		built, err = runKustomize(files, directory, types.LoadRestrictionsNone)
 		built.IsUnrestricted = true

@@ -44,6 +44,17 @@ func describe(text string) string {
 var wrongPath = regexp.MustCompile(`unable to find one of .* in directory '[^']*'|` +
 	`'[^'\n]*'( must resolve to a file\W*$| cannot be absolute)|components: .*: file is not directory`)
 
+// loadRestriction matches the error for a file outside the directory of its kustomization. It has no type.
+var loadRestriction = regexp.MustCompile(`security; file '(.*?)' is not in or below`)
+
+// restrictedFile returns the file that the load restrictions have kept from a build, or "".
+func restrictedFile(err error) string {
+	if match := loadRestriction.FindStringSubmatch(fmt.Sprint(err)); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
 // unknownField matches the error for a field that a kustomization cannot have.
 var unknownField = regexp.MustCompile(`invalid Kustomization: json: unknown field "(.*?)"`)
 

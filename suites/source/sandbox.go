@@ -32,7 +32,7 @@ type Sandbox struct {
 	// the first use.
 	OnWork func(inputs []string)
 
-	isConfined bool
+	confinement confinement
 	// reach has the absolute paths, without links, of the files and directories that can be read.
 	reach []string
 	// named has the paths that the user has named, and that no link of a stranger redirects.
@@ -42,6 +42,17 @@ type Sandbox struct {
 	mu     sync.Mutex
 	inWork []string
 }
+
+// confinement says which files a Sandbox reads.
+type confinement int
+
+const (
+	unconfined confinement = iota
+	// withinReach allows the paths in Sandbox.reach.
+	withinReach
+	// withinKustomization also lets a kustomization read only the files in or below its directory.
+	withinKustomization
+)
 
 var (
 	errOutside = errors.New("the path leads out of the Git work tree (or else the working directory) and the " +
@@ -59,7 +70,7 @@ func NewSandbox(ctx context.Context, builder []string, paths ...string) (*Sandbo
 	if err != nil {
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
-	s := &Sandbox{isConfined: true, builder: newBuilder(ctx, builder)}
+	s := &Sandbox{confinement: withinReach, builder: newBuilder(ctx, builder)}
 	s.addWorkTree(workDir)
 	isTop := workDir == filepath.Dir(workDir) // as in many containers
 	if len(s.reach) == 0 && !isTop {
@@ -127,6 +138,17 @@ func (s *Sandbox) Unconfined() *Sandbox {
 	return &Sandbox{builder: s.builder}
 }
 
+// ForImage returns a Sandbox for files that a stranger's webhook gets, and could publish. Unlike s,
+// it keeps the load restrictions of kustomize. It uses the child process of s, which must not be nil.
+func (s *Sandbox) ForImage() *Sandbox {
+	if s.confinement == unconfined {
+		return s
+	}
+	return &Sandbox{
+		OnWork: s.OnWork, confinement: withinKustomization, reach: s.reach, named: s.named, builder: s.builder,
+	}
+}
+
 // Close ends the child process, if it runs.
 func (s *Sandbox) Close() { s.builder.close() }
 
@@ -153,7 +175,7 @@ func (s *Sandbox) Begin(input string) (end func()) {
 
 // trusts reports whether a path needs no check.
 func (s *Sandbox) trusts(name string) bool {
-	return s == nil || !s.isConfined || slices.Contains(s.named, name)
+	return s == nil || s.confinement == unconfined || slices.Contains(s.named, name)
 }
 
 // Check returns an error if a path leads out of the Sandbox. The path does not have to exist.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -95,6 +96,39 @@ func TestFilesForAnImage(t *testing.T) {
 				t.Errorf("got %v, want an input error with %q", err, test.want)
 			}
 		})
+	}
+}
+
+// TestKustomizationForAnImage runs in a home directory, so that all hidden files are in the Sandbox.
+func TestKustomizationForAnImage(t *testing.T) {
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	writeFiles(t, ".", map[string]string{
+		".token":                     "a=b",
+		"operator.yaml":              operator,
+		"file/kustomization.yaml":    "configMapGenerator: [{name: a, files: [../.token]}]",
+		"env/kustomization.yaml":     "secretGenerator: [{name: a, envs: [../.token]}]",
+		"overlay/kustomization.yaml": "resources: [../file]",
+		"link/kustomization.yaml":    "configMapGenerator: [{name: a, files: [.token]}]",
+		"link/.token":                "-> ../.token",
+	})
+	sandbox, err := source.NewSandbox(t.Context(), []string{program, buildArgument})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sandbox.Close()
+	const isOutside, isRead = ".token is outside the directory of its kustomization", "selects no rule"
+	for _, dir := range []string{"file", "env", "overlay", "link"} {
+		for want, o := range map[string]webhook.Options{isOutside: {Image: true}, isRead: {Program: []string{"a"}}} {
+			o.Manifests, o.Sandbox, o.Focus = []string{"operator.yaml", dir}, sandbox, "nothing"
+			_, err := webhook.Check(t.Context(), o)
+			if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: got %v, want an input error with %q", dir, err, want)
+			}
+		}
 	}
 }
 

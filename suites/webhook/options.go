@@ -209,7 +209,7 @@ func (j *job) readConfig() (file *config.File, files *source.Sandbox, err error)
 			return nil, nil, err
 		}
 	}
-	files = j.Sandbox.Unconfined()
+	files, confined = j.Sandbox.Unconfined(), confined.ForImage()
 	if j.Image {
 		files = confined
 	}

@@ -28,6 +28,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
@@ -96,8 +97,15 @@ webhooks:
   admissionReviewVersions: [v1]
 `
 
-// TestMain runs the test binary as the operator if it has the environment of its pod.
+const buildArgument = "build-kustomizations"
+
+// TestMain runs the test binary as the operator if it has the environment of its pod, and as
+// the child process of a Sandbox if it has buildArgument.
 func TestMain(m *testing.M) {
+	if slices.Contains(os.Args, buildArgument) {
+		_ = source.ServeBuilds() // the parent sees that no response comes
+		return
+	}
 	if os.Getenv("OPERATOR_POD") == "" {
 		os.Exit(m.Run())
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
@@ -111,5 +112,33 @@ func TestBrokenFileBesideATable(t *testing.T) {
 	o = project(t, nil, map[string]string{"draft.yaml": draft, "test.yaml": "cases: [{create: draft.yaml}]"})
 	if _, err := webhook.Check(t.Context(), o); err == nil {
 		t.Error("got no error for a broken file that a case names")
+	}
+}
+
+func TestNoSecretInConditionsOrKeys(t *testing.T) {
+	t.Parallel()
+	const secret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {key: ultra/marine}}"
+	writesKeys := func(context.Context, admission.Request) admission.Response {
+		return admission.Patched("",
+			jsonpatch.NewOperation("add", "/metadata/labels/ultra~1marine", "a"),
+			jsonpatch.NewOperation("add", "/metadata/annotations", map[string]string{"ultra/marine": "a"}),
+			jsonpatch.NewOperation("remove", "/data/shape", nil)) // so that a finding shows the patch
+	}
+	for name, comparison := range map[string]string{
+		"true": "request.name !=", "false": "request.name ==", "an error": "object.absent ==", "invalid": "==",
+	} {
+		condition := fmt.Sprintf(`matchConditions: [{name: a, expression: "%s 'ultra/marine'"}]`, comparison)
+		o := answering(t, writesKeys, map[string]string{"test.yaml": "cases: [{create: blue.yaml}]"},
+			"Validating", "Mutating", ", UPDATE", "", "v1beta1]", "v1beta1]\n  "+condition+secret)
+		o.Focus, o.Inputs, o.Explain = "blue|preserves$|registration", 1, true
+		report, err := json.MarshalIndent(check(t, o), "", " ")
+		if err != nil || !strings.Contains(string(report), "[redacted]") {
+			t.Errorf("%s: got the error %v, or nothing is redacted", name, err)
+		}
+		for line := range strings.Lines(string(report)) {
+			if strings.Contains(line, "marine") {
+				t.Errorf("%s: the report has the value: %s", name, line)
+			}
+		}
 	}
 }

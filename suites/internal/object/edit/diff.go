@@ -22,8 +22,8 @@ import (
 type Change struct {
 	Path     Path
 	Old, New any
-	// Redact, if not nil, returns what String shows instead of a value.
-	Redact func(Path, any) any
+	// Redact, if not nil, returns what String shows instead of the change.
+	Redact func(Change) Change
 }
 
 // IsRemoval reports whether a field or a list item was removed.
@@ -32,7 +32,7 @@ func (c Change) IsRemoval() bool { return c.New == nil }
 // String describes the change, such as "spec.replicas changes from 1 to 2".
 func (c Change) String() string {
 	if c.Redact != nil {
-		c.Old, c.New = c.Redact(c.Path, c.Old), c.Redact(c.Path, c.New)
+		c = c.Redact(c)
 	}
 	switch {
 	case c.Old == nil:

@@ -96,9 +96,9 @@ func (r *Redactor) addText(value string) {
 	}
 }
 
-// addQuoted adds a text, also as it is in quotes.
+// addQuoted adds a text, also as it is in quotes and in the path of a JSON patch.
 func (r *Redactor) addQuoted(text string) {
-	r.values = append(r.values, text)
+	r.values = append(r.values, text, strings.ReplaceAll(strings.ReplaceAll(text, "~", "~0"), "/", "~1"))
 	inJSON, _ := json.Marshal(text) // no error for a string
 	for _, quoted := range []string{string(inJSON), strconv.Quote(text)} {
 		if escaped := quoted[1 : len(quoted)-1]; escaped != text {
@@ -184,20 +184,26 @@ func splitsWord(text string, offset int) bool {
 }
 
 // inValue returns a copy of decoded JSON that a webhook or a policy has written, without the values.
-func (r Redactor) inValue(value any) any {
+// It keeps the keys, by which callers find the fields of a review.
+func (r Redactor) inValue(value any) any { return mapTexts(value, unchanged, r.Text) }
+
+func unchanged(text string) string { return text }
+
+// mapTexts returns a copy of decoded JSON with other keys and other strings.
+func mapTexts(value any, mapKey, mapString func(string) string) any {
 	switch value := value.(type) {
 	case string:
-		return r.Text(value)
+		return mapString(value)
 	case []any:
 		items := make([]any, len(value))
 		for i, item := range value {
-			items[i] = r.inValue(item)
+			items[i] = mapTexts(item, mapKey, mapString)
 		}
 		return items
 	case map[string]any:
 		fields := make(map[string]any, len(value))
 		for name, field := range value {
-			fields[name] = r.inValue(field)
+			fields[mapKey(name)] = mapTexts(field, mapKey, mapString)
 		}
 		return fields
 	}
@@ -226,7 +232,7 @@ func (r Redactor) Field(object map[string]any, path edit.Path, value any) any {
 	if Is(object) {
 		value = OmitAt(path, value)
 	}
-	return r.inValue(value)
+	return mapTexts(value, r.Text, r.Text)
 }
 
 // Diff is like edit.Diff, but the descriptions of the changes have no values of Secrets.
@@ -235,8 +241,11 @@ func (r Redactor) Diff(schema *edit.Schema, from, to map[string]any) []edit.Chan
 	if from == nil {
 		from = to
 	}
+	redact := func(c edit.Change) edit.Change {
+		return edit.Change{Path: r.Texts(c.Path), Old: r.Field(from, c.Path, c.Old), New: r.Field(from, c.Path, c.New)}
+	}
 	for i := range changes {
-		changes[i].Redact = func(path edit.Path, value any) any { return r.Field(from, path, value) }
+		changes[i].Redact = redact
 	}
 	return changes
 }
@@ -356,6 +365,9 @@ func (r Redactor) patch(patch any, isSecret bool) any {
 		pointer, _ := operation["path"].(string)
 		if isSecret && operation["value"] != nil {
 			operation["value"] = OmitAt(strings.Split(pointer, "/")[1:], operation["value"])
+		}
+		if operation["value"] != nil {
+			operation["value"] = mapTexts(operation["value"], r.Text, unchanged)
 		}
 	}
 	return patch

@@ -1,8 +1,6 @@
 package contract
 
 import (
-	"fmt"
-
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
@@ -53,7 +51,7 @@ func accepted(p *pass) check.Outcome {
 			Position: configuration.Position,
 			Fault:    configuration.ID().String(),
 			Cause:    configuration.GetKind() + " " + configuration.GetName(),
-			Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
+			Message:  "the API server rejects the webhook configuration: " + p.webhook.Redactor.ServerText(err.Error()),
 		})
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
@@ -28,6 +29,8 @@ type Run struct {
 	Requests []apiproxy.Request
 	// Undefined are the objects in the manifests that were not installed.
 	Undefined []manifest.Object
+	// Redactor knows the values of Secrets.
+	Redactor secrets.Redactor
 	// Allows asks the API server whether a service account may make a request.
 	Allows func(context.Context, manifests.Account, authorizationv1.ResourceAttributes) (bool, error)
 }

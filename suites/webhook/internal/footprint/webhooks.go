@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 func typeOf(h *manifests.Webhook) string {
@@ -40,7 +41,8 @@ func webhookTopics(run Run) (topics []reports.Topic) {
 		if h.Origin == manifests.Deleted {
 			continue
 		}
-		s := setting{typeOf(h), where(run.Manifests, h), onlyIf(h), outage(h), servers(run.Manifests, h)}
+		namespaces := run.Redactor.ServerText(where(run.Manifests, h))
+		s := setting{typeOf(h), namespaces, onlyIf(h, run.Redactor), outage(h), servers(run.Manifests, h)}
 		if groups[s] == nil {
 			settings = append(settings, s)
 		}
@@ -166,13 +168,13 @@ func selectorText(selector *metav1.LabelSelector) string {
 }
 
 // onlyIf says what else a request needs to reach a webhook, or returns "".
-func onlyIf(h *manifests.Webhook) string {
+func onlyIf(h *manifests.Webhook, redactor secrets.Redactor) string {
 	var conditions []string
 	if selector := selectorText(h.ObjectSelector); selector != "" {
-		conditions = append(conditions, "an object "+selector)
+		conditions = append(conditions, "an object "+redactor.ServerText(selector))
 	}
 	for _, condition := range h.MatchConditions {
-		conditions = append(conditions, "requests with "+cut(condition.Expression))
+		conditions = append(conditions, "requests with "+cut(redactor.Text(condition.Expression)))
 	}
 	return strings.Join(conditions, ", and ")
 }

@@ -106,7 +106,7 @@ func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 	}
 	return footprint.Describe(ctx, footprint.Run{
 		Manifests: w.Manifests, Answers: w.counts.reactions, Requests: w.Program.Proxy.Requests(),
-		Undefined: w.Undefined, Allows: w.api.allows,
+		Undefined: w.Undefined, Redactor: w.Redactor, Allows: w.api.allows,
 	})
 }
 
