@@ -289,7 +289,7 @@ func (j *job) describe(result *reports.Result) {
 	for _, h := range j.webhook.Manifests.AllWebhooks() {
 		if len(h.Rewritten) > 0 {
 			result.Add(storedRule(), reports.Finding{
-				Key: check.WebhookItem(h).Name, Item: check.WebhookItem(h), Position: h.Position,
+				Key: h.Title(), Item: check.WebhookItem(h), Position: h.Position,
 				Message: writtenByProgram(h),
 			})
 		}
@@ -325,7 +325,7 @@ func subjectOf(set *manifests.Installation) string {
 	case len(all) == 0:
 		return ""
 	case len(all) == 1:
-		return check.WebhookItem(all[0]).Name
+		return all[0].Title()
 	case set.ServerWorkload() != nil:
 		return reports.Count(len(all), reports.KindWebhook) + " of " + set.ServerWorkload().Namespace + "/" +
 			set.ServerWorkload().Name

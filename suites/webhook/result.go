@@ -59,7 +59,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		crashed.Insert(f.Result.Broken.Webhook)
 		finding := j.newFinding(f)
 		finding.Level, finding.Cause, finding.Evidence = reports.LevelWarning, "", j.evidenceOf(f)
-		finding.Key = f.Result.Broken.Webhook.Name + " unconfirmed" // the next time, it is another request
+		finding.Key = f.Result.Broken.Webhook.String() + " unconfirmed" // the next time, it is another request
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
 	}
@@ -176,7 +176,7 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		response, operations := readable(call.Answer)
 		add("answer", cmp.Or(response, c.Problem()))
 		add("patch", strings.Join(operations, "\n"))
-		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(call.Review), Answer: shorten(call.Answer)}}
+		step.Calls = []reports.Call{{Hook: c.Webhook.String(), Review: shorten(call.Review), Answer: shorten(call.Answer)}}
 	}
 	if f.ShowsCase {
 		add("if that is deliberate, add this case", j.caseFor(f))

@@ -215,3 +215,42 @@ func TestPathOfAConversionIsStored(t *testing.T) {
 	}
 	wantPassed(t, o)
 }
+
+func TestWebhooksWithOneName(t *testing.T) {
+	t.Parallel()
+	const second = "second/colors.example.com (validating)"
+	for name, test := range map[string]struct {
+		// first and second are pairs of replacements in the two configurations.
+		first, second []string
+		want          []string
+	}{
+		"one is not reached": {second: []string{"configmaps", "events"}, want: []string{"gap webhook " + second}},
+		"the first one gives an invalid response": {
+			first: []string{`.com/"`, `.com/invalid"`},
+			want:  []string{"contract.answers colors/colors.example.com (validating) create v1 ConfigMap sky"},
+		},
+		"a mutating and a validating one have the same bug": {
+			first:  []string{"configmaps", "configmaps, Pods"},
+			second: []string{"configmaps", "configmaps, Pods", "Validating", "Mutating"},
+			want:   []string{"colors.example.com (mutating) webhooks[0]", "colors.example.com (validating) webhooks[0]"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := project(t, nil, map[string]string{"colors.yaml": strings.NewReplacer(test.first...).Replace(colors) +
+				"---\n" + strings.NewReplacer(append(test.second, "{name: colors}", "{name: second}")...).Replace(colors)})
+			handler, _ := o.Handler(nil)
+			mux := http.NewServeMux()
+			mux.Handle("/", handler)
+			mux.HandleFunc("/invalid", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
+			o.Inputs, o.Handler = 1, func(*rest.Config) (http.Handler, error) { return mux, nil }
+			report := check(t, o)
+			got := strings.Join(append(keys(report, reports.LevelFailure, reports.LevelWarning), gapKeys(report)...), "\n")
+			for _, want := range test.want {
+				if !strings.Contains(got, want) {
+					t.Errorf("no key has %q:\n%s", want, got)
+				}
+			}
+		})
+	}
+}

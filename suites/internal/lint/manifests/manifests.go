@@ -331,6 +331,10 @@ func (s *Installation) addConfiguration(o manifest.Object) error {
 
 // AddWebhook adds a webhook at its place among the others.
 func (s *Installation) AddWebhook(h *Webhook) {
+	for _, other := range s.Webhooks {
+		other.DistinguishFrom(h)
+		h.DistinguishFrom(other)
+	}
 	s.Webhooks = append(s.Webhooks, h)
 	slices.SortStableFunc(s.Webhooks, func(a, b *Webhook) int {
 		return strings.Compare(a.Configuration, b.Configuration)

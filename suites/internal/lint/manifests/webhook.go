@@ -39,6 +39,9 @@ type Webhook struct {
 	Origin Origin
 	// Rewritten has the names of the fields that its program has written, except caBundle.
 	Rewritten []string
+
+	// namesakes are the other webhooks with the same name, which is unique only in a configuration.
+	namesakes []*Webhook
 }
 
 // Origin compares a stored webhook with the manifests.
@@ -53,8 +56,38 @@ const (
 	Deleted
 )
 
-// String returns the name of the webhook.
-func (h *Webhook) String() string { return h.Name }
+// String identifies the webhook. It is its name, or its Title if another webhook has that name.
+func (h *Webhook) String() string {
+	if len(h.namesakes) > 0 {
+		return h.Title()
+	}
+	return h.Name
+}
+
+// Title returns the name and the type of the webhook, such as "a.example.com (mutating)". If
+// another webhook has the same name and type, the name is CONFIGURATION/NAME.
+func (h *Webhook) Title() string {
+	name := h.Name
+	if slices.ContainsFunc(h.namesakes, func(other *Webhook) bool { return other.Mutating == h.Mutating }) {
+		name = h.Configuration + "/" + name
+	}
+	switch {
+	case h.IsConversion:
+		return h.Configuration + " (conversion)"
+	case h.Mutating:
+		return name + " (mutating)"
+	}
+	return name + " (validating)"
+}
+
+// DistinguishFrom makes String and Title differ from those of some other webhooks.
+func (h *Webhook) DistinguishFrom(others ...*Webhook) {
+	for _, other := range others {
+		if other != h && other.Name == h.Name {
+			h.namesakes = append(h.namesakes, other)
+		}
+	}
+}
 
 // Field returns the path of the webhook in its configuration, such as webhooks[0].
 func (h *Webhook) Field() string { return fmt.Sprintf("webhooks[%d]", h.Index) }

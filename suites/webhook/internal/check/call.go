@@ -49,7 +49,7 @@ func (c *Call) Evidence() reports.Call {
 		text := c.Redactor.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
 		return c.Redactor.Text(text) // an earlier webhook may have copied a value anywhere
 	}
-	return reports.Call{Hook: c.Webhook.Name, Review: redact(c.Review), Answer: redact(c.Body)}
+	return reports.Call{Hook: c.Webhook.String(), Review: redact(c.Review), Answer: redact(c.Body)}
 }
 
 // Warnings returns the warnings in the answer.

@@ -315,7 +315,7 @@ func (p *Pass) report(f Finding) {
 func (f Finding) KeyFor(edits edit.Edits) string {
 	words := []string{"", f.Cause}
 	if f.Webhook != nil {
-		words[0] = f.Webhook.Name
+		words[0] = f.Webhook.String()
 	}
 	switch sample := f.Input.Sample; {
 	case sample == nil, !f.Check.IsKeyedByInput:

@@ -151,7 +151,7 @@ var indexInPointer = regexp.MustCompile(`/\d+\b`)
 
 // target returns what is the same for the operations of a webhook on one field, also in other items of a list.
 func (o Operation) target() string {
-	return fmt.Sprint(WebhookItem(o.Call.Webhook).Name, " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
+	return fmt.Sprint(o.Call.Webhook.Title(), " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
 }
 
 // changes reports whether the operation has changed a field, or one inside or around it.

@@ -138,7 +138,7 @@ type ruleFor struct {
 func Unanswered(r *Result) Outcome {
 	switch {
 	case r.HasCrashed():
-		return NotChecked(noAnswer()).For(WebhookItem(r.Broken.Webhook).Name)
+		return NotChecked(noAnswer()).For(r.Broken.Webhook.Title())
 	case r.Gap.Reason != "":
 		return NotChecked(r.Gap)
 	}

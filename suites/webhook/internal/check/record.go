@@ -167,9 +167,10 @@ func callWarning(c *Check, wrong *Result) Finding {
 
 func callFinding(c *Check, r *Result, message string) Finding {
 	h := failureOf(r).webhook
+	key := h.String() + " " + string(r.Assessment)
 	return Finding{
 		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
-		Key: h.Name + " " + string(r.Assessment), Fault: h.Name + " " + string(r.Assessment),
+		Key: key, Fault: key,
 	}
 }
 

@@ -243,7 +243,7 @@ func (r *Result) HasReached() bool { return len(r.Calls) > 0 }
 // reached returns the names of the webhooks that have got the request.
 func (r *Result) reached() (names []string) {
 	for _, c := range r.Calls {
-		names = append(names, WebhookItem(c.Webhook).Name)
+		names = append(names, c.Webhook.Title())
 	}
 	return names
 }

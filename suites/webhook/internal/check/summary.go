@@ -183,11 +183,5 @@ func RuleItem(id string) reports.Item { return reports.Item{Kind: reports.KindRu
 
 // WebhookItem returns the item for a webhook.
 func WebhookItem(h *manifests.Webhook) reports.Item {
-	name := h.Name + " (validating)"
-	if h.IsConversion {
-		name = h.Configuration + " (conversion)"
-	} else if h.Mutating {
-		name = h.Name + " (mutating)"
-	}
-	return reports.Item{Kind: reports.KindWebhook, Name: name, Position: h.Position}
+	return reports.Item{Kind: reports.KindWebhook, Name: h.Title(), Position: h.Position}
 }

@@ -113,9 +113,9 @@ func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome)
 		switch {
 		case i >= 0:
 			p.webhook.Prepare(p.Context(), typical[i].Step)
-			return evaluate(typical[i]).For(check.WebhookItem(h).Name)
+			return evaluate(typical[i]).For(h.Title())
 		case p.webhook.Reached(h):
-			return withoutTypicalCall(p).For(check.WebhookItem(h).Name)
+			return withoutTypicalCall(p).For(h.Title())
 		}
 		return check.NotApplicable("no request reaches the webhook") // which is a gap of its own
 	})

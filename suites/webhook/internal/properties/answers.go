@@ -95,7 +95,7 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 			return check.Join()
 		}
 		return check.Failed(check.Finding{
-			Result: r, Webhook: c.Webhook, Fault: c.Webhook.Name, IsCertain: true,
+			Result: r, Webhook: c.Webhook, Fault: c.Webhook.String(), IsCertain: true,
 			Message: "the webhook answers, but prints the trace of an exception for the request",
 		})
 	}))

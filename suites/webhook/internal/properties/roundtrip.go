@@ -55,7 +55,7 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 	isValid := func(r *check.Result) bool {
 		return r.Allowed() || (r.FailsInConversion() && p.Control(r.Step, check.OtherVersions).Allowed())
 	}
-	created, name := p.Created(), check.WebhookItem(converterOf(p)).Name
+	created, name := p.Created(), converterOf(p).Title()
 	if !isValid(created) || (p.Edits.Touch("status") && !isValid(p.Do(p.Editing()))) {
 		return notAllowed(p).For(name)
 	}

@@ -80,7 +80,7 @@ func admits(sources ...check.Source) check.Func {
 		case r.Code == 0:
 			return check.Unanswered(r)
 		case h != nil && !h.FailsClosed():
-			outcome := check.NotCheckedf("a match condition of %s fails, so API servers skip the webhook", h.Name)
+			outcome := check.NotCheckedf("a match condition of %s fails, so API servers skip the webhook", h)
 			return outcome.For(p.Sample.String())
 		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
 			return check.NotChecked(reports.Gap{

@@ -140,7 +140,7 @@ func noUnknownFields(_ *check.Pass, r *check.Result) check.Outcome {
 		return check.Each(c.Dropped, func(path edit.Path) check.Outcome {
 			kind, field := c.Request.Kind.Kind, path.Field().String()
 			return check.Failed(check.Finding{
-				Result: r, Webhook: c.Webhook, Cause: kind + " " + field, Field: field, Fault: c.Webhook.Name,
+				Result: r, Webhook: c.Webhook, Cause: kind + " " + field, Field: field, Fault: c.Webhook.String(),
 				Message: fmt.Sprintf("the patch sets %s, but the kind %s does not have this field", path, kind),
 			})
 		})
@@ -165,7 +165,7 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 	}
 	return check.Failed(check.Finding{
 		Result: r, Webhook: defaulterOf(p.Base(), r), Fault: p.Edits.Paths(),
-		Message: fmt.Sprintf("%s denies the object with its defaults: %s", r.Denial.Webhook.Name, r.Reason()),
+		Message: fmt.Sprintf("%s denies the object with its defaults: %s", r.Denial.Webhook, r.Reason()),
 	})
 }
 

@@ -217,7 +217,7 @@ func (s *searcher) remember(r *check.Result, d denial) {
 
 // denialKey returns what is the same for the denials with one reason. Only their messages can say that.
 func denialKey(r *check.Result) string {
-	return r.Denial.Webhook.Name + " " + r.Denial.DenialKey()
+	return r.Denial.Webhook.String() + " " + r.Denial.DenialKey()
 }
 
 // addDenial adds a request with a denial, and the allowed request nearest to it.

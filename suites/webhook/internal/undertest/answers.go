@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -52,7 +53,10 @@ func (d *record) take() []*check.Result {
 func sortValidating(calls []*check.Call) {
 	isOther := func(c *check.Call) bool { return c.Webhook.Mutating || c.Webhook.IsConversion }
 	sorted := slices.DeleteFunc(slices.Clone(calls), isOther)
-	slices.SortStableFunc(sorted, func(a, b *check.Call) int { return cmp.Compare(a.Webhook.Name, b.Webhook.Name) })
+	slices.SortStableFunc(sorted, func(a, b *check.Call) int {
+		return cmp.Or(cmp.Compare(a.Webhook.Name, b.Webhook.Name),
+			cmp.Compare(a.Webhook.Configuration, b.Webhook.Configuration))
+	})
 	for i, c := range calls {
 		if !isOther(c) {
 			calls[i], sorted = sorted[0], sorted[1:]
@@ -77,7 +81,7 @@ func (s *sender) classify(r *check.Result) {
 			if !c.Response.Allowed {
 				r.Denial = c
 			}
-		case strings.Contains(r.RawMessage, name):
+		case strings.Contains(r.RawMessage, name) && !meansNamesake(r, c):
 			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
 			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
 		}
@@ -87,6 +91,24 @@ func (s *sender) classify(r *check.Result) {
 			return
 		}
 	}
+}
+
+// meansNamesake reports whether an error that names the webhook of a call is about another webhook.
+// API servers do not name the configuration.
+func meansNamesake(r *check.Result, c *check.Call) bool {
+	return looksValid(c) && slices.ContainsFunc(r.Calls, func(other *check.Call) bool {
+		return other.Webhook.Name == c.Webhook.Name && !looksValid(other)
+	})
+}
+
+// looksValid reports whether a response has the fields that API servers require.
+func looksValid(c *check.Call) bool {
+	var sent, received metav1.TypeMeta
+	_ = utiljson.Unmarshal(c.Review, &sent)   // the API server has encoded it
+	_ = utiljson.Unmarshal(c.Body, &received) // another body has no kind
+	hasPatch := len(c.Response.Patch) > 0
+	return c.Problem() == "" && sent == received && c.Response.UID == c.Request.UID &&
+		hasPatch == (c.Response.PatchType != nil) && (c.Webhook.Mutating || !hasPatch)
 }
 
 func (s *sender) defectOf(broken *check.Call) check.Defect {

@@ -114,7 +114,7 @@ func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 func (w *Webhook) Decisions() (all []reports.Decisions) {
 	for _, h := range w.Manifests.AllWebhooks() {
 		if d := w.counts.decisions[h]; w.Reached(h) {
-			d.Webhook = check.WebhookItem(h).Name
+			d.Webhook = h.Title()
 			all = append(all, d)
 		}
 	}
@@ -204,14 +204,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			unserved = append(unserved, w.listResources(list, h, rules)...)
 		}
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(registered), webhookID.compare) {
-		late := &manifests.Webhook{Mutating: id.isMutating, Position: manifest.Position{File: w.Config.Path}}
-		late.Name = id.name
-		list.Skip(check.WebhookItem(late), reports.Gap{
-			Reason: "the process has registered the webhook only for a while, or after the check",
-			Remedy: "Add its configuration to the manifests.",
-		})
-	}
+	w.listLateWebhooks(list, slices.SortedFunc(maps.Keys(registered), webhookID.compare))
 	w.listLateConversions(ctx, list)
 	return unserved, err
 }
@@ -235,6 +228,24 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 		}
 	}
 	return w.OnlyNotFound()
+}
+
+// listLateWebhooks adds a gap for each webhook that the check has never registered.
+func (w *Webhook) listLateWebhooks(list *reports.Checklist, ids []webhookID) {
+	var late []*manifests.Webhook
+	for _, id := range ids {
+		late = append(late, &manifests.Webhook{
+			MutatingWebhook: entry{Name: id.name}, Configuration: id.configuration, Mutating: id.isMutating,
+			Position: manifest.Position{File: w.Config.Path},
+		})
+	}
+	for _, h := range late {
+		h.DistinguishFrom(slices.Concat(w.Manifests.Webhooks, late)...)
+		list.Skip(check.WebhookItem(h), reports.Gap{
+			Reason: "the process has registered the webhook only for a while, or after the check",
+			Remedy: "Add its configuration to the manifests.",
+		})
+	}
 }
 
 // listLateConversions adds a gap for each conversion webhook that only the process has registered.
@@ -262,7 +273,7 @@ const kindResource reports.ItemKind = "resource"
 func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, rules []rule) (unserved []reports.Item) {
 	for _, named := range resourcesIn(rules) {
 		item := reports.Item{
-			Kind: kindResource, Name: named.String() + " of " + check.WebhookItem(h).Name, Position: h.Position,
+			Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position,
 		}
 		for called, n := range w.counts.resources[h] {
 			if (named.Group == "*" || named.Group == called.Group) &&
