@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -21,8 +23,8 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects", Level: reports.LevelFailure,
-			Statement: "The webhook writes nothing during a dry run. If its process writes shortly after each " +
-				"dry run, the finding is a warning.",
+			Statement: "The webhook writes nothing during a dry run. The finding is a warning if it writes " +
+				"an Event, or if its process writes shortly after each dry run.",
 			Effect: "The cluster changes during a dry run, such as kubectl diff.",
 			Change: "Do not write anything if request.dryRun is true.",
 			Source: source,
@@ -87,7 +89,7 @@ func dryRunsWriteNothing(p *pass) check.Outcome {
 	search.needsWholeRun = true
 	for _, s := range effects.Suspects() {
 		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // it has no step
-		if !isOfCase && search.found[s.Write.Resource()] == nil {
+		if !isOfCase && search.found[kindOf(s.Write)] == nil {
 			effects.Undo(p.Context())
 			p.webhook.Prepare(p.Context(), s.Step) // a controller shows its own writes now
 			outcome = check.Join(outcome, search.confirm(p.Repeat(s.Step)))
@@ -104,7 +106,7 @@ type writeSearch struct {
 	found         writers
 }
 
-// writers has the webhooks for each method and resource.
+// writers has the webhooks for each kind of write.
 type writers map[string]sets.Set[*manifests.Webhook]
 
 // confirm reports the writes that a request has caused. Controllers in the same process write too, so a
@@ -131,11 +133,8 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 		maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
 	}
 	return check.Join(check.Passed(r), check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
-		writer := s.writerOf(r, kind, 0)
-		s.found[kind] = s.found[kind].Union(sets.New(writer))
-		return check.Failed(check.Finding{
-			Result: r, Webhook: writer, Cause: kind, Fault: kind, IsCertain: true, NeedsWholeRun: s.needsWholeRun,
-			Message: "the webhook writes to the API server " + s.when + ": " + writes[kind],
+		return s.blame(kind, 0, check.Finding{
+			Result: r, Cause: kind, Message: "the webhook writes to the API server " + s.when + ": " + writes[kind],
 		})
 	}))
 }
@@ -180,11 +179,8 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 		}
 	}
 	return check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
-		writer := s.writerOf(r, kind, window)
-		s.found[kind] = sets.New(writer)
-		return check.Failed(check.Finding{
-			Result: r, Webhook: writer, Cause: kind + " later", Fault: kind,
-			Level: reports.LevelWarning, IsCertain: true,
+		return s.blame(kind, window, check.Finding{
+			Result: r, Cause: kind + " later", Level: reports.LevelWarning,
 			Message: "the process writes to the API server shortly after each dry run: " + writes[kind],
 		})
 	})
@@ -198,30 +194,65 @@ func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
 	return writesIn(requests())
 }
 
-// writerOf returns the webhook that makes a kind of write for a request, at most some time after its answer. It
-// sends the reviews one by one.
-func (s writeSearch) writerOf(r *check.Result, kind string, delay time.Duration) *manifests.Webhook {
-	reviews := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Webhook.IsConversion })
-	for i, c := range reviews {
-		if i == len(reviews)-1 {
-			return c.Webhook
+// blame returns a finding about a confirmed kind of write for each webhook that causes it. The
+// write comes at most some time after the response.
+func (s writeSearch) blame(kind string, delay time.Duration, f check.Finding) check.Outcome {
+	f.Fault, f.IsCertain, f.NeedsWholeRun = kind, true, s.needsWholeRun
+	if kind == events { // they come from a queue, so they can be early in one run and late in the next
+		f.Cause, f.Level, delay = kind, reports.LevelWarning, s.webhook.Waits.Idle
+	}
+	writers := s.writersOf(f.Result, kind, delay)
+	s.found[kind] = s.found[kind].Union(sets.New(writers...))
+	if len(writers) == 0 {
+		f.Result = withoutBlame(f.Result)
+		f.Message += " (no webhook does that for its review alone)"
+		return check.Failed(f)
+	}
+	return check.Each(writers, func(h *manifests.Webhook) check.Outcome {
+		f.Webhook = h
+		return check.Failed(f)
+	})
+}
+
+// writersOf returns the webhooks that make a kind of write each time that they alone get their
+// review of a request.
+func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration) (writers []*manifests.Webhook) {
+	if hasOneWebhook(r) {
+		return []*manifests.Webhook{r.Calls[0].Webhook}
+	}
+	defer s.webhook.Registration.Pause()() // the request of a controller could reach the writer
+	for _, c := range r.Calls {
+		writes := func() bool {
+			s.webhook.Program.Effects.Undo(s.Context())
+			return s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != ""
 		}
-		s.webhook.Program.Effects.Undo(s.Context())
-		if s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != "" {
-			return c.Webhook
+		if (check.Repetitions{}).Repeat(check.Effort{Never: 1, Always: 3}, writes) == check.Always {
+			writers = append(writers, c.Webhook)
 		}
 	}
-	return r.Deciding().Webhook
+	return writers
+}
+
+func hasOneWebhook(r *check.Result) bool {
+	return !slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook != r.Calls[0].Webhook })
+}
+
+// withoutBlame returns a result whose finding names no webhook, unless only one got the request.
+func withoutBlame(r *check.Result) *check.Result {
+	if hasOneWebhook(r) {
+		return r
+	}
+	return &check.Result{Step: r.Step, Request: r.Request, Code: r.Code, Message: r.Message, Output: r.Output}
 }
 
 // noteUnconfirmed returns a note for a write during a dry run, unless it is reported.
 func (s writeSearch) noteUnconfirmed(suspect undertest.Suspect) check.Outcome {
-	kind := suspect.Write.Resource()
+	kind := kindOf(suspect.Write)
 	if s.found[kind] != nil {
 		return check.Join()
 	}
 	return check.Failed(check.Finding{
-		Result: suspect.Result, Cause: kind + " unconfirmed", Fault: kind, Level: reports.LevelNote,
+		Result: withoutBlame(suspect.Result), Cause: kind + " unconfirmed", Fault: kind, Level: reports.LevelNote,
 		IsCertain: true, NeedsWholeRun: true,
 		Message: fmt.Sprintf("the process has sent %s during the dry run %s, but does not do so each time",
 			suspect.Write, suspect.Request),
@@ -237,13 +268,24 @@ func writesDuring(r *check.Result) map[string]string {
 	return writesIn(r.APIRequests)
 }
 
-// writesIn returns one write of each method and resource.
+// writesIn returns one write of each kind.
 func writesIn(requests []apiproxy.Request) map[string]string {
 	writes := map[string]string{}
 	for _, request := range requests {
 		if request.IsWrite() {
-			writes[request.Resource()] = request.String()
+			writes[kindOf(request)] = request.String()
 		}
 	}
 	return writes
+}
+
+// events is the kind of each write of an Event. Recorders create one, and patch it when it recurs.
+const events = "events"
+
+// kindOf returns the method and the resource of a write, or events.
+func kindOf(write apiproxy.Request) string {
+	if r := write.GroupResource(); r == corev1.Resource(events) || r == eventsv1.Resource(events) {
+		return events
+	}
+	return write.Resource()
 }

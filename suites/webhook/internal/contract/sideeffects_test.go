@@ -2,6 +2,9 @@ package contract_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
+	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -53,11 +56,16 @@ func sideEffectFaults() []Fault {
 				}
 			}},
 		{Rule: "no-side-effects", Name: "writes only in the first dry run of all", Level: reports.LevelNote,
-			Key: "check.example.com POST/configmaps unconfirmed", Want: "does not do so each time",
+			Key: "POST/configmaps unconfirmed", Want: "does not do so each time",
 			Validate: func(r *Review) {
 				_, hasWritten := r.Shared.LoadOrStore("written", true)
 				r.WriteIf(!hasWritten && !r.IsFixed)
 			}},
+		{Rule: "no-side-effects", Name: "records an Event", Level: reports.LevelWarning, IsIdleIfFixed: true,
+			Key: "validate.example.com events", Want: "during a dry run", Validate: recordEvent},
+		{Rule: "no-side-effects", Name: "records an Event from a queue", Level: reports.LevelWarning, IsIdleIfFixed: true,
+			Key: "validate.example.com events", Want: "shortly after each dry run",
+			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { recordEvent(r) }) }},
 		{Rule: "no-side-effects.declared", Name: "writes with sideEffects None",
 			Key: "validate.example.com POST/configmaps", Want: "although sideEffects is None",
 			Fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},
@@ -98,5 +106,36 @@ func sideEffectFaults() []Fault {
 					}
 				}()
 			}},
+	}
+}
+
+func recordEvent(r *Review) {
+	if !r.IsFixed {
+		event := &corev1.Event{ObjectMeta: metav1.ObjectMeta{GenerateName: "review-"}}
+		_, _ = r.Client.CoreV1().Events("default").Create(context.Background(), event, metav1.CreateOptions{})
+	}
+}
+
+func TestWriteIsBlamedOnItsWebhook(t *testing.T) {
+	t.Parallel()
+	write := func(r *Review) { r.WriteIf(true) }
+	// The controller is late: it sends a request while the first webhook works on a review.
+	withController := func(r *Review) {
+		if !strings.HasPrefix(r.UserInfo.Username, "system:serviceaccount:") {
+			r.Client.RESTClient().Post().AbsPath("/apis/example.com/v1/namespaces/default/widgets").
+				Param("dryRun", "All").SetHeader("Content-Type", "application/yaml").Body([]byte("---\n" + Widget)).
+				Do(r.HTTP.Context())
+		}
+	}
+	for want, first := range map[string]func(*Review){
+		"[validate.example.com]": withController, "[mutate.example.com validate.example.com]": write,
+	} {
+		var got []string
+		for _, f := range (Fault{Rule: "no-side-effects.declared", Mutate: first, Validate: write}).Run(t, Options{}).Findings {
+			got = append(got, f.Webhook.Name)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("got findings for %s, want %s", got, want)
+		}
 	}
 }

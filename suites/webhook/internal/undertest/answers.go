@@ -229,8 +229,7 @@ func (s *sender) hasTrace(ctx context.Context, output string) bool {
 
 // outputWithoutReviews returns what the program prints in a pause, in which its own requests skip its webhooks.
 func (s *sender) outputWithoutReviews(ctx context.Context) string {
-	s.registration.forwarder.turnOff()
-	defer s.registration.forwarder.turnOn()
+	defer s.registration.forwarder.pause()()
 	s.waits.Sleep(ctx, 2*s.waits.Reaction) // for the rest of the earlier traces
 	output := s.program.Follow()
 	s.waits.Sleep(ctx, s.waits.Idle)

@@ -78,7 +78,7 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 		return notRun(gap.Reason)
 	}
 	w.storage.arrange(ctx, check.Step{})
-	run := &caseRun{webhook: w}
+	run := &caseRun{webhook: w, resume: func() {}}
 	result := run.run(ctx, c)
 	if errors.Is(w.api.err, container.ErrLost) {
 		return notRun(container.ErrLost.Error())
@@ -113,6 +113,8 @@ type caseRun struct {
 	writes             []expectedWrite
 	// otherWebhook names the resource of the last step, but is not under test. It may be nil.
 	otherWebhook *manifests.Webhook
+	// resume ends the pause that Undo begins.
+	resume func()
 }
 
 // expectedWrite is a creation or an update that a step of a case has made.
@@ -171,7 +173,7 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult
 	c.webhook.runner.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
 	c.result.ID = loaded.ID
 	c.result.Case = c.webhook.runner.Run(ctx, loaded)
-	c.webhook.Registration.forwarder.turnOn()
+	c.resume()
 	for i := range c.result.Failures {
 		if f := &c.result.Failures[i]; f.Path == "expect" {
 			f.Actual = "" // the message already says why the request failed
@@ -279,7 +281,7 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 	return original.Succeeded()
 }
 
-// Undo leaves the webhooks turned off, so that they cannot keep the namespace of the case.
+// Undo leaves the webhooks paused, so that they cannot keep the namespace of the case.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
 	isUnknown := func(object Object) bool { return c.webhook.api.ResourceOf(object) == nil } // it ends with its CRD
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
@@ -291,7 +293,7 @@ func (c *caseRun) Undo(ctx context.Context) (err error) {
 			c.webhook.cleanedUp = append(c.webhook.cleanedUp, objectPath(c.webhook.api.ResourceOf(object), object))
 		}
 	}
-	c.webhook.Registration.forwarder.turnOff()
+	c.resume = c.webhook.Registration.Pause()
 	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {
 		err = errors.Join(err, c.webhook.api.restore(ctx, check.AsWritten(original)))
 	}

@@ -78,8 +78,7 @@ func (r *Registration) Client(h *manifests.Webhook) *deploy.Client {
 // Restart stops the webhook's process and starts it again. The API server does not call the webhook
 // in the meantime.
 func (r *Registration) Restart(ctx context.Context) error {
-	r.forwarder.turnOff()
-	defer r.forwarder.turnOn()
+	defer r.forwarder.pause()()
 	return r.RestartAsInCluster(ctx)
 }
 

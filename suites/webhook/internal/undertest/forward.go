@@ -34,6 +34,7 @@ type forwarder struct {
 	caBundle    []byte
 	redactor    secrets.Redactor
 	calls       atomic.Int64 // of admission webhooks, in progress
+	pauses      atomic.Int32 // see pause
 	record      record
 	own         ownRequests
 	conversions heldConversions
@@ -42,7 +43,6 @@ type forwarder struct {
 
 	mu     sync.Mutex
 	routes map[*manifests.Webhook]route
-	isOff  bool          // all requests are allowed without a call
 	result *check.Result // of the current step, or nil
 	user   check.User    // of the current step
 }
@@ -101,10 +101,11 @@ func (f *forwarder) locked(do func()) {
 	do()
 }
 
-// turnOff lets the forwarder allow all requests without a call, until turnOn is called.
-func (f *forwarder) turnOff() { f.locked(func() { f.isOff = true }) }
-
-func (f *forwarder) turnOn() { f.locked(func() { f.isOff = false }) }
+// pause lets the forwarder allow the requests outside of steps without a call, until resume is called.
+func (f *forwarder) pause() (resume func()) {
+	f.pauses.Add(1)
+	return func() { f.pauses.Add(-1) }
+}
 
 // update changes the result of a step, unless the step has ended.
 func (f *forwarder) update(step *check.Result, change func()) {
@@ -121,12 +122,12 @@ func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
 		step *check.Result,
 	) {
 		isOff := step != nil && isAmong(step.Without, h, review.Request)
-		f.locked(func() { isOff = isOff || (f.isOff && !h.IsConversion) })
+		isPaused := step == nil && !h.IsConversion && f.pauses.Load() > 0
 		switch {
 		case isOff && h.IsConversion:
 			relabel(w, body)
 			return
-		case isOff:
+		case isOff, isPaused:
 			allow(w, review, nil)
 			return
 		}

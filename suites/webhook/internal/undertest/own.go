@@ -124,6 +124,9 @@ func (r *Registration) Disturb() (end func()) {
 	return func() { r.forwarder.own.disturbances.Add(-1) }
 }
 
+// Pause lets the program's own requests skip its admission webhooks, until resume is called.
+func (r *Registration) Pause() (resume func()) { return r.forwarder.pause() }
+
 // Reconcile lets the controllers of the program work on the object that create has stored, and then on its
 // deletion. It returns their requests for this object that crashed a webhook, or were denied before the deletion.
 func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []*check.Result {

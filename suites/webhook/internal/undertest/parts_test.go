@@ -118,7 +118,7 @@ func TestRegistration(t *testing.T) {
 	if isAllowed(*check.Administrator()) || !isAllowed(setupUser()) {
 		t.Error("want that the webhook gets the requests of cases, and not those of the setup")
 	}
-	r.forwarder.turnOff()
+	r.forwarder.pause()
 	if !isAllowed(*check.Administrator()) {
 		t.Error("the forwarder is off, but calls the webhook")
 	}

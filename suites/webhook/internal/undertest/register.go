@@ -197,7 +197,6 @@ func (r *Registration) register(ctx context.Context) error {
 	err := create("a", true, peer)
 	peer.ClientConfig = r.forwarder.peer(true)
 	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
-	r.forwarder.turnOff()
-	defer r.forwarder.turnOn()
+	defer r.forwarder.pause()()
 	return errors.Join(err, create("c", true, peer), r.api.waitUntilInEffect(ctx))
 }
