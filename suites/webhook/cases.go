@@ -1,8 +1,6 @@
 package webhook
 
 import (
-	"context"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,39 +12,33 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // This file puts the author's cases into the result.
 
-// runCase runs a case, unless it has run.
-func (j *job) runCase(ctx context.Context, c *format.LoadedCase) reports.Case {
-	result, hasRun := j.results[c.ID]
-	if hasRun {
-		return result.Case
-	}
-	result = j.webhook.RunCase(ctx, c)
+// withOutput returns a case whose transcript shows what the webhook printed when it crashed.
+func withOutput(result undertest.CaseResult) reports.Case {
 	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
 		output := shorten(strings.TrimRight(traces.WithOwnFrames(last.Output), "\n"))
+		result.Transcript = slices.Clone(result.Transcript)
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
 	}
-	j.results[c.ID] = result
 	return result.Case
 }
 
 // addCases adds the cases to a result and to a list.
 func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 	ran := map[string]reports.Case{}
-	for id, c := range j.results {
-		if gap := j.webhook.OnlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
-			c.Outcome, c.Cause, c.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
-			c.Failures, c.Transcript, c.Fixture = nil, nil, nil
+	for _, loaded := range j.cases {
+		if c := j.webhook.ResultOf(loaded.ID); c.ID != "" {
+			ran[c.ID] = withOutput(c)
 		}
-		ran[id] = c.Case
 	}
 	result.AddCases(runner.AllResults(j.cases, j.cases, ran, result.Selection, endedEarly))
 	list.AddCases(result.Cases)
 	for _, loaded := range j.cases {
-		c := j.results[loaded.ID]
+		c := j.webhook.ResultOf(loaded.ID)
 		if j.Explain && c.Outcome == reports.Pass {
 			result.Explanations = append(result.Explanations, c.Explanations...)
 		}
@@ -56,12 +48,13 @@ func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 	}
 }
 
-// gapOf returns a gap if a case has passed only because no webhook was called, and else the zero value.
+// gapOf returns a gap if the pass of a case does not count, as when no webhook was called.
+// Otherwise, it returns the zero value.
 func (j *job) gapOf(c *format.LoadedCase) reports.Gap {
-	result := j.results[c.ID]
+	result := j.webhook.ResultOf(c.ID)
 	if result.Outcome != reports.Pass || slices.ContainsFunc(result.Requests, (*check.Result).HasReached) ||
 		!tables.ExpectsAdmission(c) {
-		return reports.Gap{}
+		return result.Gap
 	}
 	return reports.Gap{
 		Reason: "no request of the case reaches a webhook",

@@ -114,17 +114,12 @@ type job struct {
 	// cancel ends the context of the servers. It is nil before they start.
 	cancel   context.CancelFunc
 	startErr error
-	// results has the cases that have run, by id.
-	results map[string]undertest.CaseResult
 	// confirmed has the findings about requests by their keys, each with the call that shows it or nil.
 	confirmed map[string]*check.Call
 }
 
 func newJob(o Options) *job {
-	j := &job{
-		Options: o, webhook: undertest.NewWebhook(),
-		results: map[string]undertest.CaseResult{}, confirmed: map[string]*check.Call{},
-	}
+	j := &job{Options: o, webhook: undertest.NewWebhook(), confirmed: map[string]*check.Call{}}
 	j.load = sync.OnceValue(j.read)
 	return j
 }

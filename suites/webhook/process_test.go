@@ -504,6 +504,22 @@ func TestNotFoundWithoutAContainerIsAGap(t *testing.T) {
 	}
 }
 
+func TestRunSkipsACaseWithOnlyNotFound(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "usual", "serves-second", "      volumes:", "      - {name: loader, image: a}\n      volumes:")
+	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
+	const table = `cases:
+- {name: reached, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: tenant}}}
+- {name: skipped, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: skipped}`
+	if err := os.WriteFile(o.Tests[0], []byte(table), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o.Inputs = -1
+	if report := webhook.Run(t, o); report.Verdict != reports.VerdictPartial {
+		t.Errorf("got\n%s", text(report))
+	}
+}
+
 // TestShutdownWithoutAHandler starts the operator through env, so that it does not look like a Go program.
 func TestShutdownWithoutAHandler(t *testing.T) {
 	t.Parallel()

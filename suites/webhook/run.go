@@ -19,7 +19,8 @@ import (
 
 // Run checks a webhook in a Go test and returns the report. The test fails exactly if gatehouse webhook
 // would. It has a subtest for each case, one for each rule, which is skipped if the rule was not checked,
-// and one for the verdict. If -run selects only cases, nothing else runs, and the report is empty.
+// and one for the verdict. If -run selects only cases, nothing else runs, and the report is empty. But
+// if a case fails and the program may change its webhooks, the whole check decides.
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
 	o.Progress = cmp.Or(o.Progress, t.Output())
@@ -54,6 +55,8 @@ type suite struct {
 	once   sync.Once
 	result reports.Report
 	err    error
+	// failedCases have failed their own tests. Others can fail later, if the program changes its webhooks.
+	failedCases []string
 }
 
 // test is a subtest or a spec.
@@ -67,7 +70,9 @@ type test struct {
 func (s *suite) tests(assert func(testing.TB, reports.Report)) (all []test) {
 	verdict := test{"verdict", "", ginkgo.Label(string(reports.LevelFailure)), func(ctx context.Context, t testing.TB) {
 		report := s.finish(ctx, t)
-		failsOwnTest := func(f reports.Finding) bool { return report.Fails(f) && (isRule(f.Rule) || f.Case != "") }
+		failsOwnTest := func(f reports.Finding) bool {
+			return report.Fails(f) && (isRule(f.Rule) || slices.Contains(s.failedCases, f.Case))
+		}
 		report.Findings = slices.DeleteFunc(slices.Clone(report.Findings), failsOwnTest)
 		assert(t, report)
 	}}
@@ -109,12 +114,16 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))
 	}
-	switch result := s.runCase(ctx, c); {
+	if first := s.webhook.RunCase(ctx, c); s.result.Verdict == "" && s.webhook.MayWithdraw(ctx, first) {
+		s.finish(ctx, t)
+	}
+	switch result := withOutput(s.webhook.ResultOf(c.ID)); {
 	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
 		t.Skip("not checked: " + output.Escape(cmp.Or(s.gapOf(c).Reason, result.NotRunReason())))
 	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result):
 		t.Skip("the baseline accepts the failure")
 	case result.Outcome != reports.Pass:
+		s.failedCases = append(s.failedCases, c.ID)
 		t.Error(output.Describe(result))
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -135,6 +137,13 @@ spec:
 			verdict: reports.VerdictFailed, // for the write during a dry run
 			want:    "NOT CHECKED webhook colors.example.com (validating) the program keeps changing the webhook",
 		},
+		"keeps changing it after the cases": {
+			inReview: func(p program, number int32) {
+				p.patch("colors", fmt.Sprintf(`matchConditions: [{name: a, expression: "%d > 0"}]`, number))
+			},
+			verdict: reports.VerdictFailed, // likewise
+			want:    "the program changed its webhooks after the case had run",
+		},
 		"patches the copy of the check": {
 			inReview: func(p program, _ int32) { p.patch(copyOfColors, exempt) },
 			verdict:  reports.VerdictError, want: copyOfColors + ", through which the check reaches the webhook",
@@ -253,4 +262,57 @@ func TestWebhooksWithOneName(t *testing.T) {
 			}
 		})
 	}
+}
+
+// rewriting returns the options for a webhook that writes some fields into its configuration after
+// the cases, in the first review of the sample.
+func rewriting(t *testing.T, cases, before, after string) webhook.Options {
+	p := program{t: t}
+	rewrite := sync.OnceFunc(func() { p.patch("colors", after) })
+	o := project(t, func(c corev1.ConfigMap) {
+		switch c.Name {
+		case "sky":
+			rewrite()
+		case "crash":
+			panic("a bug")
+		}
+	}, map[string]string{"colors.yaml": colors + "  " + before + administrator, "test.yaml": "cases: [" + cases + "]"})
+	newHandler := o.Handler
+	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
+		p.client = kubernetes.NewForConfigOrDie(config)
+		return newHandler(config)
+	}
+	return o
+}
+
+const (
+	redIsDenied = "{name: red, create: red.yaml, expect: denied}"
+	onlyLabeled = "objectSelector: {matchLabels: {a: b}}"
+	allObjects  = "objectSelector: null"
+)
+
+func TestCaseRunsWithTheLastConfiguration(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		cases, before, after string
+		want                 reports.Outcome
+	}{
+		"it is skipped now":     {redIsDenied, allObjects, onlyLabeled, reports.Fail},
+		"it is reached now":     {redIsDenied, onlyLabeled, allObjects, reports.Pass},
+		"another field changes": {redIsDenied, allObjects, "timeoutSeconds: 5", reports.Pass},
+		"its crash stays":       {"{create: red.yaml, merge: {metadata: {name: crash}}}", allObjects, onlyLabeled, reports.Fail},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			report := check(t, rewriting(t, test.cases, test.before, test.after))
+			if report.Cases[0].Outcome != test.want || slices.Contains(gapKeys(report), "gap "+report.Cases[0].Key()) {
+				t.Errorf("want the outcome %s without a gap:\n%s", test.want, text(report))
+			}
+		})
+	}
+}
+
+func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
+	t.Parallel()
+	webhook.Run(t, rewriting(t, redIsDenied, onlyLabeled, allObjects))
 }

@@ -25,6 +25,8 @@ import (
 // of Secrets.
 type Call struct {
 	Webhook *manifests.Webhook
+	// Path is that of the URL at the time of the call.
+	Path string
 	// Review is the body of the request, and Request is its content.
 	Review  []byte
 	Request *admissionv1.AdmissionRequest

@@ -57,6 +57,11 @@ type CaseResult struct {
 	Requests []*check.Result
 	// Explanations has the answers of the webhooks for each step.
 	Explanations []reports.Evidence
+	// Gap says why a pass does not count. It has no reason if it does.
+	Gap reports.Gap
+
+	// writes are those of a case that has passed.
+	writes []expectedWrite
 }
 
 // Last returns the last request. It is empty before the first one.
@@ -67,8 +72,7 @@ func (c CaseResult) Last() *check.Result {
 	return c.Requests[len(c.Requests)-1]
 }
 
-// RunCase runs a case. It does so once: with a second timing, opposite expectations could both pass.
-func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
+func (w *Webhook) runCaseOnce(ctx context.Context, c *format.LoadedCase) CaseResult {
 	notRun := func(reason string) CaseResult {
 		result := runner.Describe(c)
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
@@ -91,7 +95,7 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 		result.Failures[0].Advice = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
 	}
 	if result.Outcome == reports.Pass {
-		w.expectedWrites = append(w.expectedWrites, run.writes...)
+		result.writes = run.writes
 	}
 	for _, r := range result.Requests {
 		w.counts.requests++
@@ -155,7 +159,7 @@ func (w *Webhook) placesFor(ctx context.Context, write expectedWrite) []check.Pl
 // expectedLike implements check.Surroundings.ExpectedLike.
 func (w *Webhook) expectedLike(ctx context.Context, step check.Step) (writes []check.CaseWrite) {
 	resource, user := cmp.Or(w.api.ResourceOf(step.Old), w.api.ResourceOf(step.Body)), cmp.Or(step.User, w.api.user)
-	for _, write := range w.expectedWrites {
+	for _, write := range w.cases.writes() {
 		isSameRequest := write.resource == resource.GroupVersionResource && write.Subresource == step.Subresource &&
 			write.Verb == step.Verb
 		isSameUser := write.User.Username == user.Username &&

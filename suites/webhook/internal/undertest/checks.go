@@ -18,7 +18,7 @@ import (
 func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
 	sendsInputs := w.Program.Endpoint != nil && o.NeedsInputs()
 	summaries, statistics, err := w.checkAsStored(ctx, o, sendsInputs)
-	if gap := w.OnlyNotFound(); gap.Reason != "" {
+	if gap := w.onlyNotFound(); gap.Reason != "" {
 		return withoutNotFound(summaries, gap), statistics, err
 	}
 	if !sendsInputs || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
@@ -35,6 +35,7 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, 
 }
 
 // checkAsStored runs the checks, and once more if the program has changed its webhooks in the meantime.
+// The cases that ran before such a change run again too.
 func (w *Webhook) checkAsStored(
 	ctx context.Context, o check.Options, sendsInputs bool,
 ) (summaries []check.Summary, statistics []string, err error) {
@@ -44,9 +45,12 @@ func (w *Webhook) checkAsStored(
 	}
 	found, err := r.follow(ctx, r.stored.waitUntilComplete) // after the cases
 	for pass := 0; err == nil && (pass == 0 || (pass == 1 && found == rewrite)); pass++ {
+		if err := w.rerunCases(ctx); err != nil {
+			return summaries, statistics, err
+		}
 		first := summaries
 		summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
-		keepCrashes(summaries, first)
+		summaries = withLastingFailures(summaries, first)
 		if err == nil {
 			found, err = r.follow(ctx, r.stored.waitUntilComplete)
 		}
@@ -55,26 +59,29 @@ func (w *Webhook) checkAsStored(
 	if err != nil {
 		return summaries, statistics, err
 	}
-	return summaries, statistics, r.objects.verify(ctx)
+	return summaries, statistics, inOrder(ctx, w.doubtCases, r.objects.verify)
 }
 
-// keepCrashes adds the crashes of the first pass to the summaries of the second one. Its other findings may be those
-// of a configuration that was not complete.
-func keepCrashes(second, first []check.Summary) {
-	for i := range min(len(first), len(second)) {
-		isLost := func(f check.Finding) bool {
-			isOfAddress := f.IsCrash() && (f.Result.Defect == check.NotServed || f.Result.Defect == check.Untrusted)
-			isKnown := slices.ContainsFunc(second[i].Findings, func(g check.Finding) bool { return g.Key == f.Key })
-			return !f.IsCrash() || isOfAddress || isKnown
-		}
-		second[i].Findings = append(second[i].Findings, slices.DeleteFunc(first[i].Findings, isLost)...)
-		second[i].Unconfirmed = append(second[i].Unconfirmed, slices.DeleteFunc(first[i].Unconfirmed, isLost)...)
+// withLastingFailures adds the crashes and the rejected patches of the first pass to the summaries
+// of the second one. Its other findings may be those of a configuration that was not complete.
+func withLastingFailures(second, first []check.Summary) []check.Summary {
+	if second == nil { // it has ended with an error
+		return first
 	}
+	for i := range first {
+		isDropped := func(f check.Finding) bool {
+			isKnown := slices.ContainsFunc(second[i].Findings, func(g check.Finding) bool { return g.Key == f.Key })
+			return f.Result == nil || !hasLastingFailure(f.Result) || isKnown
+		}
+		second[i].Findings = append(second[i].Findings, slices.DeleteFunc(first[i].Findings, isDropped)...)
+		second[i].Unconfirmed = append(second[i].Unconfirmed, slices.DeleteFunc(first[i].Unconfirmed, isDropped)...)
+	}
+	return second
 }
 
-// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
+// onlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
 // run, which may load what it serves. Otherwise, it returns the zero value.
-func (w *Webhook) OnlyNotFound() reports.Gap {
+func (w *Webhook) onlyNotFound() reports.Gap {
 	f, others := w.Registration.forwarder, w.Program.Container.Others
 	if f == nil || !f.hasNotFound.Load() || f.hasOther.Load() || len(others) == 0 {
 		return reports.Gap{}

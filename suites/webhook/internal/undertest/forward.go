@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -49,10 +48,10 @@ type forwarder struct {
 
 // route has what a call needs of a webhook. It is a copy, because the webhook can change during a call.
 type route struct {
-	client    *deploy.Client
-	path      string
-	limit     time.Duration
-	failsOpen bool
+	client      *deploy.Client
+	path, query string
+	limit       time.Duration
+	failsOpen   bool
 }
 
 func newForwarder(authority *certs.Authority, redactor secrets.Redactor) (f *forwarder, err error) {
@@ -193,7 +192,8 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte)
 	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
 	c.Err = errNotReady
 	if to := f.routeTo(h); to.client != nil {
-		c.Answer = to.client.Do(ctx, to.path, body, to.limit)
+		c.Path = to.path
+		c.Answer = to.client.Do(ctx, to.path+to.query, body, to.limit)
 	}
 	if c.Code == http.StatusNotFound {
 		f.hasNotFound.Store(true)
@@ -220,8 +220,10 @@ func (f *forwarder) routeTo(h *manifests.Webhook) route {
 func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
 	routes := map[*manifests.Webhook]route{}
 	for h, client := range clients {
-		path := fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout())
-		routes[h] = route{client: client, path: path, limit: answerLimit(h), failsOpen: !h.FailsClosed()}
+		routes[h] = route{
+			client: client, path: h.Path(), query: "?timeout=" + h.Timeout().String(),
+			limit: answerLimit(h), failsOpen: !h.FailsClosed(),
+		}
 	}
 	f.disconnect()
 	f.locked(func() { f.routes = routes })

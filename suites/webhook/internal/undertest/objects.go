@@ -66,21 +66,30 @@ func (c *checkObjects) create(ctx context.Context, object Object) error {
 func isStoredAs(configuration Object, sent []entry) bool {
 	stored, _ := webhooksIn(configuration, "") // none after an error
 	return slices.EqualFunc(stored, sent, func(h *manifests.Webhook, e entry) bool {
-		e = *e.DeepCopy()
-		e.FailurePolicy = cmp.Or(e.FailurePolicy, new(admissionregistrationv1.Fail))
-		e.MatchPolicy = cmp.Or(e.MatchPolicy, new(admissionregistrationv1.Equivalent))
-		e.TimeoutSeconds = cmp.Or(e.TimeoutSeconds, new(int32(10)))
-		e.NamespaceSelector = cmp.Or(e.NamespaceSelector, &metav1.LabelSelector{})
-		e.ObjectSelector = cmp.Or(e.ObjectSelector, &metav1.LabelSelector{})
-		e.ReinvocationPolicy = cmp.Or(e.ReinvocationPolicy, new(admissionregistrationv1.NeverReinvocationPolicy))
+		e = withDefaults(e)
 		if !h.Mutating {
 			e.ReinvocationPolicy = nil
 		}
-		for i := range e.Rules {
-			e.Rules[i].Scope = cmp.Or(e.Rules[i].Scope, new(admissionregistrationv1.AllScopes))
-		}
 		return equality.Semantic.DeepEqual(h.MutatingWebhook, e)
 	})
+}
+
+// withDefaults returns a copy of a mutating webhook with the defaults of API servers.
+func withDefaults(e entry) entry {
+	e = *e.DeepCopy()
+	e.FailurePolicy = cmp.Or(e.FailurePolicy, new(admissionregistrationv1.Fail))
+	e.MatchPolicy = cmp.Or(e.MatchPolicy, new(admissionregistrationv1.Equivalent))
+	e.TimeoutSeconds = cmp.Or(e.TimeoutSeconds, new(int32(10)))
+	e.NamespaceSelector = cmp.Or(e.NamespaceSelector, &metav1.LabelSelector{})
+	e.ObjectSelector = cmp.Or(e.ObjectSelector, &metav1.LabelSelector{})
+	e.ReinvocationPolicy = cmp.Or(e.ReinvocationPolicy, new(admissionregistrationv1.NeverReinvocationPolicy))
+	for i := range e.Rules {
+		e.Rules[i].Scope = cmp.Or(e.Rules[i].Scope, new(admissionregistrationv1.AllScopes))
+	}
+	if service := e.ClientConfig.Service; service != nil {
+		service.Port = cmp.Or(service.Port, new(int32(443)))
+	}
+	return e
 }
 
 // delete deletes an object of the check.

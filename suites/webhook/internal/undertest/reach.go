@@ -227,7 +227,7 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 			Remedy: "Turn that off with a flag of the program, or accept the gap in a baseline.",
 		}
 	}
-	return w.OnlyNotFound()
+	return w.onlyNotFound()
 }
 
 // listLateWebhooks adds a gap for each webhook that the check has never registered.

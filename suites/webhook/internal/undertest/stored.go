@@ -3,6 +3,8 @@ package undertest
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -49,6 +51,22 @@ const (
 )
 
 func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
+
+// snapshot is equal for equal sets of webhooks, whatever their caBundles are.
+type snapshot [sha256.Size]byte
+
+func snapshotOf(set *manifests.Installation) snapshot {
+	var parts []any
+	for _, h := range set.AllWebhooks() {
+		if h.Origin != manifests.Deleted {
+			e := withDefaults(h.MutatingWebhook)
+			e.ClientConfig.CABundle = nil
+			parts = append(parts, h.Configuration, h.Mutating, e)
+		}
+	}
+	encoded, _ := json.Marshal(parts) // no error for API types
+	return sha256.Sum256(encoded)
+}
 
 // never is the match condition that turns a webhook off.
 func never() condition { return condition{Name: "gatehouse-never", Expression: "false"} }

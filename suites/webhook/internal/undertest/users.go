@@ -64,9 +64,28 @@ func (o *Options) account() Object {
 
 // MayChange reports whether the service account of the program may update or patch an object.
 func (p *Program) MayChange(ctx context.Context, object Object, subresource string) bool {
+	return p.hasAnyVerb(ctx, object, subresource, "update", "patch")
+}
+
+// mayWriteWebhooks reports whether the service account of the program may add, change or delete a webhook.
+func (p *Program) mayWriteWebhooks(ctx context.Context) bool {
+	objects := []Object{newConfiguration("", true), newConfiguration("", false)}
+	for _, h := range p.options.Manifests.AllWebhooks() {
+		object := newConfiguration(h.Configuration, h.Mutating)
+		if h.IsConversion {
+			object["apiVersion"], object["kind"] = "apiextensions.k8s.io/v1", "CustomResourceDefinition"
+		}
+		objects = append(objects, object)
+	}
+	return slices.ContainsFunc(objects, func(object Object) bool {
+		return p.hasAnyVerb(ctx, object, "", "create", "update", "patch", "delete")
+	})
+}
+
+func (p *Program) hasAnyVerb(ctx context.Context, object Object, subresource string, verbs ...string) bool {
 	r := p.api.ResourceOf(object)
 	namespace, _ := get(object, "metadata", "namespace").(string)
-	return slices.ContainsFunc([]string{"update", "patch"}, func(verb string) bool {
+	return slices.ContainsFunc(verbs, func(verb string) bool {
 		isAllowed, err := p.api.allows(ctx, p.options.Manifests.WebhookAccount(), authorizationv1.ResourceAttributes{
 			Verb: verb, Group: r.Group, Resource: r.Resource, Subresource: subresource,
 			Namespace: namespace, Name: nameOf(object),

@@ -57,8 +57,7 @@ type Webhook struct {
 	postponed []manifest.Object
 	// cleanedUp has the paths of the objects that earlier cases have created and removed.
 	cleanedUp []string
-	// expectedWrites are the allowed writes of the cases that have passed.
-	expectedWrites []expectedWrite
+	cases     caseLog
 	// finalizes has the results of addsFinalizer.
 	finalizes map[schema.GroupResource]bool
 	hasVaried bool // Check has run with variations
