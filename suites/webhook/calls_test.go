@@ -361,3 +361,47 @@ func TestCopiesOfARejectedSampleHaveItsName(t *testing.T) {
 	o.Focus = "contract.consistent.load"
 	check(t, o)
 }
+
+// TestBaselineAcceptsOnePlace has two bugs that the same edit shows, each in its own sample.
+func TestBaselineAcceptsOnePlace(t *testing.T) {
+	t.Parallel()
+	baseline := filepath.Join(t.TempDir(), "baseline.yaml")
+	withBugs := func(count int, samples string) webhook.Options {
+		handle := func(_ context.Context, r admission.Request) admission.Response {
+			switch {
+			case bytes.Contains(r.Object.Raw, []byte(`"shape"`)):
+			case bytes.Contains(r.Object.Raw, []byte("blue")):
+				panic("a bug")
+			case bytes.Contains(r.Object.Raw, []byte("green")) && count > 1:
+				panic("a bug")
+			}
+			return admission.Allowed("")
+		}
+		o := answering(t, handle, map[string]string{
+			"gatehouse.yaml": "{manifests: [colors.yaml], samples: [" + samples + "]}",
+			"green.yaml":     "{apiVersion: v1, kind: ConfigMap, metadata: {name: leaf}, data: {color: green, shape: oval}}",
+		}, ", UPDATE", "")
+		o.Handler = func(*rest.Config) (http.Handler, error) { // the HTTP server logs the stack trace
+			return &admission.Webhook{Handler: admission.HandlerFunc(handle), RecoverPanic: new(false)}, nil
+		}
+		o.Focus, o.Baseline, o.Inputs = "contract.answers", baseline, 20
+		return o
+	}
+	write := func(o webhook.Options) {
+		o.WriteBaseline = true
+		check(t, o)
+	}
+	const blueFirst, greenFirst = "blue.yaml, green.yaml", "green.yaml, blue.yaml"
+	write(withBugs(1, blueFirst))
+	for _, samples := range []string{blueFirst, greenFirst} {
+		report := check(t, withBugs(2, samples))
+		want := []string{"contract.answers colors.example.com create v1 ConfigMap -data.shape #2"}
+		if !slices.Equal(keys(report, reports.LevelFailure), want) || !strings.Contains(text(report), "color: green") {
+			t.Errorf("%s: want a failure for the second bug:\n%s", samples, text(report))
+		}
+	}
+	write(withBugs(2, blueFirst))
+	if report := check(t, withBugs(2, greenFirst)); report.Verdict != reports.VerdictPassed {
+		t.Errorf("the new baseline does not accept both:\n%s", text(report))
+	}
+}

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +21,8 @@ import (
 // withOutput returns a case whose transcript shows what the webhook printed when it crashed.
 func withOutput(result undertest.CaseResult) reports.Case {
 	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
-		output := shorten(strings.TrimRight(traces.WithOwnFrames(last.Output), "\n"))
+		output := traces.WithOwnFrames(cmp.Or(last.Broken.Traces.String(), last.Output))
+		output = shorten(strings.TrimRight(output, "\n"))
 		result.Transcript = slices.Clone(result.Transcript)
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
 	}

@@ -166,7 +166,7 @@ func (j *job) addProgramFindings(result *reports.Result) {
 	if trace := strings.TrimSpace(traces.WithOwnFrames(j.webhook.BackgroundTrace())); trace != "" {
 		result.Add(tracesRule(), reports.Finding{
 			Message:  "the program prints the trace of a panic or an exception, even when it receives no review",
-			Evidence: []reports.Evidence{{Title: "output of the program", Text: trace}},
+			Evidence: []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
 		})
 	}
 }

@@ -28,11 +28,11 @@ import (
 
 // This file turns the summaries of the checks into findings and items.
 
-// addFindings adds the confirmed findings of a check, and a warning for each webhook with a crash that did
+// addFindings adds the confirmed findings of a check, and a warning for each place with a crash that did
 // not occur again.
 func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	shown := sets.New[string]()
-	for _, f := range o.Findings {
+	for _, f := range check.Numbered(o.Findings) {
 		// A batch can have a finding for each of thousands of fields. The first one shows the large object.
 		finding := j.newFinding(f)
 		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
@@ -51,15 +51,19 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 			j.confirmed[result.Findings[len(result.Findings)-1].Key] = decidingCall(f)
 		}
 	}
-	crashed := sets.New[*manifests.Webhook]()
+	var crashes []check.Finding
 	for _, f := range o.Unconfirmed {
-		if !f.IsCrash() || crashed.Has(f.Result.Broken.Webhook) {
+		if !f.IsCrash() {
 			continue
 		}
-		crashed.Insert(f.Result.Broken.Webhook)
+		f.Key = f.Result.Broken.Webhook.String() + " unconfirmed" // the next time, it is another request
+		if !slices.ContainsFunc(crashes, func(other check.Finding) bool { return other.Covers(f) }) {
+			crashes = append(crashes, f)
+		}
+	}
+	for _, f := range check.Numbered(crashes) {
 		finding := j.newFinding(f)
 		finding.Level, finding.Cause, finding.Evidence = reports.LevelWarning, "", j.evidenceOf(f)
-		finding.Key = f.Result.Broken.Webhook.String() + " unconfirmed" // the next time, it is another request
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
 	}
@@ -79,9 +83,6 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
 		Level: f.Level, Effect: f.Effect, Cause: f.Mistake(), Field: f.Field, Version: f.Version,
-	}
-	if f.IsCrash() || (f.Operation == nil && f.Result != nil && f.Result.FailsInConversion()) {
-		finding.Cause += " " + traces.PlaceOfCrash(f.Result.Output)
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Change = cmp.Or(adviceFor(*o), f.Change)
@@ -181,7 +182,7 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if f.ShowsCase {
 		add("if that is deliberate, add this case", j.caseFor(f))
 	}
-	add("output of the webhook", traces.WithOwnFrames(r.Output))
+	add("output of the webhook", traces.WithOwnFrames(cmp.Or(f.Traces.String(), r.Output)))
 	if step.Request != "" {
 		evidence = append(evidence, reports.Evidence{Step: &step})
 	}

@@ -1,14 +1,15 @@
 package process
 
 import (
-	"bytes"
+	"cmp"
+	"strings"
 	"sync"
 )
 
-// tailSize is the size of the kept end of a log, in bytes.
-const tailSize = 16 << 10
+// keptSize is the size of the kept end of a log, and tailSize that of the end that people see, in bytes.
+const keptSize, tailSize = 1 << 20, 16 << 10
 
-// Tail is a writer that keeps the last 16 KiB that were written to it. It is safe for concurrent use.
+// Tail is a writer that keeps the last MiB that was written to it. It is safe for concurrent use.
 type Tail struct {
 	mu   sync.Mutex
 	kept []byte
@@ -20,7 +21,7 @@ func (t *Tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.kept, t.size = append(t.kept, p...), t.size+len(p)
-	if extra := len(t.kept) - tailSize; extra > tailSize { // copy only now and then, so that Write stays fast
+	if extra := len(t.kept) - keptSize; extra > keptSize { // copy only now and then, so that Write stays fast
 		t.kept = append(t.kept[:0], t.kept[extra:]...)
 	}
 	return len(p), nil
@@ -34,18 +35,21 @@ func (t *Tail) Follow() func() string {
 	return func() string { return t.since(offset) }
 }
 
-// String returns the kept text, starting with a whole line.
-func (t *Tail) String() string { return t.since(0) }
+// String returns the End of the kept text.
+func (t *Tail) String() string { return End(t.since(0)) }
 
 func (t *Tail) since(offset int) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	end := t.kept[max(0, len(t.kept)-(t.size-offset)):]
-	if extra := len(end) - tailSize; extra > 0 {
-		end = end[extra:]
-		if newline := bytes.IndexByte(end, '\n'); newline >= 0 && newline < len(end)-1 {
-			end = end[newline+1:]
-		}
+	return string(t.kept[max(0, len(t.kept)-(t.size-offset)):])
+}
+
+// End returns the last 16 KiB of a log, starting with a whole line.
+func End(log string) string {
+	if len(log) <= tailSize {
+		return log
 	}
-	return string(end)
+	end := log[len(log)-tailSize:]
+	_, lines, _ := strings.Cut(end, "\n")
+	return strings.Clone(cmp.Or(lines, end)) // so that the rest can be freed
 }

@@ -16,7 +16,7 @@ func TestTail(t *testing.T) {
 		t.Errorf("a short log is %q", log)
 	}
 	line := strings.Repeat("x", 99) + "\n"
-	for range 10 * tailSize / len(line) {
+	for range 10 * keptSize / len(line) {
 		fmt.Fprint(log, line)
 	}
 	fmt.Fprint(log, "last\n")
@@ -26,7 +26,7 @@ func TestTail(t *testing.T) {
 		t.Errorf("the end of a long log has %d bytes, begins with %.20q, ends with %q", len(got), got,
 			got[len(got)-20:])
 	}
-	if len(log.kept) > 3*tailSize {
+	if len(log.kept) > 3*keptSize {
 		t.Errorf("%d bytes are kept", len(log.kept))
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // Call is a call of a webhook. Its fields are for decisions. Its methods are for messages: they redact the values
@@ -37,8 +38,8 @@ type Call struct {
 	Redactor secrets.Redactor
 	// Crash describes the panic or the exception that a framework has turned into a denial, or is "".
 	Crash string
-	// HasTrace means that the program prints the trace of an exception or a panic for this review.
-	HasTrace bool
+	// Traces are the stack traces that the program prints for this review. They are redacted.
+	Traces traces.List
 	// Dropped are the fields that the patch sets, although the kind does not have them.
 	Dropped []edit.Path
 

@@ -24,6 +24,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // Object is a Kubernetes object as decoded JSON.
@@ -45,6 +46,9 @@ type UnderTest interface {
 	// TakeRecord returns the results of all requests since its last call for which MayBeWrong is true. It
 	// leaves out those for which a case has failed.
 	TakeRecord() []*Result
+	// LateTraces waits for the output of the webhook. It returns a new result for each earlier step whose
+	// stack trace came too late for the first one.
+	LateTraces(context.Context) []*Result
 	// Count records that a check has evaluated the result of a step for an input.
 	Count(*Result, Input)
 	// Lacks returns why a check cannot run. The gap has no reason if it can.
@@ -220,6 +224,8 @@ type Finding struct {
 	Level          reports.Level
 	// Result is the request that shows the fault, or nil.
 	Result *Result
+	// Traces are the stack traces that show the bug. The default are those of the failed call of Result.
+	Traces traces.List
 	// Position and Path are the place of the fault in a manifest.
 	Position tree.Position
 	Path     string
@@ -244,12 +250,23 @@ func (f Finding) Mistake() string {
 		return f.Operation.cause()
 	}
 	if f.IsCrash() && f.Result.Defect != Untrusted && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
-		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
+		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code, f.Place())
 	}
 	if f.ShowsCase && f.Result.Denied() {
 		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
 	}
-	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault)
+	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault, f.Place())
+}
+
+// Place returns where in the webhook's code the request of the finding has crashed, or "".
+func (f Finding) Place() string { return f.Traces.Place() }
+
+// Covers reports whether another finding of the same check adds nothing to f: it has the same key,
+// and is not a crash at another place.
+func (f Finding) Covers(other Finding) bool { return f.Key == other.Key && f.hasPlaceOf(other) }
+
+func (f Finding) hasPlaceOf(other Finding) bool {
+	return other.Place() == "" || other.Place() == f.Place()
 }
 
 // IsCrash reports whether the finding is about a request without a valid answer.
@@ -300,6 +317,9 @@ func (p *Pass) report(f Finding) {
 		f.Cause, f.Fault = cmp.Or(f.Cause, r.ID), cmp.Or(f.Fault, r.ID)
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
 			f.Webhook = c.Webhook
+		}
+		if c := r.FailedCall(); c != nil && f.Operation == nil && (c.Webhook == f.Webhook || c.Webhook.IsConversion) {
+			f.Traces = c.Traces
 		}
 	}
 	f.Cause = cmp.Or(f.Cause, f.Path)

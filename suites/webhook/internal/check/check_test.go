@@ -40,8 +40,9 @@ func (f *fake) Lacks(check.Need) reports.Gap            { return f.lacks }
 func (f *fake) Surroundings() check.Surroundings {
 	return check.Surroundings{Managers: func() sets.Set[string] { return sets.New("controller") }}
 }
-func (f *fake) TakeRecord() []*check.Result { return nil }
-func (f *fake) Err() error                  { return f.err }
+func (f *fake) TakeRecord() []*check.Result                { return nil }
+func (f *fake) LateTraces(context.Context) []*check.Result { return nil }
+func (f *fake) Err() error                                 { return f.err }
 
 func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
 	return true

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"time"
@@ -8,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // withoutNested omits the findings with the same mistake and cause as another one whose edit is in the same
@@ -41,6 +41,26 @@ func withoutNested(findings []Finding) []Finding {
 	return groups
 }
 
+// Numbered returns the findings of a check with distinct keys. If crashes at several places share
+// one, the second gets the suffix #2, and so on. They count in the order of the code, which depends
+// neither on the order of the cases nor on added lines.
+func Numbered(findings []Finding) []Finding {
+	sortKey := func(f Finding) string {
+		return numbers.ReplaceAllStringFunc(f.Place(), func(line string) string { return fmt.Sprintf("%9s", line) })
+	}
+	places := map[string][]string{}
+	for _, f := range findings {
+		places[f.Key] = append(places[f.Key], sortKey(f))
+	}
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		if n := slices.Index(slices.Sorted(slices.Values(places[f.Key])), sortKey(f)); n > 0 {
+			findings[i].Key += fmt.Sprintf(" #%d", n+1)
+		}
+	}
+	return findings
+}
+
 // rank orders findings: those for samples, then for removals, then for other edits.
 func rank(f Finding, isRemoval func(Finding) bool) int {
 	switch {
@@ -63,7 +83,7 @@ const (
 // shrinkFirst shrinks the first finding with each mistake that somebody will read.
 func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
-	for i, f := range findings {
+	for i, f := range Numbered(findings) {
 		if r.canShrink(f) && !shrunk.Has(f.Mistake()) && len(shrunk) < maxShrunk {
 			r.progress("shrinking the input of a finding of " + f.Check.ID)
 			shrunk.Insert(f.Mistake())
@@ -93,7 +113,7 @@ func (r *run) shrink(f *Finding) {
 func (r *run) narrow(f Finding) Finding {
 	const maxNeeded = 4 // more are a sign that the finding comes by chance
 	isSame := func(other Finding) bool {
-		return other.Check == f.Check && other.Cause == f.Cause && other.Webhook == f.Webhook
+		return other.Check == f.Check && other.Cause == f.Cause && other.Webhook == f.Webhook && other.hasPlaceOf(f)
 	}
 	for size := len(f.Input.Edits); size > 1 && len(f.Input.Edits) <= maxNeeded*size; {
 		size = (size + 1) / 2
@@ -170,7 +190,7 @@ func (s *shrinker) try(in Input) bool {
 func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	f := s.finding
 	for _, other := range s.rerun(f, in, o).findings {
-		if other.Check == f.Check && other.Cause == f.Cause && other.isLike(f) {
+		if other.Check == f.Check && other.Cause == f.Cause && other.isLike(f) && other.hasPlaceOf(f) {
 			return &other
 		}
 	}
@@ -186,11 +206,11 @@ func (f Finding) isLike(other Finding) bool {
 		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
 }
 
-// isSameFailure is like isLike, but two crashes must not have different traces.
+// isSameFailure is like isLike, but two crashes must not be at different places.
 func (f Finding) isSameFailure(other Finding) bool {
 	if !f.IsCrash() || !other.IsCrash() {
 		return f.isLike(other)
 	}
 	f.Message, other.Message = f.Result.Problem, other.Result.Problem // without the words of their checks
-	return f.isLike(other) && traces.MayBeSame(f.Result.Output, other.Result.Output)
+	return f.isLike(other) && (f.hasPlaceOf(other) || other.hasPlaceOf(f))
 }

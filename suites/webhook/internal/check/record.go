@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // This file accounts for each request that may have a wrong answer, whoever has made it: a check, a control, the
@@ -49,6 +48,14 @@ func failureOf(r *Result) failure {
 	return failure{webhook: r.Patcher().Webhook, lacksSpec: r.Patcher().object()["spec"] == nil}
 }
 
+// showsFailureOf reports whether two results have the same failure, and other has no other place.
+func (r *Result) showsFailureOf(other *Result) bool {
+	return r.MayBeWrong() && failureOf(r) == failureOf(other) &&
+		slices.Contains([]string{"", r.failedTraces().Place()}, other.failedTraces().Place())
+}
+
+func (r *Result) failedTraces() traces.List { return cmp.Or(r.FailedCall(), &Call{}).Traces }
+
 // account has what is needed of the record at the end of a run.
 type account struct {
 	// wrong has the first results with each failure, and excused the calls with each excuse.
@@ -77,7 +84,7 @@ func (a *account) add(r *Result) {
 			a.excused[i].count++
 		}
 	case r.Assessment == Wrong, r.Assessment == OwnRequest:
-		differs := func(other *Result) bool { return failureOf(other) != failureOf(r) }
+		differs := func(other *Result) bool { return !other.showsFailureOf(r) }
 		if alike := slices.DeleteFunc(slices.Clone(a.wrong), differs); len(alike) < maxWrong {
 			a.wrong = append(a.wrong, r)
 		}
@@ -98,6 +105,19 @@ func (r *run) readRecord() {
 	}
 }
 
+// readLateTraces shows the steps with late stack traces to the checks that observe all requests.
+func (r *run) readLateTraces() {
+	p := r.newPass(nil, Input{}, r.newAttempt())
+	for _, late := range r.tested.LateTraces(r.ctx) {
+		if late.Input.Sample == nil {
+			late.Input = p.inputOf(late.Step)
+		}
+		if late.Broken == nil || p.Assess(late) == Wrong {
+			r.replay(late)
+		}
+	}
+}
+
 // closeAccount gives the wrong answers that no finding explains to the checks that observe all requests. It
 // returns findings of CallsRule for the rest.
 func (r *run) closeAccount() Summary {
@@ -106,16 +126,16 @@ func (r *run) closeAccount() Summary {
 	for i := 0; i < len(r.account.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
 		wrong := r.account.wrong[i]
 		confirmed := func(s *Summary) []Finding { return s.Findings }
-		if wrong.Assessment == Wrong && !r.hasFinding(failureOf(wrong), confirmed) {
+		if wrong.Assessment == Wrong && !r.hasFinding(wrong, confirmed) {
 			r.replay(wrong)
 			r.readRecord()
 		}
 	}
-	reported := sets.New[string]()
 	for _, wrong := range r.account.wrong {
 		all := func(s *Summary) []Finding { return slices.Concat(s.Findings, s.Unconfirmed, s.Races) }
-		if f := callWarning(rest.Check, wrong); !r.hasFinding(failureOf(wrong), all) && !reported.Has(f.Key) {
-			reported.Insert(f.Key)
+		f := callWarning(rest.Check, wrong)
+		isReported := slices.ContainsFunc(rest.Findings, func(other Finding) bool { return other.Covers(f) })
+		if !isReported && !r.hasFinding(wrong, all) {
 			rest.Findings = append(rest.Findings, f)
 		}
 	}
@@ -127,9 +147,9 @@ func (r *run) closeAccount() Summary {
 	return rest
 }
 
-// hasFinding reports whether some findings of the checks show a failure.
-func (r *run) hasFinding(failed failure, findingsOf func(*Summary) []Finding) bool {
-	shows := func(f Finding) bool { return f.Result != nil && f.Result.MayBeWrong() && failureOf(f.Result) == failed }
+// hasFinding reports whether some findings of the checks show the failure of a result.
+func (r *run) hasFinding(wrong *Result, findingsOf func(*Summary) []Finding) bool {
+	shows := func(f Finding) bool { return f.Result != nil && f.Result.showsFailureOf(wrong) }
 	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
 		return slices.ContainsFunc(findingsOf(r.summaries[c]), shows)
 	})
@@ -149,7 +169,7 @@ func (r *run) replay(wrong *Result) {
 	p.observe(wrong)
 	p.findings = slices.DeleteFunc(p.findings, func(f Finding) bool { // an earlier replay has found it
 		return slices.ContainsFunc(r.summaries[f.Check].Unconfirmed, func(other Finding) bool {
-			return other.Key == f.Key
+			return other.Covers(f)
 		})
 	})
 	r.keepFindings(wrong.Input, p.attempt)
@@ -170,7 +190,7 @@ func callFinding(c *Check, r *Result, message string) Finding {
 	key := h.String() + " " + string(r.Assessment)
 	return Finding{
 		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
-		Key: key, Fault: key,
+		Key: key, Fault: key, Traces: r.failedTraces(),
 	}
 }
 

@@ -70,10 +70,11 @@ func (p *Pass) sendObserved(step Step) *Result {
 
 // observe shows a result to the checks that observe all requests.
 func (p *Pass) observe(r *Result) {
+	results := append([]*Result{r}, r.otherCrashes()...)
 	for _, c := range p.observers {
 		observer := *p
 		observer.check, observer.used = c, []*Result{r}
-		observer.conclude(c.Observe(&observer, r))
+		observer.conclude(Each(results, func(r *Result) Outcome { return c.Observe(&observer, r) }))
 	}
 }
 

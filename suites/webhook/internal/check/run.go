@@ -66,7 +66,7 @@ type run struct {
 	ctx       context.Context
 	tested    UnderTest
 	summaries map[*Check]*Summary
-	seen      sets.Set[string] // the ids and the keys of confirmed findings
+	seen      map[string][]Finding // the confirmed findings, by their ids and keys
 	// ofSamples has what the unchanged samples have shown in repeated tries, by the id and the key without edits.
 	ofSamples  map[string]tries
 	account    account
@@ -76,7 +76,7 @@ type run struct {
 // Run runs checks. It returns their summaries in the same order, followed by one for CallsRule, and statistics on
 // what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
-	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
+	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: map[string][]Finding{}}
 	r.ofSamples = map[string]tries{}
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
@@ -91,7 +91,9 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	}
 	runOnce(true)
 	r.runInputs()
+	r.readLateTraces() // before a check restarts the process
 	runOnce(false)
+	r.readLateTraces()
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
 		summary.Findings = withoutNested(summary.Findings)
@@ -242,12 +244,14 @@ func (r *run) keepFindings(in Input, a *attempt) {
 // isSeen reports whether a finding is confirmed. An edit is not the cause if the sample has the fault too.
 func (r *run) isSeen(f Finding) bool {
 	repeatsSample := f.Input.Sample == nil && f.Cause == creationID // in a check that runs once
-	if r.seen.Has(f.Check.ID+" "+f.Key) || (repeatsSample && r.isKnownRace(f)) {
+	hasPlace := func(other Finding) bool { return other.hasPlaceOf(f) }
+	if slices.ContainsFunc(r.seen[f.Check.ID+" "+f.Key], hasPlace) || (repeatsSample && r.isKnownRace(f)) {
 		return true
 	}
 	unedited := f.Check.ID + " " + f.KeyFor(nil)
 	t, isTried := r.ofSamples[unedited]
-	return r.seen.Has(unedited) && (!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
+	return slices.ContainsFunc(r.seen[unedited], hasPlace) &&
+		(!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
 }
 
 // confirm runs the checks of new findings again.
@@ -288,12 +292,22 @@ func (r *run) confirm(findings []Finding) {
 		}
 		switch summary := r.summaries[f.Check]; recurrence {
 		case Always, ByChance:
-			summary.Findings = append(summary.Findings, repeated[slices.IndexFunc(repeated, isSame)])
-			r.seen.Insert(f.Check.ID + " " + f.Key)
+			r.addConfirmed(slices.DeleteFunc(slices.Clone(repeated), func(other Finding) bool { return !isSame(other) }))
 		case Unrelated:
 			summary.Races = append(summary.Races, f)
 		default:
 			summary.Unconfirmed = append(summary.Unconfirmed, f)
+		}
+	}
+}
+
+// addConfirmed adds the first of some findings with one key, and those at other places.
+func (r *run) addConfirmed(findings []Finding) {
+	for _, f := range findings {
+		key := f.Check.ID + " " + f.Key
+		if !slices.ContainsFunc(r.seen[key], func(other Finding) bool { return other.Covers(f) }) {
+			r.seen[key] = append(r.seen[key], f)
+			r.summaries[f.Check].Findings = append(r.summaries[f.Check].Findings, f)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -183,6 +184,28 @@ func (r *Result) Rejected() bool {
 // FailsInConversion reports whether an error of the API server may come from the conversion webhook.
 func (r *Result) FailsInConversion() bool {
 	return r.Rejected() && r.Code >= 500 && len(r.Calls) > 0 && r.Calls[len(r.Calls)-1].Webhook.IsConversion
+}
+
+// FailedCall returns the call without a valid response, or the conversion that has failed, or nil.
+func (r *Result) FailedCall() *Call {
+	if r.FailsInConversion() {
+		return r.Calls[len(r.Calls)-1]
+	}
+	return r.Broken
+}
+
+// otherCrashes returns a result for each call that has crashed at another place than Broken. API
+// servers call all validating webhooks, even if one fails.
+func (r *Result) otherCrashes() (others []*Result) {
+	for _, c := range r.Calls {
+		problem := cmp.Or(c.Problem(), c.Crash)
+		if r.Broken != nil && problem != "" && len(c.Traces) > 0 && c.Traces.Place() != r.Broken.Traces.Place() {
+			other := *r
+			other.Broken, other.Problem, other.Defect = c, problem, 0
+			others = append(others, &other)
+		}
+	}
+	return others
 }
 
 // Reason returns the message of the webhook that denied the request, or that of the API server.

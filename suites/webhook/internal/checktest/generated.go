@@ -59,6 +59,8 @@ func (w *withoutServer) Lacks(check.Need) reports.Gap      { return reports.Gap{
 func (w *withoutServer) Err() error                        { return nil }
 func (w *withoutServer) Count(*check.Result, check.Input)  {}
 
+func (w *withoutServer) LateTraces(context.Context) []*check.Result { return nil }
+
 func (w *withoutServer) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
 	return true
 }

@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -35,9 +36,10 @@ type Server struct {
 	IsFixed bool
 	Client  *kubernetes.Clientset
 	Shared  sync.Map
-	// TLS and Stop are those of a process.
-	TLS  *tls.Config
-	Stop func(*http.Server)
+	// Config, TLS and Stop are those of a process.
+	Config *rest.Config
+	TLS    *tls.Config
+	Stop   func(*http.Server)
 }
 
 // Review is a request, and the answer so far.
@@ -79,8 +81,13 @@ func (r *Review) DenyWith(code int32, message string) {
 	r.Response.Allowed, r.Response.Result = false, &metav1.Status{Code: code, Message: message}
 }
 
-// Traceback is what Python prints for an exception.
-const Traceback = "Traceback (most recent call last):\n  File \"webhook.py\", line 1, in decide\nKeyError"
+// Log prints a line as a logger with a queue does: after the response.
+func Log(line string) { time.AfterFunc(80*time.Millisecond, func() { fmt.Println(line) }) }
+
+// LogException logs what Python prints for an exception in a line of the webhook's code.
+func LogException(line int) {
+	Log(fmt.Sprintf("Traceback (most recent call last):\n  File \"webhook.py\", line %d, in decide\nKeyError", line))
+}
 
 // CrashIf ends the request without an answer, unless the webhook is fixed.
 func (r *Review) CrashIf(crashes bool) {
@@ -169,7 +176,7 @@ func Main(m *testing.M, faults []Fault) {
 	Must(err)
 	config.QPS = -1
 	s := &Server{
-		IsFixed: os.Getenv("FIXED") == "true", Client: kubernetes.NewForConfigOrDie(config),
+		IsFixed: os.Getenv("FIXED") == "true", Client: kubernetes.NewForConfigOrDie(config), Config: config,
 		TLS:  &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return LoadCertificate() }},
 		Stop: func(server *http.Server) { _ = server.Shutdown(context.Background()) },
 	}

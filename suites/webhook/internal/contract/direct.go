@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -249,7 +250,7 @@ func sameUnderLoad(p *pass) check.Outcome {
 			}
 			if problem != "" {
 				return failedCall(p, r, c, directStep{"concurrent", "concurrent reviews"},
-					"with 64 concurrent reviews, "+problem, output())
+					"with 64 concurrent reviews, "+problem, traces.Excerpt(output()))
 			}
 		}
 		return outcome

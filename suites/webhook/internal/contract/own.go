@@ -6,6 +6,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -47,7 +48,7 @@ func answersOwnRequests(p *pass) check.Outcome {
 	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
 	if ending := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
-			Result: &check.Result{Step: step, Output: output()}, Cause: "stored " + p.Sample.String(),
+			Result: &check.Result{Step: step, Output: traces.Excerpt(output())}, Cause: "stored " + p.Sample.String(),
 			Position: p.Sample.Position, Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect: "The process ends again after each restart, so the webhook answers no review.",
 			Change: "Correct the controller, or deny the object.",

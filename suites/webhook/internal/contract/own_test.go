@@ -1,7 +1,6 @@
 package contract_test
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"time"
@@ -28,8 +27,7 @@ func ownRequestFaults() []Fault {
 			Key: "validate.example.com update widgets", Want: "an exception: KeyError", Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if isReconciling(r) && !r.IsFixed {
-					fmt.Println(Traceback)
-					time.Sleep(100 * time.Millisecond) // so that the output comes before the answer
+					LogException(1)
 					r.DenyWith(http.StatusInternalServerError, "KeyError")
 				}
 			}},

@@ -91,11 +91,11 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 	}
 	return check.Join(check.Passed(r), check.Each(r.Calls, func(c *check.Call) check.Outcome {
 		isUnexpected := r.Allowed() || (c.Denies() && p.OnlyOmits() && p.Sample != nil && p.Sample.IsVaried())
-		if !c.HasTrace || !isUnexpected {
+		if len(c.Traces) == 0 || !isUnexpected {
 			return check.Join()
 		}
 		return check.Failed(check.Finding{
-			Result: r, Webhook: c.Webhook, Fault: c.Webhook.String(), IsCertain: true,
+			Result: r, Webhook: c.Webhook, Traces: c.Traces, Fault: c.Webhook.String(), IsCertain: true,
 			Message: "the webhook answers, but prints the trace of an exception for the request",
 		})
 	}))

@@ -3,11 +3,9 @@ package properties_test
 import (
 	"bytes"
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -86,7 +84,24 @@ func nearlyExcusedFaults() []Fault {
 			Validate: func(r *Review) {
 				if r.Operation == "CREATE" && r.Get("spec", "size") == nil {
 					r.DenyWith(http.StatusInternalServerError, "no size")
-					fmt.Println(map[bool]string{false: Traceback, true: `{"stacktrace": "main.decide\n\t/src/main.go:1"}`}[r.IsFixed])
+					if r.IsFixed {
+						Log(`{"stacktrace": "main.decide\n\t/src/main.go:1"}`)
+					} else {
+						LogException(1)
+					}
+				}
+			}},
+		{Rule: "answers", Name: "has one message for an exception and for deliberate denials", Inputs: 5,
+			Edit: "-spec.size",
+			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: internal error",
+			Serve: func(*Server) {},
+			Validate: func(r *Review) {
+				crashes := r.Operation == "CREATE" && r.Get("spec", "color") != nil && r.Get("spec", "size") == nil
+				if crashes || r.UserInfo.Username == check.PlainUser {
+					r.DenyWith(http.StatusInternalServerError, "internal error")
+				}
+				if crashes && !r.IsFixed {
+					LogException(1)
 				}
 			}},
 		{Rule: "answers", Name: "has an exception with the text of a case, or denies that case with one",
@@ -98,7 +113,7 @@ func nearlyExcusedFaults() []Fault {
 				r.DenyIf(r.Get("spec", "color") == "red", "wrong color")
 				if (r.Operation == "CREATE" && r.Get("spec", "color") == nil) || (r.IsFixed && !r.Response.Allowed) {
 					r.DenyWith(http.StatusInternalServerError, "no color")
-					fmt.Println(Traceback)
+					LogException(1)
 				}
 			}},
 		{Rule: "valid-result", Name: "copies a value that only its field allows, or that the validator denies",
@@ -241,9 +256,11 @@ func nearlyExcusedFaults() []Fault {
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative")
 				isSmall := r.Operation == "CREATE" && r.Get("spec", "color") != nil
-				if (isSmall && r.Get("spec", "size") == nil && !r.IsFixed) || !r.Response.Allowed {
-					fmt.Println(Traceback)
-					time.Sleep(10 * time.Millisecond) // so that the output comes before the answer
+				if isSmall && r.Get("spec", "size") == nil && !r.IsFixed {
+					LogException(1)
+				}
+				if !r.Response.Allowed {
+					LogException(2)
 				}
 			}},
 	}

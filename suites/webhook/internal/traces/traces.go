@@ -2,12 +2,16 @@
 package traces
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
 // frame matches a frame in a stack trace of Go, Python, Node.js or Java.
@@ -55,17 +59,27 @@ func WithOwnFrames(output string) string {
 // lineInFrame matches the file and the line in a frame.
 var lineInFrame = regexp.MustCompile(`\w+\.\w+(:|", line )\d+`)
 
-// PlaceOfCrash returns the innermost line of the webhook's own code in its output, or "".
-func PlaceOfCrash(output string) string {
-	frames := slices.DeleteFunc(frame.FindAllString(WithOwnFrames(output), -1), libraryFrame.MatchString)
-	if len(frames) == 0 {
-		return ""
+// panicFrame matches the frame of Go's panic function. Those before it belong to the code that recovers.
+var panicFrame = regexp.MustCompile(`^(panic\(|runtime\.gopanic\b)`)
+
+// placeIn returns the innermost line of the webhook's own code in some frames, or "".
+func placeIn(text string) string {
+	frames := frame.FindAllString(text, -1)
+	if !isPython(text) { // which has the innermost frame last
+		slices.Reverse(frames)
 	}
-	if last := frames[len(frames)-1]; strings.Contains(last, `File "`) { // Python has the opposite order
-		return lineInFrame.FindString(last)
+	if i := slices.IndexFunc(frames, panicFrame.MatchString); i >= 0 {
+		frames = frames[:i]
 	}
-	return lineInFrame.FindString(frames[0])
+	for _, found := range slices.Backward(frames) {
+		if !libraryFrame.MatchString(found) {
+			return lineInFrame.FindString(found)
+		}
+	}
+	return ""
 }
+
+func isPython(frames string) bool { return strings.Contains(frames, `File "`) }
 
 // goPanic matches what only the trace of a panic has. Loggers also print the stack of a plain error.
 var goPanic = regexp.MustCompile(`(?m)^(panic\(|runtime\.gopanic\b|panic: )|http2?: panic serving `)
@@ -78,62 +92,131 @@ var exception = regexp.MustCompile(`(?m)Traceback \(most recent call last\):` + 
 // loggedStack matches the field in which a structured logger says from where it was called.
 var loggedStack = regexp.MustCompile(`\bstacktrace"?[:=] ?"(\\.|[^"\\])*"`)
 
+// crashWords has a word of each text that goPanic or exception matches. These are slow for a long log.
+var crashWords = []string{"panic", "Traceback", "  at ", "\n at ", "\tat ", `\tat `, ".rb:", "Stack trace"}
+
 // HasCrash reports whether some output has the trace of an exception or a panic.
 func HasCrash(output string) bool {
+	hasWord := func(word string) bool { return strings.Contains(output, word) }
+	if !slices.ContainsFunc(crashWords, hasWord) {
+		return false
+	}
 	inLines := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `"`, "\n").Replace // structured logs have it in a string
 	return goPanic.MatchString(inLines(output)) || exception.MatchString(inLines(loggedStack.ReplaceAllString(output, "")))
 }
 
-// Trace is the trace of one exception or panic.
+// Trace is the stack trace of one exception or panic.
 type Trace struct {
-	// Text has the frames, and the lines around them.
-	Text string
-	// places has the files and the lines of the frames.
-	places string
+	// text has the message and the frames.
+	text string
+	// lines has the files and the lines of all frames, and place that of the crash.
+	lines, place string
 }
+
+func newTrace(text, frames string) Trace {
+	lines := strings.Join(lineInFrame.FindAllString(frames, -1), " ")
+	return Trace{text: strings.Clone(text), lines: lines + " ", place: strings.Clone(cmp.Or(placeIn(frames), lines))}
+}
+
+// List has distinct stack traces.
+type List []Trace
 
 // stack matches the frames of one trace.
 var stack = regexp.MustCompile(`(?:` + frame.String() + `)+`)
 
-// Find returns the traces of exceptions and panics in some output. It finds one exactly if HasCrash is true.
-func Find(output string) (found []Trace) {
+// Find returns the stack traces of exceptions and panics in some output. It finds one exactly if
+// HasCrash is true.
+func Find(output string) (found List) {
 	if !HasCrash(output) {
 		return nil
 	}
-	add := func(text, frames string) {
-		found = append(found, Trace{text, strings.Join(lineInFrame.FindAllString(frames, -1), " ") + " "})
-	}
 	text, end := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\"`, `"`).Replace(output), 0
 	for _, at := range stack.FindAllStringIndex(text, -1) {
-		if HasCrash(text[end:at[1]]) {
-			frames, message := text[at[0]:at[1]], ""
-			if strings.Contains(frames, `File "`) { // Python has it after the frames
-				message, _, _ = strings.Cut(text[at[1]:], "\n")
-			}
-			add(text[end:at[1]]+message, frames)
+		before, frames, after := text[min(end, at[0]):at[0]], text[at[0]:at[1]], ""
+		if isPython(frames) {
+			after, _, _ = strings.Cut(text[at[1]:], "\n")
 		}
-		end = at[1]
+		if HasCrash(before + frames) {
+			found = found.With(newTrace(messageIn(before)+frames+after, frames))
+		}
+		end = at[1] + len(after)
 	}
-	for line := range strings.Lines(text[end:]) { // the frames of other languages
-		if HasCrash(line) {
-			add(line, line)
+	lines := append(strings.SplitAfter(text[end:], "\n"), "")
+	for i, line := range lines { // the frames of other languages
+		switch {
+		case !HasCrash(line):
+		case HasCrash(lines[i+1]):
+			found = found.With(newTrace(line, line))
+		default: // Rust has the message in the next line
+			found = found.With(newTrace(line+lines[i+1], line))
 		}
 	}
 	if found == nil {
-		add(text, text)
+		return List{newTrace(process.End(text), text)}
 	}
 	return found
 }
 
-// IsAmong reports whether one of some traces has the frames of t, which may be incomplete.
-func (t Trace) IsAmong(all []Trace) bool {
-	return slices.ContainsFunc(all, func(other Trace) bool { return strings.Contains(other.places, t.places) })
+// messageIn returns the lines before some frames that belong to their stack trace.
+func messageIn(before string) string {
+	const usualLines = 3
+	lines := slices.Collect(strings.Lines(process.End(before)))
+	for i, line := range slices.Backward(lines) {
+		if HasCrash(line) {
+			return strings.Join(lines[i:], "")
+		}
+	}
+	return strings.Join(lines[max(len(lines)-usualLines, 0):], "")
 }
 
-// MayBeSame reports whether two outputs can be those of the same crash. Each may lack its trace, or a part of it.
-func MayBeSame(first, second string) bool {
-	a, b := Find(first), Find(second)
-	return len(a) == 0 || len(b) == 0 ||
-		slices.ContainsFunc(a, func(t Trace) bool { return t.IsAmong(b) }) ||
-		slices.ContainsFunc(b, func(t Trace) bool { return t.IsAmong(a) })
+// Has reports whether a stack trace in the list has the frames of t, which may be incomplete.
+func (l List) Has(t Trace) bool {
+	return slices.ContainsFunc(l, func(other Trace) bool { return strings.Contains(other.lines, t.lines) })
+}
+
+// With returns a copy of the list with more stack traces. It has at most 1,000.
+func (l List) With(added ...Trace) List {
+	const maxTraces = 1000
+	for _, t := range added {
+		if len(l) < maxTraces && !l.Has(t) {
+			l = append(slices.Clip(l), t)
+		}
+	}
+	return l
+}
+
+// Except returns the stack traces that another list lacks.
+func (l List) Except(other List) List { return slices.DeleteFunc(slices.Clone(l), other.Has) }
+
+// Among returns the stack traces that another list has too.
+func (l List) Among(other List) List {
+	return slices.DeleteFunc(slices.Clone(l), func(t Trace) bool { return !other.Has(t) })
+}
+
+// String returns the stack traces as they were printed.
+func (l List) String() string {
+	var texts []string
+	for _, t := range l {
+		texts = append(texts, strings.Trim(t.text, "\n"))
+	}
+	return strings.Join(texts, "\n")
+}
+
+// Place says where the stack traces come from: the innermost line of the webhook's own code in
+// each, or all lines if it has no such frame. It is "" for an empty list.
+func (l List) Place() string {
+	places := sets.New[string]()
+	for _, t := range l {
+		places.Insert(t.place)
+	}
+	return strings.Join(sets.List(places.Delete("")), ", ")
+}
+
+// Excerpt returns some output if it is short, and else its stack traces or its end.
+func Excerpt(output string) string {
+	end := process.End(output)
+	if len(end) == len(output) {
+		return output
+	}
+	return cmp.Or(process.End(Find(output).String()), end)
 }

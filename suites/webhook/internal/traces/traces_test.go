@@ -1,6 +1,9 @@
 package traces
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestWithOwnFrames(t *testing.T) {
 	const (
@@ -44,6 +47,27 @@ func TestHasCrash(t *testing.T) {
 	} {
 		if got := HasCrash(output); got != want {
 			t.Errorf("got %t for %q", got, output)
+		}
+	}
+}
+
+func TestFind(t *testing.T) {
+	const (
+		python    = "Traceback (most recent call last):\n  File \"a.py\", line 9\n  File \"a.py\", line 2\nKeyError"
+		recovered = "goroutine 7 [running]:\nmain.recover()\n\t/a/serve.go:5\npanic({})\n\t/go/src/runtime/panic.go:1\n"
+	)
+	noise := strings.Repeat("reconciled\n", 5000)
+	for trace, place := range map[string]string{
+		python: `a.py", line 2`,
+		recovered + "main.decide()\n\t/a/hook.go:12":           "hook.go:12",
+		"panic: a\n\nlib.Decide()\n\t/mod/lib@v1/lib.go:3":     "lib.go:3",
+		"TypeError: a\n    at f (/a.js:3:1)\n    at /a.js:8:1": "a.js:3",
+		"thread 'main' panicked at src/main.rs:12:3:\nno size": "main.rs:12",
+	} {
+		output := noise + trace + "\n" + noise
+		found := Find(output)
+		if got := Excerpt(output); found.Place() != place || !strings.HasSuffix(got, trace) || len(got) > 200 {
+			t.Errorf("got the place %q and the excerpt %.300q, want %q and %q", found.Place(), got, place, trace)
 		}
 	}
 }

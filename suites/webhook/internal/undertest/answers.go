@@ -164,92 +164,62 @@ func (d denial) crash() string {
 	return ""
 }
 
-// denialIn returns the facts about a call, except hasTrace. For an answer that is not a denial, the status is empty.
-func (e *expectedDenials) denialIn(c *check.Call) denial {
-	if !c.Denies() {
-		return denial{}
+// setCrash sets Crash in a call whose denial is not deliberate, by the stack traces that it has so far.
+func (e *expectedDenials) setCrash(c *check.Call) {
+	if c.Denies() {
+		c.Crash = denial{Status: c.Status(), isExpected: e.asksFor(c), hasTrace: len(c.Traces) > 0}.crash()
 	}
-	return denial{Status: c.Status(), isExpected: e.asksFor(c)}
 }
 
-// findCrashes sets Crash and HasTrace in the calls of a request. output returns what the program has printed since.
-func (s *sender) findCrashes(ctx context.Context, r *check.Result, output func() string) {
+// needsTrace reports whether a stack trace would say something about a call.
+func (e *expectedDenials) needsTrace(c *check.Call) bool {
+	isExpected := c.Denies() && e.asksFor(c)
+	return hasConnected(c) && c.Code != http.StatusNotFound && !isExpected
+}
+
+// needingTraces returns the calls of a request for which needsTrace is true.
+func (e *expectedDenials) needingTraces(r *check.Result) []*check.Call {
+	return slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return !e.needsTrace(c) })
+}
+
+// findCrashes sets Crash and Traces in the calls of a request. output returns what the program has
+// printed since it began.
+func (s *sender) findCrashes(ctx context.Context, r *check.Result, output func() string, p patience) {
 	for _, c := range r.Calls {
 		s.expected.notice(c)
-		d := s.expected.denialIn(c)
-		if !c.Webhook.IsConversion && c.Problem() == "" && !d.isExpected && d.crash() == "" {
-			c.HasTrace = s.causesTrace(ctx, c, output)
+		s.expected.setCrash(c)
+		if c.Err != nil && !s.program.isProcess() { // the server of a Handler logs only its panics, and does so at once
+			c.Traces = traces.Find(output())
 		}
-		d.hasTrace = c.HasTrace
-		c.Crash = d.crash()
 	}
-}
-
-// causesTrace reports whether the program prints a trace for the review of a call, each time and also alone.
-func (s *sender) causesTrace(ctx context.Context, c *check.Call, output func() string) bool {
-	// It is worth a wait for the output only if the answer itself is suspicious.
-	if !s.hasTrace(ctx, output()) && !(c.HasServerError() && s.printsTrace(ctx, output)) {
-		return false
-	}
-	alone := func() bool { return s.printsTraceAlone(ctx, c) }
-	return check.Repetitions{}.Repeat(check.Effort{Never: 1, Always: 2}, alone) == check.Always
-}
-
-// printsTrace reports whether the output has the trace of an exception or a panic. It may come after the answer.
-func (s *sender) printsTrace(ctx context.Context, output func() string) bool {
 	if !s.program.isProcess() {
-		return false
+		return
 	}
-	return s.waits.Until(ctx, s.waits.Interval, func() bool { return s.hasTrace(ctx, output()) })
+	s.tracer.findAll(ctx, r, s.expected.needingTraces(r), output, p)
+	for _, c := range r.Calls {
+		s.expected.setCrash(c)
+	}
 }
 
-// background knows the traces that the program prints while it gets no review, such as the panics of a controller.
-type background struct {
-	// traces are those that were seen both with and without a review.
-	traces []traces.Trace
-	// tried are those for which Gatehouse has paused the reviews.
-	tried []traces.Trace
+// findLateTraces implements check.UnderTest.LateTraces.
+func (s *sender) findLateTraces(ctx context.Context) (results []*check.Result) {
+	for _, c := range s.late.find(ctx) {
+		r := *c.result
+		r.Assessment = ""
+		s.expected.setCrash(c.Call)
+		s.classify(&r)
+		s.registration.forwarder.record.add(&r)
+		results = append(results, &r)
+	}
+	return results
 }
 
-// hasTrace reports whether some output has a trace that the program does not also print without a review.
-func (s *sender) hasTrace(ctx context.Context, output string) bool {
-	const maxPauses = 20
-	b := &s.background
-	return slices.ContainsFunc(traces.Find(output), func(t traces.Trace) bool {
-		if !t.IsAmong(b.traces) && !t.IsAmong(b.tried) && len(b.tried) < maxPauses {
-			b.tried = append(b.tried, t)
-			if unprompted := traces.Find(s.outputWithoutReviews(ctx)); t.IsAmong(unprompted) {
-				b.traces = append(b.traces, unprompted...)
-				s.registration.forwarder.own.background.Store(new(b.traces))
-			}
-		}
-		return !t.IsAmong(b.traces)
-	})
-}
-
-// outputWithoutReviews returns what the program prints in a pause, in which its own requests skip its webhooks.
-func (s *sender) outputWithoutReviews(ctx context.Context) string {
-	defer s.registration.forwarder.pause()()
-	s.waits.Sleep(ctx, 2*s.waits.Reaction) // for the rest of the earlier traces
-	output := s.program.Follow()
-	s.waits.Sleep(ctx, s.waits.Idle)
-	return output()
-}
-
-// BackgroundTrace returns a trace that the program has printed both with and without a review, or "".
+// BackgroundTrace returns the stack traces that the program has printed without a review, or "".
 func (w *Webhook) BackgroundTrace() string {
-	if w.sender == nil || len(w.sender.background.traces) == 0 {
+	if w.sender == nil {
 		return ""
 	}
-	return w.sender.background.traces[0].Text
-}
-
-// printsTraceAlone sends a review again, because another webhook or a controller may have printed the trace.
-func (s *sender) printsTraceAlone(ctx context.Context, c *check.Call) bool {
-	s.waits.Sleep(ctx, s.waits.Interval) // for the rest of the earlier trace
-	output := s.program.Follow()
-	second := s.registration.Post(ctx, c, c.Review)
-	return second.Status().Code == c.Status().Code && s.printsTrace(ctx, output)
+	return w.sender.tracer.known.background().String()
 }
 
 // findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields exist, so a field must

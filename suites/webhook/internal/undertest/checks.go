@@ -70,7 +70,7 @@ func withLastingFailures(second, first []check.Summary) []check.Summary {
 	}
 	for i := range first {
 		isDropped := func(f check.Finding) bool {
-			isKnown := slices.ContainsFunc(second[i].Findings, func(g check.Finding) bool { return g.Key == f.Key })
+			isKnown := slices.ContainsFunc(second[i].Findings, func(g check.Finding) bool { return g.Covers(f) })
 			return f.Result == nil || !hasLastingFailure(f.Result) || isKnown
 		}
 		second[i].Findings = append(second[i].Findings, slices.DeleteFunc(first[i].Findings, isDropped)...)
@@ -257,6 +257,14 @@ func (w *Webhook) TakeRecord() []*check.Result {
 		return nil
 	}
 	return w.Registration.forwarder.record.take()
+}
+
+// LateTraces implements check.UnderTest.
+func (w *Webhook) LateTraces(ctx context.Context) []*check.Result {
+	if w.Program.lacksServer().Reason != "" {
+		return nil
+	}
+	return w.sender.findLateTraces(ctx)
 }
 
 // Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.

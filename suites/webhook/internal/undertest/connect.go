@@ -32,7 +32,7 @@ func (r *Registration) connect(ctx context.Context) (err error) {
 		return err
 	}
 	r.forwarder.connect(clients)
-	r.forwarder.own.connect(r.program.Endpoint)
+	r.forwarder.endpoint.Store(r.program.Endpoint)
 	if r.program.Endpoint.RequiresClientCertificate(ctx) {
 		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
 			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")

@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -37,6 +38,8 @@ type forwarder struct {
 	record      record
 	own         ownRequests
 	conversions heldConversions
+	// endpoint is the server of the program, which a restart replaces.
+	endpoint atomic.Pointer[deploy.Endpoint]
 	// hasNotFound means that the program has answered a review with 404, and hasOther that it has used another code.
 	hasNotFound, hasOther atomic.Bool
 
@@ -137,7 +140,7 @@ func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
 		}
 		var c *check.Call
 		if step == nil {
-			result := f.own.observe(r.Context(), call)
+			result := f.own.observe(r.Context(), f.follow(), call)
 			c = result.Calls[0]
 			f.record.add(result)
 		} else {
@@ -205,6 +208,22 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte)
 		c.Response = *answer.Response
 	}
 	return c
+}
+
+// resend sends the review of a call again. It records a failure that the call itself did not have.
+func (f *forwarder) resend(ctx context.Context, first *check.Call) *check.Call {
+	c := f.call(ctx, first.Webhook, first.Review)
+	c.Request = first.Request
+	if c.Problem() != "" && first.Problem() == "" && hasConnected(c) && ctx.Err() == nil {
+		f.record.add(&check.Result{Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps})
+	}
+	return c
+}
+
+// follow is like Program.Follow, but is safe for use during a restart.
+func (f *forwarder) follow() func() string {
+	output := cmp.Or(f.endpoint.Load(), &deploy.Endpoint{}).Follow()
+	return func() string { return f.redactor.Text(output()) }
 }
 
 // isCalling reports whether an admission webhook is working on a review.

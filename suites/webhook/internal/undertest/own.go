@@ -15,10 +15,8 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
-	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
@@ -26,12 +24,11 @@ import (
 // It is safe for concurrent use.
 type ownRequests struct {
 	username string // of the program
-	waits    Waits
 	expected *expectedDenials
+	tracer   *tracer // nil unless the program is a process
 
-	endpoint atomic.Pointer[deploy.Endpoint]
-	// background has the traces that the program also prints without a review.
-	background atomic.Pointer[[]traces.Trace]
+	// These count the searches for stack traces, each of which delays a result.
+	searchesBegun, searchesEnded atomic.Int64
 	// disturbances counts the checks and the restarts that disturb the webhook now.
 	disturbances atomic.Int32
 
@@ -40,11 +37,10 @@ type ownRequests struct {
 	failed *[]*check.Result
 }
 
-func (o *ownRequests) connect(endpoint *deploy.Endpoint) { o.endpoint.Store(endpoint) }
-
-// observe makes a call, and returns its result with an assessment.
-func (o *ownRequests) observe(ctx context.Context, call func() *check.Call) *check.Result {
-	wasDisturbed, output := o.disturbances.Load() > 0, cmp.Or(o.endpoint.Load(), &deploy.Endpoint{}).Follow()
+// observe makes a call, and returns its result with an assessment. output returns what the
+// program prints from now on.
+func (o *ownRequests) observe(ctx context.Context, output func() string, call func() *check.Call) *check.Result {
+	wasDisturbed := o.disturbances.Load() > 0
 	c := call()
 	r := &check.Result{Calls: []*check.Call{c}, Problem: c.Problem(), Assessment: check.OwnRequest}
 	switch {
@@ -55,14 +51,18 @@ func (o *ownRequests) observe(ctx context.Context, call func() *check.Call) *che
 	case wasDisturbed || o.disturbances.Load() > 0:
 		r.Assessment = check.Disturbed
 	}
-	if r.Assessment == check.OwnRequest && (r.Problem != "" || c.HasServerError()) {
-		o.waits.Sleep(ctx, o.waits.Interval) // the output may come after the answer
+	o.expected.setCrash(c)
+	if o.tracer != nil && r.Assessment == check.OwnRequest && isSuspicious(r, c) && o.expected.needsTrace(c) {
+		o.searchesBegun.Add(1)
+		defer o.searchesEnded.Add(1)
+		p := learnedPatience
+		if o.isCollecting() {
+			p = fullPatience
+		}
+		c.Traces = o.tracer.attribute(ctx, c, o.tracer.await(ctx, c, output, p), p)
+		o.expected.setCrash(c)
 	}
-	if c.HasServerError() {
-		d := o.expected.denialIn(c)
-		d.hasTrace = o.hasNewTrace(output())
-		r.Problem = d.crash()
-	}
+	r.Problem = cmp.Or(r.Problem, c.Crash)
 	switch {
 	case r.Problem != "":
 		r.Broken = c
@@ -72,15 +72,10 @@ func (o *ownRequests) observe(ctx context.Context, call func() *check.Call) *che
 		return r
 	}
 	if r.Assessment == check.OwnRequest {
-		r.Step, r.Output = ownStep(c.Request), c.Redactor.Text(output())
+		r.Step, r.Output = ownStep(c.Request), traces.Excerpt(output())
 		o.add(r)
 	}
 	return r
-}
-
-func (o *ownRequests) hasNewTrace(output string) bool {
-	known := ptr.Deref(o.background.Load(), nil)
-	return slices.ContainsFunc(traces.Find(output), func(t traces.Trace) bool { return !t.IsAmong(known) })
 }
 
 // hasConnected reports whether the review of a call has reached the program.
@@ -112,6 +107,12 @@ func (o *ownRequests) add(r *check.Result) {
 	}
 }
 
+func (o *ownRequests) isCollecting() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.failed != nil
+}
+
 func (o *ownRequests) collectIn(failed *[]*check.Result) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -132,11 +133,16 @@ func (r *Registration) Pause() (resume func()) { return r.forwarder.pause() }
 func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []*check.Result {
 	var before, after []*check.Result
 	own := &w.Registration.forwarder.own
+	awaitTraces := func() {
+		begun := own.searchesBegun.Load()
+		w.Waits.Until(ctx, w.Waits.Answer, func() bool { return own.searchesEnded.Load() >= begun })
+	}
 	own.collectIn(&before)
 	object := create().Object
 	if object != nil {
 		w.Waits.Sleep(ctx, w.Waits.Caches)
 		w.Program.WaitUntilIdle(ctx)
+		awaitTraces()
 		own.collectIn(&after)
 		w.api.prepare(ctx, http.MethodDelete, objectPath(w.api.ResourceOf(object), object), deleteNow())
 		w.Waits.Until(ctx, w.Waits.Idle, func() bool {
@@ -144,6 +150,7 @@ func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []
 			return err != nil
 		})
 	}
+	awaitTraces()
 	own.collectIn(nil)
 	failed := slices.Concat(before, slices.DeleteFunc(after, (*check.Result).Denied))
 	return slices.DeleteFunc(failed, func(r *check.Result) bool {

@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -34,7 +35,8 @@ type sender struct {
 
 	crashes    crashes
 	expected   *expectedDenials
-	background background
+	tracer     *tracer
+	late       *lateTraces
 	reconnects int
 }
 
@@ -119,12 +121,25 @@ func (s *sender) prepare(ctx context.Context, step check.Step) {
 
 // exchange sends a request, fills in its result, and adds that to the record.
 func (s *sender) exchange(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
-	defer s.registration.forwarder.record.add(r)
-	return s.exchangeForCase(ctx, r, request)
+	p := learnedPatience
+	if r.AwaitsInformers {
+		p = fullPatience
+	}
+	output := s.program.Follow()
+	response := s.roundTrip(ctx, r, request, p)
+	s.registration.forwarder.record.add(r)
+	if s.program.isProcess() {
+		s.late.add(r, s.expected.needingTraces(r), output)
+	}
+	return response
 }
 
 // exchangeForCase is like exchange, but leaves the result to a case, which fails for a wrong answer.
 func (s *sender) exchangeForCase(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+	return s.roundTrip(ctx, r, request, fullPatience)
+}
+
+func (s *sender) roundTrip(ctx context.Context, r *check.Result, request *client.Request, p patience) *client.Response {
 	output, requests := s.program.Follow(), s.program.Proxy.Follow()
 	stop := s.registration.forwarder.collect(r, *request.User)
 	answer := s.api.client.Send(ctx, request)
@@ -132,7 +147,7 @@ func (s *sender) exchangeForCase(ctx context.Context, r *check.Result, request *
 	r.APIRequests = requests()
 	sortValidating(r.Calls)
 	s.fill(r, request.Line(), answer)
-	s.findCrashes(ctx, r, output)
+	s.findCrashes(ctx, r, output, p)
 	s.classify(r)
 	s.findDropped(r)
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
@@ -144,7 +159,7 @@ func (s *sender) exchangeForCase(ctx context.Context, r *check.Result, request *
 			r.Problem, r.Defect = ending, check.EndsProcess
 		}
 	}
-	r.Output = output()
+	r.Output = process.End(output())
 	if r.Defect == check.EndsProcess {
 		r.Broken = s.findCulprit(ctx, r)
 	}

@@ -17,6 +17,8 @@ type Waits struct {
 	Interval time.Duration
 	// Reaction is the time that the process gets to see a change or to read a request.
 	Reaction time.Duration
+	// Trace is the time that the process gets to print the stack trace of a call after its response.
+	Trace time.Duration
 	// Idle is the longest wait for the process to send no more requests to the API server.
 	Idle time.Duration
 	// Quiet is how long the process must write no webhook configuration before they count as complete.
@@ -41,6 +43,7 @@ func DefaultWaits() Waits {
 		Clock:    clock.RealClock{},
 		Interval: 20 * time.Millisecond,
 		Reaction: 50 * time.Millisecond,
+		Trace:    500 * time.Millisecond,
 		Idle:     500 * time.Millisecond,
 		Quiet:    1500 * time.Millisecond,
 		Rules:    10 * time.Second,

@@ -163,16 +163,21 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 // assemble makes the parts of the webhook.
 func (w *Webhook) assemble(authority *certs.Authority, forwarder *forwarder) {
 	account := w.Manifests.WebhookAccount()
-	forwarder.own.username, forwarder.own.waits = serviceaccount.MakeUsername(account.Namespace, account.Name), w.Waits
+	forwarder.own.username = serviceaccount.MakeUsername(account.Namespace, account.Name)
 	forwarder.own.expected = newExpectedDenials(w.Tables.Cases)
 	w.storage = &storage{api: w.api, uids: map[string]string{}}
 	w.Program = &Program{options: &w.Options, redactor: w.Redactor, api: w.api, authority: authority}
 	w.Program.Effects = newEffects(w.Program, forwarder.isCalling)
 	w.Registration = newRegistration(w.Program, forwarder, w.Target.Name == target.FakeAPI)
+	tracer := &tracer{waits: w.Waits, follow: forwarder.follow, resend: forwarder.resend, pause: forwarder.pause}
+	if w.Program.isProcess() {
+		forwarder.own.tracer = tracer
+	}
+	prepare := func(ctx context.Context, step check.Step) { w.sender.arrangeFor(ctx, step) }
 	w.sender = &sender{
 		waits: w.Waits, redactor: w.Redactor, api: w.api, storage: w.storage, program: w.Program,
 		registration: w.Registration, counts: w.counts, crashes: newCrashes(),
-		expected: forwarder.own.expected,
+		expected: forwarder.own.expected, tracer: tracer, late: &lateTraces{tracer: tracer, prepare: prepare},
 	}
 	w.storage.deleteAsUser = w.sender.deleteAsUser
 	w.Sampler = &Sampler{

@@ -1,0 +1,129 @@
+package undertest
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// The tests in this file use the fake clock of package synctest.
+
+// slowLogger is a program whose output comes some time after its responses.
+type slowLogger struct {
+	t       *testing.T
+	delay   time.Duration
+	output  process.Tail
+	webhook manifests.Webhook
+	late    lateTraces
+}
+
+// The reviews that a slowLogger knows. It denies the last two with the same message and the code 500.
+const allowed, swallowed, deliberate, crashing = "allowed", "swallowed", "deliberate", "crashing"
+
+func newSlowLogger(t *testing.T, delay time.Duration) *slowLogger {
+	p := &slowLogger{t: t, delay: delay}
+	p.late.prepare = func(context.Context, check.Step) {}
+	p.late.tracer = &tracer{
+		waits: DefaultWaits(), follow: p.output.Follow, pause: func() func() { return func() {} },
+		resend: func(_ context.Context, c *check.Call) *check.Call { return p.respond(c.Request.Name) },
+	}
+	return p
+}
+
+func stackTrace(name string) string { return "panic: a bug\nmain.f()\n\t/a/" + name + ".go:7" }
+
+func (p *slowLogger) respond(review string) *check.Call {
+	time.Sleep(2 * time.Millisecond)
+	c := &check.Call{Webhook: &p.webhook, Request: &admissionv1.AdmissionRequest{Name: review}}
+	c.Response.Allowed = review == allowed || review == swallowed
+	if !c.Response.Allowed {
+		c.Response.Result = &metav1.Status{Code: http.StatusInternalServerError, Message: "internal error"}
+	}
+	if review == crashing || review == swallowed {
+		time.AfterFunc(p.delay, func() { fmt.Fprintln(&p.output, stackTrace(review)) })
+	}
+	return c
+}
+
+// send makes a step, and returns its call and the time that it took.
+func (p *slowLogger) send(review string, wait patience) (*check.Call, time.Duration) {
+	start, output := time.Now(), p.output.Follow()
+	r := &check.Result{Code: http.StatusOK, Calls: []*check.Call{p.respond(review)}}
+	p.late.tracer.findAll(p.t.Context(), r, r.Calls, output, wait)
+	p.late.add(r, r.Calls, output)
+	return r.Calls[0], time.Since(start)
+}
+
+// TestEachCallGetsItsOwnTrace sends random reviews to programs with random delays, of which half
+// have a controller that panics regularly.
+func TestEachCallGetsItsOwnTrace(t *testing.T) {
+	for seed := range uint64(200) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			p := newSlowLogger(t, time.Duration(random.IntN(21)*random.IntN(21))*time.Millisecond)
+			if period := time.Duration(100+random.IntN(2000)) * time.Millisecond; seed%2 == 0 {
+				go wait.Until(func() { fmt.Fprintln(&p.output, stackTrace("controller")) }, period, t.Context().Done())
+			}
+			reviews := slices.Concat(slices.Repeat([]string{allowed, allowed, allowed, deliberate}, 20),
+				[]string{crashing, crashing, crashing, swallowed})
+			var calls []*check.Call
+			for _, i := range random.Perm(len(reviews)) {
+				c, _ := p.send(reviews[i], learnedPatience)
+				calls = append(calls, c)
+			}
+			p.late.find(t.Context())
+			for i, c := range calls {
+				want := map[string]string{crashing: stackTrace(crashing), swallowed: stackTrace(swallowed)}[c.Request.Name]
+				if got := c.Traces.String(); got != want {
+					t.Errorf("seed %d, delay %s: call %d is %s, and has %q", seed, p.delay, i, c.Request.Name, got)
+				}
+			}
+		})
+	}
+}
+
+func TestWaitForATrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSlowLogger(t, 80*time.Millisecond)
+		isLong := func(review string, wait patience) bool {
+			_, took := p.send(review, wait)
+			return took >= DefaultWaits().Trace
+		}
+		if isLong(allowed, fullPatience) || !isLong(deliberate, learnedPatience) || isLong(deliberate, learnedPatience) {
+			t.Error("want a long wait only for the first denial")
+		}
+		if !isLong(deliberate, fullPatience) {
+			t.Error("a confirmation does not wait fully")
+		}
+		p.send(crashing, learnedPatience)
+		time.Sleep(time.Minute)
+		p.send(allowed, learnedPatience)
+		if !isLong(deliberate, learnedPatience) {
+			t.Error("a late stack trace does not restore the long wait")
+		}
+	})
+}
+
+func TestTraceInALongLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, noise := newSlowLogger(t, time.Millisecond), strings.Repeat("reconciled\n", 2000)
+		go wait.Until(func() { fmt.Fprint(&p.output, noise) }, 15*time.Millisecond, t.Context().Done())
+		if c, _ := p.send(crashing, learnedPatience); c.Traces.String() != stackTrace(crashing) {
+			t.Errorf("got %.200q", c.Traces)
+		}
+	})
+}
