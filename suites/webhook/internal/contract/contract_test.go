@@ -16,7 +16,7 @@ func faults() []Fault {
 		ownRequestFaults())
 }
 
-func TestMain(m *testing.M) { Main(m, faults()) }
+func TestMain(m *testing.M) { Main(m, append(faults(), untidyOperator())) }
 
 func TestChecks(t *testing.T) {
 	t.Parallel()
@@ -28,24 +28,6 @@ func TestEveryCheckHasAFault(t *testing.T) {
 		return c.Needs == check.NeedManifests || c.ID == "contract.registration.accepted"
 	}
 	ExpectAFaultForEach(t, slices.DeleteFunc(contract.Checks(nil)[len(properties.All()):], isOfLint), faults())
-}
-
-func TestProjectWithoutAFault(t *testing.T) {
-	SkipIfShort(t, "it runs all checks")
-	t.Parallel()
-	for name, correct := range map[string]Fault{
-		"a validator": {}, "a mutator": {Mutate: func(*Review) {}},
-	} {
-		correct.Inputs = 100
-		for _, summary := range correct.RunChecks(t, Options{IsWhole: true, Checks: AllChecks}) {
-			if problems := WithoutNotes(slices.Concat(summary.Findings, summary.Unconfirmed)); len(problems) > 0 {
-				t.Errorf("%s: %s: %s", name, summary.Check.ID, Describe(problems))
-			}
-			if gap := summary.Gap(); gap.Reason != "" && summary.Check.Needs != check.NeedProcess {
-				t.Errorf("%s: %s: %s", name, summary.Check.ID, gap.Reason)
-			}
-		}
-	}
 }
 
 type object = edit.Object

@@ -62,10 +62,10 @@ func sideEffectFaults() []Fault {
 				r.WriteIf(!hasWritten && !r.IsFixed)
 			}},
 		{Rule: "no-side-effects", Name: "records an Event", Level: reports.LevelWarning, IsIdleIfFixed: true,
-			Key: "validate.example.com events", Want: "during a dry run", Validate: recordEvent},
+			Key: "validate.example.com events", Want: "during a dry run", Validate: recordReview},
 		{Rule: "no-side-effects", Name: "records an Event from a queue", Level: reports.LevelWarning, IsIdleIfFixed: true,
 			Key: "validate.example.com events", Want: "shortly after each dry run",
-			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { recordEvent(r) }) }},
+			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { recordReview(r) }) }},
 		{Rule: "no-side-effects.declared", Name: "writes with sideEffects None",
 			Key: "validate.example.com POST/configmaps", Want: "although sideEffects is None",
 			Fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},
@@ -109,10 +109,14 @@ func sideEffectFaults() []Fault {
 	}
 }
 
-func recordEvent(r *Review) {
+func recordEvent(s *Server) {
+	event := &corev1.Event{ObjectMeta: metav1.ObjectMeta{GenerateName: "event-"}}
+	_, _ = s.Client.CoreV1().Events("default").Create(context.Background(), event, metav1.CreateOptions{})
+}
+
+func recordReview(r *Review) {
 	if !r.IsFixed {
-		event := &corev1.Event{ObjectMeta: metav1.ObjectMeta{GenerateName: "review-"}}
-		_, _ = r.Client.CoreV1().Events("default").Create(context.Background(), event, metav1.CreateOptions{})
+		recordEvent(r.Server)
 	}
 }
 
