@@ -13,7 +13,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/yaml"
@@ -287,6 +289,7 @@ func rewriting(t *testing.T, cases, before, after string) webhook.Options {
 
 const (
 	redIsDenied = "{name: red, create: red.yaml, expect: denied}"
+	crashes     = "{create: red.yaml, merge: {metadata: {name: crash}}}"
 	onlyLabeled = "objectSelector: {matchLabels: {a: b}}"
 	allObjects  = "objectSelector: null"
 )
@@ -300,7 +303,7 @@ func TestCaseRunsWithTheLastConfiguration(t *testing.T) {
 		"it is skipped now":     {redIsDenied, allObjects, onlyLabeled, reports.Fail},
 		"it is reached now":     {redIsDenied, onlyLabeled, allObjects, reports.Pass},
 		"another field changes": {redIsDenied, allObjects, "timeoutSeconds: 5", reports.Pass},
-		"its crash stays":       {"{create: red.yaml, merge: {metadata: {name: crash}}}", allObjects, onlyLabeled, reports.Fail},
+		"its crash stays":       {crashes, allObjects, onlyLabeled, reports.Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -315,4 +318,39 @@ func TestCaseRunsWithTheLastConfiguration(t *testing.T) {
 func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
 	t.Parallel()
 	webhook.Run(t, rewriting(t, redIsDenied, onlyLabeled, allObjects))
+}
+
+// TestChangeComesAndGoesWithACase has a program that narrows its webhook while a Secret exists.
+func TestChangeComesAndGoesWithACase(t *testing.T) {
+	skipIfShort(t, "it waits until a program has written its configuration")
+	t.Parallel()
+	const withSecret = "{name: exempt, setup: [{apiVersion: v1, kind: Secret, metadata: {name: a}}], " +
+		"create: red.yaml, expect: skipped}"
+	var reviews atomic.Int32
+	o := project(t, func(corev1.ConfigMap) { reviews.Add(1) }, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", "colors.yaml": colors + administrator,
+		"test.yaml": "cases: [" + redIsDenied + ", " + withSecret + "]",
+	})
+	newHandler := o.Handler
+	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
+		p := program{t, kubernetes.NewForConfigOrDie(config)}
+		secrets, err := p.client.CoreV1().Secrets("").Watch(t.Context(), metav1.ListOptions{})
+		if err != nil {
+			return nil, err
+		}
+		go func() { // ends with the API server
+			for event := range secrets.ResultChan() {
+				switch event.Type {
+				case watch.Added:
+					p.patch("colors", onlyLabeled)
+				case watch.Deleted:
+					time.AfterFunc(2*time.Second, func() { p.patch("colors", allObjects) })
+				}
+			}
+		}()
+		return newHandler(config)
+	}
+	if report := check(t, o); report.Verdict != reports.VerdictPassed || reviews.Load() != 1 {
+		t.Errorf("got %d reviews, want one and a pass:\n%s", reviews.Load(), text(report))
+	}
 }

@@ -63,8 +63,9 @@ func sideEffectFaults() []Fault {
 			}},
 		{Rule: "no-side-effects", Name: "records an Event", Level: reports.LevelWarning, IsIdleIfFixed: true,
 			Key: "validate.example.com events", Want: "during a dry run", Validate: recordReview},
-		{Rule: "no-side-effects", Name: "records an Event from a queue", Level: reports.LevelWarning, IsIdleIfFixed: true,
-			Key: "validate.example.com events", Want: "shortly after each dry run",
+		{Rule: "no-side-effects", Name: "records an Event from a queue", Level: reports.LevelWarning,
+			IsIdleIfFixed: true,
+			Key:           "validate.example.com events", Want: "shortly after each dry run",
 			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { recordReview(r) }) }},
 		{Rule: "no-side-effects.declared", Name: "writes with sideEffects None",
 			Key: "validate.example.com POST/configmaps", Want: "although sideEffects is None",
@@ -135,7 +136,8 @@ func TestWriteIsBlamedOnItsWebhook(t *testing.T) {
 		"[validate.example.com]": withController, "[mutate.example.com validate.example.com]": write,
 	} {
 		var got []string
-		for _, f := range (Fault{Rule: "no-side-effects.declared", Mutate: first, Validate: write}).Run(t, Options{}).Findings {
+		both := Fault{Rule: "no-side-effects.declared", Mutate: first, Validate: write}
+		for _, f := range both.Run(t, Options{}).Findings {
 			got = append(got, f.Webhook.Name)
 		}
 		if fmt.Sprint(got) != want {

@@ -61,7 +61,8 @@ func TestVariedSetupHasItsDefaults(t *testing.T) {
 	}
 	isSelected := func(id string) bool { return id == "contract.valid-result" || id == "contract.removable.references" }
 	for _, hasDefault := range []bool{false, true} {
-		if found := f.Run(t, Options{IsFixed: hasDefault, Checks: isSelected}).Findings; hasDefault != (len(found) == 0) {
+		found := f.Run(t, Options{IsFixed: hasDefault, Checks: isSelected}).Findings
+		if hasDefault != (len(found) == 0) {
 			t.Errorf("the field has a default: %t; got the findings\n%s", hasDefault, Describe(found))
 		}
 	}

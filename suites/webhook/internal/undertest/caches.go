@@ -3,9 +3,11 @@ package undertest
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
@@ -59,4 +61,12 @@ func (p *Program) waitForCaches(ctx context.Context) {
 		p.options.Waits.Sleep(ctx, left)
 		p.WaitUntilIdle(ctx)
 	}
+}
+
+// readsObjects reports whether the program has read anything but webhook configurations and discovery.
+func (p *Program) readsObjects() bool {
+	return slices.ContainsFunc(p.Proxy.Requests(), func(request apiproxy.Request) bool {
+		r := request.GroupResource()
+		return request.Method == http.MethodGet && !r.Empty() && r.Group != admissionregistrationv1.GroupName
+	})
 }

@@ -215,7 +215,9 @@ func (f *forwarder) resend(ctx context.Context, first *check.Call) *check.Call {
 	c := f.call(ctx, first.Webhook, first.Review)
 	c.Request = first.Request
 	if c.Problem() != "" && first.Problem() == "" && hasConnected(c) && ctx.Err() == nil {
-		f.record.add(&check.Result{Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps})
+		f.record.add(&check.Result{
+			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps,
+		})
 	}
 	return c
 }

@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,6 +32,8 @@ type Registration struct {
 	objects   *checkObjects
 
 	registered []Object // the configurations of the check
+	// lasting are the webhooks that the program stores without the objects of a case or a step.
+	lasting snapshot
 	// isUnstable means that the program has changed its webhooks during both passes of the checks.
 	isUnstable bool
 }
@@ -87,6 +90,7 @@ func (r *Registration) activate(ctx context.Context) error {
 	if _, err := r.stored.waitUntilComplete(ctx); err != nil {
 		return err
 	}
+	r.lasting = snapshotOf(r.options.Manifests)
 	return inOrder(ctx, r.adoptServices, r.connect, r.register, r.objects.verify)
 }
 
@@ -101,6 +105,23 @@ func (r *Registration) follow(ctx context.Context, look func(context.Context) (d
 	}
 	err = inOrder(ctx, r.objects.verify, r.adoptServices, r.connect, r.register)
 	return found, errors.Join(err, r.api.rediscover(ctx, r.options.Manifests.CRDs))
+}
+
+// awaitLasting returns the webhooks that the program stores without the objects of a case or a step,
+// which must be gone. If these objects can have caused a change, it waits for that to go too.
+func (r *Registration) awaitLasting(ctx context.Context) snapshot {
+	_, err := r.follow(ctx, func(ctx context.Context) (found drift, err error) {
+		r.options.Waits.Until(ctx, r.options.Waits.Rules, func() bool {
+			var latest drift
+			latest, err = r.stored.adopt(ctx)
+			found = max(found, latest)
+			return err != nil || snapshotOf(r.options.Manifests) == r.lasting || !r.program.readsObjects()
+		})
+		return found, err
+	})
+	r.api.err = cmp.Or(r.api.err, err)
+	r.lasting = snapshotOf(r.options.Manifests)
+	return r.lasting
 }
 
 // adoptServices adds the Services of webhooks that the process has created itself.

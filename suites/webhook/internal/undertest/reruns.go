@@ -22,13 +22,9 @@ type loggedCase struct {
 	webhooks snapshot
 }
 
-// outdated returns the cases that ran before the first one that began with some webhooks. If a
-// later case began with others, that change came and went with the objects of a case.
+// outdated returns the cases that began with other webhooks.
 func (l caseLog) outdated(now snapshot) caseLog {
-	if i := slices.IndexFunc(l, func(c *loggedCase) bool { return c.webhooks == now }); i >= 0 {
-		return l[:i]
-	}
-	return l
+	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.webhooks == now })
 }
 
 func (l caseLog) writes() (all []expectedWrite) {
@@ -42,7 +38,7 @@ func (l caseLog) writes() (all []expectedWrite) {
 // pass. Check runs it again only if the program has changed its webhooks.
 func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
 	if w.ResultOf(c.ID).ID == "" {
-		webhooks := snapshotOf(w.Manifests)
+		webhooks := w.Registration.awaitLasting(ctx)
 		w.cases = append(w.cases, &loggedCase{loaded: c, result: w.runCaseOnce(ctx, c), webhooks: webhooks})
 	}
 	return w.ResultOf(c.ID)
@@ -71,7 +67,7 @@ func (w *Webhook) MayWithdraw(ctx context.Context, c CaseResult) bool {
 // rerunCases runs the outdated cases again.
 func (w *Webhook) rerunCases(ctx context.Context) error {
 	return w.forOutdatedCases(ctx, func(c *loggedCase) {
-		c.webhooks = snapshotOf(w.Manifests)
+		c.webhooks = w.Registration.awaitLasting(ctx)
 		c.result = afterRerun(c.result, w.runCaseOnce(ctx, c.loaded))
 	})
 }
@@ -100,11 +96,12 @@ func (w *Webhook) forOutdatedCases(ctx context.Context, do func(*loggedCase)) er
 	if err := w.followWith(ctx, check.Step{}); err != nil {
 		return err
 	}
-	for _, c := range w.cases.outdated(snapshotOf(w.Manifests)) {
+	for _, c := range w.cases.outdated(w.Registration.awaitLasting(ctx)) {
 		if ctx.Err() == nil {
 			do(c)
 		}
 	}
+	w.Registration.awaitLasting(ctx)
 	return w.followWith(ctx, last)
 }
 

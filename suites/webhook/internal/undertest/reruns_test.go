@@ -24,7 +24,7 @@ func TestOutdatedCases(t *testing.T) {
 	}{
 		"a change after both":      {plain, plain, changed, 2},
 		"a change after the first": {plain, changed, changed, 1},
-		"it came and went":         {plain, changed, plain, 0},
+		"only during the second":   {plain, changed, plain, 1},
 		"a new caBundle":           {plain, plain, with(entry{ClientConfig: clientConfig{CABundle: []byte("new")}}), 0},
 		"a default":                {plain, plain, with(entry{ObjectSelector: &metav1.LabelSelector{}}), 0},
 	} {

@@ -87,8 +87,8 @@ func TestEachCallGetsItsOwnTrace(t *testing.T) {
 			}
 			p.late.find(t.Context())
 			for i, c := range calls {
-				want := map[string]string{crashing: stackTrace(crashing), swallowed: stackTrace(swallowed)}[c.Request.Name]
-				if got := c.Traces.String(); got != want {
+				want := map[string]string{crashing: stackTrace(crashing), swallowed: stackTrace(swallowed)}
+				if got := c.Traces.String(); got != want[c.Request.Name] {
 					t.Errorf("seed %d, delay %s: call %d is %s, and has %q", seed, p.delay, i, c.Request.Name, got)
 				}
 			}
