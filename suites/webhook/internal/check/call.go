@@ -164,8 +164,8 @@ func (r *Result) HasAnswer(code int) bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Code == code })
 }
 
-// particulars matches the parts of a message that are often values.
-var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|-?\d+`)
+// particulars matches the parts of a message that are often values, or the id of a request.
+var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|\b[0-9a-f-]{8,}\b|-?\d+`)
 
 // DenialKey returns what is the same for the denials with one reason: the message, without the values in the objects.
 func (c *Call) DenialKey() string {

@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -108,12 +109,36 @@ func (r *run) readRecord() {
 // readLateTraces shows the steps with late stack traces to the checks that observe all requests.
 func (r *run) readLateTraces() {
 	p := r.newPass(nil, Input{}, r.newAttempt())
+	var crashes []*Result
 	for _, late := range r.tested.LateTraces(r.ctx) {
 		if late.Input.Sample == nil {
 			late.Input = p.inputOf(late.Step)
 		}
-		if late.Broken == nil || p.Assess(late) == Wrong {
+		switch {
+		case late.Broken == nil:
 			r.replay(late)
+		case late.Input.Sample == nil: // closeAccount reports it, unless a step with an input shows it too
+		case p.Assess(late) == Wrong && !slices.ContainsFunc(crashes, late.repeatsCrash):
+			crashes = append(crashes, late)
+			r.replay(late)
+			r.dropLaterSteps(late)
+		}
+	}
+}
+
+// repeatsCrash reports whether two requests for one variation have crashed at the same place.
+func (r *Result) repeatsCrash(first *Result) bool {
+	return r.Input.IsEdited() && reflect.DeepEqual(r.Input, first.Input) && r.showsFailureOf(first)
+}
+
+// dropLaterSteps drops the findings for the steps that would not have followed a crash if its stack
+// trace had come in time. Otherwise, the keys would depend on the speed of a logger.
+func (r *run) dropLaterSteps(crash *Result) {
+	isOfStep := func(f Finding) bool { return f.IsCrash() && f.Result.ID == crash.ID && f.Result.showsFailureOf(crash) }
+	isLater := func(f Finding) bool { return f.IsCrash() && f.Result.ID != crash.ID && f.Result.repeatsCrash(crash) }
+	for _, summary := range r.summaries {
+		if slices.ContainsFunc(summary.Findings, isOfStep) {
+			summary.Findings = slices.DeleteFunc(summary.Findings, isLater)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -96,7 +97,7 @@ func nearlyExcusedFaults() []Fault {
 			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: internal error",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
-				crashes := r.Operation == "CREATE" && r.Get("spec", "color") != nil && r.Get("spec", "size") == nil
+				crashes := r.Get("spec", "color") != nil && r.Get("spec", "size") == nil
 				if crashes || r.UserInfo.Username == check.PlainUser {
 					r.DenyWith(http.StatusInternalServerError, "internal error")
 				}
@@ -263,5 +264,14 @@ func nearlyExcusedFaults() []Fault {
 					LogException(2)
 				}
 			}},
+	}
+}
+
+func TestLateTraceGivesOneKey(t *testing.T) {
+	SkipIfShort(t, "it waits for the output of a process")
+	t.Parallel()
+	f := Named(faults(), "has one message for an exception and for deliberate denials")
+	if found := f.Run(t, Options{}).Findings; len(found) != 1 {
+		t.Errorf("got the findings\n%swant only that of the creation", Describe(found))
 	}
 }

@@ -57,29 +57,10 @@ func WithOwnFrames(output string) string {
 }
 
 // lineInFrame matches the file and the line in a frame.
-var lineInFrame = regexp.MustCompile(`\w+\.\w+(:|", line )\d+`)
+var lineInFrame = regexp.MustCompile(`[^\s"(]*\w\.\w+(:|", line )\d+`)
 
-// panicFrame matches the frame of Go's panic function. Those before it belong to the code that recovers.
+// panicFrame matches the frame of Go's panic function. Those inside it belong to the code that recovers.
 var panicFrame = regexp.MustCompile(`^(panic\(|runtime\.gopanic\b)`)
-
-// placeIn returns the innermost line of the webhook's own code in some frames, or "".
-func placeIn(text string) string {
-	frames := frame.FindAllString(text, -1)
-	if !isPython(text) { // which has the innermost frame last
-		slices.Reverse(frames)
-	}
-	if i := slices.IndexFunc(frames, panicFrame.MatchString); i >= 0 {
-		frames = frames[:i]
-	}
-	for _, found := range slices.Backward(frames) {
-		if !libraryFrame.MatchString(found) {
-			return lineInFrame.FindString(found)
-		}
-	}
-	return ""
-}
-
-func isPython(frames string) bool { return strings.Contains(frames, `File "`) }
 
 // goPanic matches what only the trace of a panic has. Loggers also print the stack of a plain error.
 var goPanic = regexp.MustCompile(`(?m)^(panic\(|runtime\.gopanic\b|panic: )|http2?: panic serving `)
@@ -111,11 +92,24 @@ type Trace struct {
 	text string
 	// lines has the files and the lines of all frames, and place that of the crash.
 	lines, place string
+	// isPartial means that the program is still printing it.
+	isPartial bool
 }
 
-func newTrace(text, frames string) Trace {
-	lines := strings.Join(lineInFrame.FindAllString(frames, -1), " ")
-	return Trace{text: strings.Clone(text), lines: lines + " ", place: strings.Clone(cmp.Or(placeIn(frames), lines))}
+// newTrace returns a stack trace with some frames, of which the innermost is the last.
+func newTrace(text string, frames []string) Trace {
+	lines := lineInFrame.FindAllString(strings.Join(frames, "\n"), -1)
+	t := Trace{text: strings.Clone(process.End(text)), lines: strings.Join(lines, " ") + " "}
+	if i := slices.IndexFunc(frames, panicFrame.MatchString); i >= 0 {
+		frames = frames[:i]
+	}
+	t.place = strings.TrimSpace(t.lines)
+	for _, found := range frames {
+		if line := lineInFrame.FindString(found); line != "" && !libraryFrame.MatchString(found) {
+			t.place = strings.Clone(line)
+		}
+	}
+	return t
 }
 
 // List has distinct stack traces.
@@ -130,31 +124,63 @@ func Find(output string) (found List) {
 	if !HasCrash(output) {
 		return nil
 	}
-	text, end := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\"`, `"`).Replace(output), 0
+	text := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\"`, `"`).Replace(output)
+	for _, part := range strings.Split(text, pythonHeader)[1:] {
+		found = found.With(pythonTrace(part))
+	}
+	if found != nil {
+		return found
+	}
+	end := 0
 	for _, at := range stack.FindAllStringIndex(text, -1) {
-		before, frames, after := text[min(end, at[0]):at[0]], text[at[0]:at[1]], ""
-		if isPython(frames) {
-			after, _, _ = strings.Cut(text[at[1]:], "\n")
+		if HasCrash(text[end:at[1]]) {
+			frames := frame.FindAllString(text[at[0]:at[1]], -1)
+			slices.Reverse(frames)
+			found = found.With(newTrace(messageIn(text[end:at[0]])+text[at[0]:at[1]], frames))
 		}
-		if HasCrash(before + frames) {
-			found = found.With(newTrace(messageIn(before)+frames+after, frames))
-		}
-		end = at[1] + len(after)
+		end = at[1]
 	}
 	lines := append(strings.SplitAfter(text[end:], "\n"), "")
 	for i, line := range lines { // the frames of other languages
 		switch {
 		case !HasCrash(line):
 		case HasCrash(lines[i+1]):
-			found = found.With(newTrace(line, line))
+			found = found.With(newTrace(line, []string{line}))
 		default: // Rust has the message in the next line
-			found = found.With(newTrace(line+lines[i+1], line))
+			found = found.With(newTrace(line+lines[i+1], []string{line}))
 		}
 	}
 	if found == nil {
-		return List{newTrace(process.End(text), text)}
+		return List{newTrace(text, []string{text})}
 	}
 	return found
+}
+
+const pythonHeader = "Traceback (most recent call last):"
+
+var (
+	pythonFrame = regexp.MustCompile(`File "[^"\n]*", line \d+.*`)
+	// pythonMessage matches the last line of a stack trace, which names the class of the exception.
+	pythonMessage = regexp.MustCompile(`(?m)^(\S+ )*\S*[A-Z]\w*[a-z]\w*([:"].*)?$|^\w+\.[\w.]+: .*`)
+)
+
+// pythonTrace returns the stack trace in the text after a pythonHeader. Python prints it line by
+// line, so loggers can add a prefix to each line, and other lines can come in between.
+func pythonTrace(text string) Trace {
+	frames := pythonFrame.FindAllString(text, -1)
+	if frames == nil {
+		return Trace{text: pythonHeader, isPartial: true}
+	}
+	last := frames[len(frames)-1]
+	end := strings.LastIndex(text, last) + len(last)
+	const maxDistance = 4 << 10 // bytes
+	message := pythonMessage.FindStringIndex(text[end:min(end+maxDistance, len(text))])
+	if message != nil {
+		end += message[1]
+	}
+	t := newTrace(pythonHeader+text[:end], frames)
+	t.isPartial = message == nil
+	return t
 }
 
 // messageIn returns the lines before some frames that belong to their stack trace.
@@ -172,6 +198,11 @@ func messageIn(before string) string {
 // Has reports whether a stack trace in the list has the frames of t, which may be incomplete.
 func (l List) Has(t Trace) bool {
 	return slices.ContainsFunc(l, func(other Trace) bool { return strings.Contains(other.lines, t.lines) })
+}
+
+// IsPartial reports whether a stack trace in the list lacks its end.
+func (l List) IsPartial() bool {
+	return slices.ContainsFunc(l, func(t Trace) bool { return t.isPartial })
 }
 
 // With returns a copy of the list with more stack traces. It has at most 1,000.

@@ -59,10 +59,13 @@ func TestFind(t *testing.T) {
 	noise := strings.Repeat("reconciled\n", 5000)
 	for trace, place := range map[string]string{
 		python: `a.py", line 2`,
-		recovered + "main.decide()\n\t/a/hook.go:12":           "hook.go:12",
-		"panic: a\n\nlib.Decide()\n\t/mod/lib@v1/lib.go:3":     "lib.go:3",
-		"TypeError: a\n    at f (/a.js:3:1)\n    at /a.js:8:1": "a.js:3",
-		"thread 'main' panicked at src/main.rs:12:3:\nno size": "main.rs:12",
+		strings.ReplaceAll(python, "\n", "\n12:00 ERROR "):     `a.py", line 2`,
+		strings.ReplaceAll(python, "\n", "\nreconciled\n"):     `a.py", line 2`,
+		strings.Replace(python, "KeyError", "re.error: a", 1):  `a.py", line 2`,
+		recovered + "main.decide()\n\t/a/hook.go:12":           "/a/hook.go:12",
+		"panic: a\n\nlib.Decide()\n\t/mod/lib@v1/lib.go:3":     "/mod/lib@v1/lib.go:3",
+		"TypeError: a\n    at f (/a.js:3:1)\n    at /a.js:8:1": "/a.js:3",
+		"thread 'main' panicked at src/main.rs:12:3:\nno size": "src/main.rs:12",
 	} {
 		output := noise + trace + "\n" + noise
 		found := Find(output)

@@ -108,8 +108,13 @@ func (t *tracer) read(ctx context.Context, output func() string, limit time.Dura
 	if !t.waits.Until(ctx, limit, func() bool { return len(t.foregroundIn(output())) > 0 }) {
 		return nil
 	}
-	t.waits.Sleep(ctx, t.waits.Interval) // for the rest of the frames
-	return t.foregroundIn(output())
+	var seen traces.List
+	t.waits.Until(ctx, 2*t.waits.Trace, func() (isWhole bool) { // a program can print them line by line
+		earlier := seen
+		seen = t.foregroundIn(output())
+		return slices.Equal(earlier, seen) && !seen.IsPartial()
+	})
+	return seen
 }
 
 func (t *tracer) foregroundIn(output string) traces.List {
@@ -136,10 +141,12 @@ func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
 // attribute returns the stack traces of a call, if await has seen any.
 func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List, p patience) traces.List {
 	foreground := seen.Except(t.known.background())
+	// A known stack trace is enough, unless the same response often comes without one.
+	needsProof := c.HasServerError() || (c.Response.Allowed && !isCertainCrash(c))
 	switch {
 	case len(seen) == 0, !canResend(c):
 		return nil
-	case isCertainCrash(c) && len(foreground) > 0 && len(foreground.Except(t.known.of(c))) == 0:
+	case !needsProof && len(foreground) > 0 && len(foreground.Except(t.known.of(c))) == 0:
 		return foreground
 	case p == noPatience && !t.printsSoon(ctx, c):
 		return nil

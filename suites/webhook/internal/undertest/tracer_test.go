@@ -127,3 +127,16 @@ func TestTraceInALongLog(t *testing.T) {
 		}
 	})
 }
+
+func TestTraceIsPrintedLineByLine(t *testing.T) {
+	const trace = "Traceback (most recent call last):\n  File \"a.py\", line 9\n  File \"a.py\", line 2\nKeyError"
+	synctest.Test(t, func(t *testing.T) {
+		p := newSlowLogger(t, 0)
+		for i, line := range strings.Split(trace, "\n") {
+			time.AfterFunc(time.Duration(i+1)*50*time.Millisecond, func() { fmt.Fprintln(&p.output, line) })
+		}
+		if got := p.late.tracer.read(t.Context(), p.output.Follow(), time.Second); got.String() != trace {
+			t.Errorf("got %q", got)
+		}
+	})
+}
