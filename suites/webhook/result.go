@@ -80,12 +80,13 @@ func noteRaces(result *reports.Result, o check.Summary) {
 }
 
 func (j *job) newFinding(f check.Finding) reports.Finding {
+	redact := j.webhook.Redactor.ServerText // for the paths in a patch
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Level: f.Level, Effect: f.Effect, Cause: f.Mistake(), Field: f.Field, Version: f.Version,
+		Level: f.Level, Effect: f.Effect, Cause: redact(f.Mistake()), Field: f.Field, Version: f.Version,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
-		finding.Change = cmp.Or(adviceFor(*o), f.Change)
+		finding.Change = cmp.Or(redact(adviceFor(*o)), f.Change)
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message

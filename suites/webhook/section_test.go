@@ -122,6 +122,7 @@ func TestNoSecretInConditionsOrKeys(t *testing.T) {
 		return admission.Patched("",
 			jsonpatch.NewOperation("add", "/metadata/labels/ultra~1marine", "a"),
 			jsonpatch.NewOperation("add", "/metadata/annotations", map[string]string{"ultra/marine": "a"}),
+			jsonpatch.NewOperation("add", "/ultra~1marine", "a"),
 			jsonpatch.NewOperation("remove", "/data/shape", nil)) // so that a finding shows the patch
 	}
 	for name, comparison := range map[string]string{
@@ -130,7 +131,7 @@ func TestNoSecretInConditionsOrKeys(t *testing.T) {
 		condition := fmt.Sprintf(`matchConditions: [{name: a, expression: "%s 'ultra/marine'"}]`, comparison)
 		o := answering(t, writesKeys, map[string]string{"test.yaml": "cases: [{create: blue.yaml}]"},
 			"Validating", "Mutating", ", UPDATE", "", "v1beta1]", "v1beta1]\n  "+condition+secret)
-		o.Focus, o.Inputs, o.Explain = "blue|preserves$|registration", 1, true
+		o.Focus, o.Inputs, o.Explain = "blue|preserves$|valid-result|registration", 1, true
 		report, err := json.MarshalIndent(check(t, o), "", " ")
 		if err != nil || !strings.Contains(string(report), "[redacted]") {
 			t.Errorf("%s: got the error %v, or nothing is redacted", name, err)

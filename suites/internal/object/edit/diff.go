@@ -111,9 +111,9 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	match(reflect.DeepEqual)
 	match(func(a, b any) bool { return keyOf(a) != nil && reflect.DeepEqual(keyOf(a), keyOf(b)) })
 	isReordered = !slices.IsSorted(slices.DeleteFunc(slices.Clone(partners), func(j int) bool { return j < 0 }))
-	match(func(a, b any) bool { // the item got a default for its key
-		return len(keyOf(a)) < len(keyOf(b)) && keepsValues(Items(list), a, b)
-	})
+	gotDefaultKey := func(a, b any) bool { return len(keyOf(a)) < len(keyOf(b)) && keepsValues(Items(list), a, b) }
+	match(func(a, b any) bool { return gotDefaultKey(a, b) && len(diff(Items(list), nil, a, b)) == 1 })
+	match(gotDefaultKey) // and other defaults
 	match(func(a, b any) bool { return keyOf(a) == nil && keyOf(b) == nil })
 	for i, j := range partners {
 		pairs = append(pairs, Change{Old: from[i]})
@@ -129,9 +129,17 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	return pairs, isReordered
 }
 
-// keepsValues reports whether to has all values of from, except for zero values.
+// keepsValues reports whether to has all values of from, except for zero values. Beside an unchanged
+// value, a text may be completed or change its case, as nginx becomes nginx:latest.
 func keepsValues(schema *Schema, from, to any) bool {
-	return !slices.ContainsFunc(diff(schema, nil, from, to), func(c Change) bool { return !IsZero(c.Old) })
+	changes := slices.DeleteFunc(diff(schema, nil, from, to), func(c Change) bool { return IsZero(c.Old) })
+	isLost := func(c Change) bool {
+		old, wasText := c.Old.(string)
+		text, _ := c.New.(string)
+		return !wasText || !strings.Contains(strings.ToLower(text), strings.ToLower(old))
+	}
+	hasUnchanged := len(changes) < len(Path{}.Leaves(from))
+	return len(changes) == 0 || (hasUnchanged && !slices.ContainsFunc(changes, isLost))
 }
 
 // isEquivalent reports whether two values are equal, or the same quantity, duration or time.

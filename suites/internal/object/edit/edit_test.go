@@ -63,6 +63,9 @@ func TestDiff(t *testing.T) {
 		{`{a: [{name: "", v: 1}]}`, `{a: [{name: x, v: 1}]}`, `[a[0].name changes from "" to "x"]`},
 		{`{a: [{v: 1}]}`, `{a: [{name: x, v: 2}]}`, `[a[0] is removed: {"v":1} a[1] is added: {"name":"x","v":2}]`},
 		{`{ports: [{port: 1}]}`, `{ports: [{port: 1, protocol: TCP}]}`, `[ports[0].protocol is added: "TCP"]`},
+		{`{a: [{p: /}]}`, `{a: [{name: x, p: /b}]}`, `[a[0] is removed: {"p":"/"} a[1] is added: {"name":"x","p":"/b"}]`},
+		{`{a: [{p: b, v: 1}]}`, `{a: [{name: x, p: /B, v: 1}]}`, `[a[0].name is added: "x" a[0].p changes from "b" to "/B"]`},
+		{`{a: [{}, {v: 1}]}`, `{a: [{name: x, v: 1}, {name: z}]}`, `[a[0].name is added: "z" a[1].name is added: "x"]`},
 		{`{a: [p, q], b: false}`, `{a: [r]}`, `[a[0] changes from "p" to "r" a[1] is removed: "q" b is removed: false]`},
 	} {
 		got := fmt.Sprint(Diff(schema, parse[Object](t, test.from), parse[Object](t, test.to)))

@@ -326,6 +326,9 @@ func (p *Pass) report(f Finding) {
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
 		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
 	}
+	for _, text := range []*string{&f.Cause, &f.Field, &f.Message} { // a patch can use a Secret's value as a key
+		*text = p.redactor.ServerText(*text)
+	}
 	f.Key = f.KeyFor(f.Input.Edits)
 	p.findings = append(p.findings, f)
 }

@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"fmt"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
@@ -51,7 +53,7 @@ func accepted(p *pass) check.Outcome {
 			Position: configuration.Position,
 			Fault:    configuration.ID().String(),
 			Cause:    configuration.GetKind() + " " + configuration.GetName(),
-			Message:  "the API server rejects the webhook configuration: " + p.webhook.Redactor.ServerText(err.Error()),
+			Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
 		})
 	})
 }

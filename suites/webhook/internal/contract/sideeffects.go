@@ -115,9 +115,7 @@ type writers map[string]sets.Set[*manifests.Webhook]
 func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	const repetitions = 5
 	ctx, program, writes := s.Context(), s.webhook.Program, writesDuring(r)
-	maps.DeleteFunc(writes, func(kind, _ string) bool {
-		return slices.ContainsFunc(s.found[kind].UnsortedList(), r.Called)
-	})
+	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.isExplained(r, kind) })
 	pause := s.webhook.Waits.Interval
 	for i := 0; i < repetitions && len(writes) > 0; i++ {
 		program.Effects.Undo(ctx)
@@ -133,10 +131,22 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 		maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
 	}
 	return check.Join(check.Passed(r), check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
-		return s.blame(kind, 0, check.Finding{
-			Result: r, Cause: kind, Message: "the webhook writes to the API server " + s.when + ": " + writes[kind],
-		})
+		message := "the webhook writes to the API server " + s.when + ": " + writes[kind]
+		f, writers := check.Finding{Result: r, Cause: kind, Message: message}, s.writersOf(r, kind, 0)
+		if len(writers) == 0 { // a write after one response can fall into the call of a slower webhook
+			writers = s.writersOf(r, kind, s.webhook.Waits.Idle)
+			if len(writers) > 0 {
+				f.Cause, f.Level = kind+" later", reports.LevelWarning
+			}
+		}
+		return s.blame(writers, kind, f)
 	}))
+}
+
+// isExplained reports whether only known writers have made a kind of write during a request.
+func (s writeSearch) isExplained(r *check.Result, kind string) bool {
+	isNewWriter := func(c *check.Call) bool { return !s.found[kind].Has(c.Webhook) && s.writesAlone(c, kind, 0) }
+	return slices.ContainsFunc(s.found[kind].UnsortedList(), r.Called) && !slices.ContainsFunc(r.Calls, isNewWriter)
 }
 
 // afterAnswers looks for writes that the webhook makes in the background, in one step for each verb and set of
@@ -179,7 +189,7 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 		}
 	}
 	return check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
-		return s.blame(kind, window, check.Finding{
+		return s.blame(s.writersOf(r, kind, window), kind, check.Finding{
 			Result: r, Cause: kind + " later", Level: reports.LevelWarning,
 			Message: "the process writes to the API server shortly after each dry run: " + writes[kind],
 		})
@@ -194,14 +204,12 @@ func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
 	return writesIn(requests())
 }
 
-// blame returns a finding about a confirmed kind of write for each webhook that causes it. The
-// write comes at most some time after the response.
-func (s writeSearch) blame(kind string, delay time.Duration, f check.Finding) check.Outcome {
+// blame returns a finding about a confirmed kind of write for each webhook that causes it.
+func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Finding) check.Outcome {
 	f.Fault, f.IsCertain, f.NeedsWholeRun = kind, true, s.needsWholeRun
 	if kind == events { // they come from a queue, so they can be early in one run and late in the next
-		f.Cause, f.Level, delay = kind, reports.LevelWarning, s.webhook.Waits.Idle
+		f.Cause, f.Level = kind, reports.LevelWarning
 	}
-	writers := s.writersOf(f.Result, kind, delay)
 	s.found[kind] = s.found[kind].Union(sets.New(writers...))
 	if len(writers) == 0 {
 		f.Result = withoutBlame(f.Result)
@@ -214,23 +222,28 @@ func (s writeSearch) blame(kind string, delay time.Duration, f check.Finding) ch
 	})
 }
 
-// writersOf returns the webhooks that make a kind of write each time that they alone get their
-// review of a request.
+// writersOf returns the webhooks that make a kind of write for a request, at most some time after
+// their responses.
 func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration) (writers []*manifests.Webhook) {
-	if hasOneWebhook(r) {
-		return []*manifests.Webhook{r.Calls[0].Webhook}
+	if kind == events {
+		delay = s.webhook.Waits.Idle
 	}
-	defer s.webhook.Registration.Pause()() // the request of a controller could reach the writer
 	for _, c := range r.Calls {
-		writes := func() bool {
-			s.webhook.Program.Effects.Undo(s.Context())
-			return s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != ""
-		}
-		if (check.Repetitions{}).Repeat(check.Effort{Never: 1, Always: 3}, writes) == check.Always {
+		if hasOneWebhook(r) || s.writesAlone(c, kind, delay) {
 			writers = append(writers, c.Webhook)
 		}
 	}
 	return writers
+}
+
+// writesAlone reports whether a kind of write follows each time that only the review of a call is sent.
+func (s writeSearch) writesAlone(c *check.Call, kind string, delay time.Duration) bool {
+	defer s.webhook.Registration.Pause()() // the request of a controller could reach the writer
+	writes := func() bool {
+		s.webhook.Program.Effects.Undo(s.Context())
+		return s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != ""
+	}
+	return check.Repetitions{}.Repeat(check.Effort{Never: 1, Always: 3}, writes) == check.Always
 }
 
 func hasOneWebhook(r *check.Result) bool {

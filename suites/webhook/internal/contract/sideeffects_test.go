@@ -67,6 +67,11 @@ func sideEffectFaults() []Fault {
 			IsIdleIfFixed: true,
 			Key:           "validate.example.com events", Want: "shortly after each dry run",
 			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { recordReview(r) }) }},
+		{Rule: "no-side-effects", Name: "writes after its response, while a slower webhook works",
+			Key: "mutate.example.com POST/configmaps later", Want: "dry run", Level: reports.LevelWarning,
+			IsIdleIfFixed: true, Replace: []string{"CREATE, UPDATE, DELETE", "CREATE"},
+			Mutate:   func(r *Review) { time.AfterFunc(60*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },
+			Validate: func(*Review) { time.Sleep(120 * time.Millisecond) }},
 		{Rule: "no-side-effects.declared", Name: "writes with sideEffects None",
 			Key: "validate.example.com POST/configmaps", Want: "although sideEffects is None",
 			Fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},
@@ -134,6 +139,7 @@ func TestWriteIsBlamedOnItsWebhook(t *testing.T) {
 	}
 	for want, first := range map[string]func(*Review){
 		"[validate.example.com]": withController, "[mutate.example.com validate.example.com]": write,
+		"[validate.example.com mutate.example.com]": func(r *Review) { r.WriteIf(r.Operation == "DELETE") },
 	} {
 		var got []string
 		both := Fault{Rule: "no-side-effects.declared", Mutate: first, Validate: write}
