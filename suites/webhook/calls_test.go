@@ -395,9 +395,12 @@ func TestBaselineAcceptsOnePlace(t *testing.T) {
 	write(withBugs(1, blueFirst))
 	for _, samples := range []string{blueFirst, greenFirst} {
 		report := check(t, withBugs(2, samples))
-		want := []string{"contract.answers colors.example.com create v1 ConfigMap -data.shape #2"}
+		want := []string{"contract.answers colors.example.com create v1 ConfigMap -data.shape#2"}
 		if !slices.Equal(keys(report, reports.LevelFailure), want) || !strings.Contains(text(report), "color: green") {
 			t.Errorf("%s: want a failure for the second bug:\n%s", samples, text(report))
+		}
+		if !strings.Contains(text(report), "another crash has the same key") {
+			t.Errorf("%s: the accepted crash is not shown:\n%s", samples, text(report))
 		}
 	}
 	write(withBugs(2, blueFirst))

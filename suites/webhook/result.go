@@ -32,11 +32,11 @@ import (
 // not occur again.
 func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	shown := sets.New[string]()
-	for _, f := range check.Numbered(o.Findings) {
+	for i, f := range check.Numbered(o.Findings) {
 		// A batch can have a finding for each of thousands of fields. The first one shows the large object.
 		finding := j.newFinding(f)
 		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
-			finding.Evidence = j.evidenceOf(f)
+			finding.Evidence = append(j.evidenceOf(f), j.otherPlaces(o.Findings, i)...)
 		}
 		shown.Insert(finding.Cause)
 		finding.Focus = f.Check.ID
@@ -67,6 +67,20 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
 	}
+}
+
+// otherPlaces returns the crashes that share the key of the finding with an index, if the run has a
+// baseline. Its entries have no lines, so it may accept the new crash in place of the old one.
+func (j *job) otherPlaces(findings []check.Finding, index int) (evidence []reports.Evidence) {
+	for i, other := range findings {
+		if j.Baseline != "" && i != index && other.Key == findings[index].Key {
+			evidence = append(evidence, reports.Evidence{
+				Title: "another crash has the same key, and may be the new one",
+				Text:  shorten(strings.TrimSpace(traces.WithOwnFrames(cmp.Or(other.Traces.String(), other.Message)))),
+			})
+		}
+	}
+	return evidence
 }
 
 // noteRaces adds a note for each finding that did not occur again after a controller had changed its object.

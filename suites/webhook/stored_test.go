@@ -240,6 +240,10 @@ func TestWebhooksWithOneName(t *testing.T) {
 			first: []string{`.com/"`, `.com/invalid"`},
 			want:  []string{"contract.answers colors/colors.example.com (validating) create v1 ConfigMap sky"},
 		},
+		"both crash for one request": {
+			first: []string{`.com/"`, `.com/crash"`}, second: []string{`.com/"`, `.com/crash"`},
+			want: []string{"contract.answers colors/colors.example.com", "contract.answers " + second},
+		},
 		"a mutating and a validating one have the same bug": {
 			first:  []string{"configmaps", "configmaps, Pods"},
 			second: []string{"configmaps", "configmaps, Pods", "Validating", "Mutating"},
@@ -253,6 +257,7 @@ func TestWebhooksWithOneName(t *testing.T) {
 			handler, _ := o.Handler(nil)
 			mux := http.NewServeMux()
 			mux.Handle("/", handler)
+			mux.HandleFunc("/crash", func(http.ResponseWriter, *http.Request) { panic("a bug") })
 			mux.HandleFunc("/invalid", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
 			o.Inputs, o.Handler = 1, func(*rest.Config) (http.Handler, error) { return mux, nil }
 			report := check(t, o)

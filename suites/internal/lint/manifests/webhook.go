@@ -64,20 +64,27 @@ func (h *Webhook) String() string {
 	return h.Name
 }
 
-// Title returns the name and the type of the webhook, such as "a.example.com (mutating)". If
-// another webhook has the same name and type, the name is CONFIGURATION/NAME.
+// Title returns the QualifiedName and the type of the webhook, such as "a.example.com (mutating)".
 func (h *Webhook) Title() string {
-	name := h.Name
-	if slices.ContainsFunc(h.namesakes, func(other *Webhook) bool { return other.Mutating == h.Mutating }) {
-		name = h.Configuration + "/" + name
-	}
 	switch {
 	case h.IsConversion:
-		return h.Configuration + " (conversion)"
+		return h.QualifiedName() + " (conversion)"
 	case h.Mutating:
-		return name + " (mutating)"
+		return h.QualifiedName() + " (mutating)"
 	}
-	return name + " (validating)"
+	return h.QualifiedName() + " (validating)"
+}
+
+// QualifiedName returns the name of the webhook, or CONFIGURATION/NAME if another one has the same
+// name and type. For a conversion webhook, it is the name of the CRD.
+func (h *Webhook) QualifiedName() string {
+	switch {
+	case h.IsConversion:
+		return h.Configuration
+	case slices.ContainsFunc(h.namesakes, func(other *Webhook) bool { return other.Mutating == h.Mutating }):
+		return h.Configuration + "/" + h.Name
+	}
+	return h.Name
 }
 
 // DistinguishFrom makes String and Title differ from those of some other webhooks.

@@ -55,7 +55,7 @@ func Numbered(findings []Finding) []Finding {
 	findings = slices.Clone(findings)
 	for i, f := range findings {
 		if n := slices.Index(slices.Sorted(slices.Values(places[f.Key])), sortKey(f)); n > 0 {
-			findings[i].Key += fmt.Sprintf(" #%d", n+1)
+			findings[i].Key += fmt.Sprintf("#%d", n+1) // after a space, YAML would read it as a comment
 		}
 	}
 	return findings

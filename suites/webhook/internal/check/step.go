@@ -194,12 +194,15 @@ func (r *Result) FailedCall() *Call {
 	return r.Broken
 }
 
-// otherCrashes returns a result for each call that has crashed at another place than Broken. API
+// otherCrashes returns a result for each call beside Broken that has crashed with a stack trace. API
 // servers call all validating webhooks, even if one fails.
 func (r *Result) otherCrashes() (others []*Result) {
+	if r.Broken == nil || r.Defect == EndsProcess { // then the other calls fail because of Broken
+		return nil
+	}
 	for _, c := range r.Calls {
 		problem := cmp.Or(c.Problem(), c.Crash)
-		if r.Broken != nil && problem != "" && len(c.Traces) > 0 && c.Traces.Place() != r.Broken.Traces.Place() {
+		if c != r.Broken && problem != "" && len(c.Traces) > 0 {
 			other := *r
 			other.Broken, other.Problem, other.Defect = c, problem, 0
 			others = append(others, &other)

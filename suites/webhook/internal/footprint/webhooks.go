@@ -58,7 +58,7 @@ func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) rep
 	const maxInTitle = 2
 	var names []string
 	for _, h := range webhooks {
-		names = append(names, strings.TrimPrefix(h.Name, "conversion."))
+		names = append(names, h.QualifiedName())
 	}
 	topic := reports.Topic{Title: reports.Count(len(names), s.noun) + ": " + reports.Some(names, maxInTitle)}
 	if webhooks[0].IsConversion {
