@@ -143,15 +143,20 @@ func (r *run) dropLaterSteps(crash *Result) {
 	}
 }
 
+// maxReplays ends closeAccount even if each stack trace of a program names a new place.
+const maxReplays = 200
+
 // closeAccount gives the wrong answers that no finding explains to the checks that observe all requests. It
 // returns findings of CallsRule for the rest.
 func (r *run) closeAccount() Summary {
 	rest := Summary{Check: &Check{Rule: CallsRule(), Only: Process}, whole: tally{checked: 1}}
 	r.readRecord()
+	replaysLeft := maxReplays
 	for i := 0; i < len(r.account.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
 		wrong := r.account.wrong[i]
 		confirmed := func(s *Summary) []Finding { return s.Findings }
-		if wrong.Assessment == Wrong && !r.hasFinding(wrong, confirmed) {
+		if wrong.Assessment == Wrong && replaysLeft > 0 && !r.hasFinding(wrong, confirmed) {
+			replaysLeft--
 			r.replay(wrong)
 			r.readRecord()
 		}

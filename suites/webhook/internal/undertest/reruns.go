@@ -120,9 +120,12 @@ func afterRerun(first, second CaseResult) CaseResult {
 	}
 	switch {
 	case failed.Outcome != reports.Fail:
+		second.Gap = first.Gap
 		return second
-	case hasLastingFailure(failed.Last()), passed.Outcome != reports.Pass:
+	case hasLastingFailure(failed.Last()), !passed.Outcome.IsExecuted():
 		return failed
+	case first.Outcome == second.Outcome:
+		return second
 	case !haveSameCalls(first, second): // the change explains the difference
 		return second
 	}

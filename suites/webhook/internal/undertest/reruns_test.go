@@ -34,9 +34,10 @@ func TestOutdatedCases(t *testing.T) {
 	}
 }
 
-func TestFlakyCaseDoesNotPassInItsSecondRun(t *testing.T) {
+func TestFlakyCaseDoesNotPassInLaterRuns(t *testing.T) {
 	failed := CaseResult{Case: reports.Case{Outcome: reports.Fail, Failures: []reports.Failure{{}}}}
-	if got := afterRerun(failed, CaseResult{Case: reports.Case{Outcome: reports.Pass}}); got.Gap.Reason == "" {
+	passed := CaseResult{Case: reports.Case{Outcome: reports.Pass}}
+	if got := afterRerun(afterRerun(failed, passed), passed); got.Gap.Reason == "" {
 		t.Errorf("got the outcome %s without a gap", got.Outcome)
 	}
 }
