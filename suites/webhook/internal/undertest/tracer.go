@@ -133,9 +133,7 @@ func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
 	t.waits.Sleep(ctx, t.waits.Trace) // for the stack traces of earlier reviews
 	output := t.follow()
 	t.waits.Sleep(ctx, 3*t.waits.Trace) // with a longer period, a stack trace cannot fall into two repetitions
-	if unprompted := traces.Find(output()); len(seen.Among(unprompted)) > 0 {
-		t.known.addBackground(unprompted)
-	}
+	t.known.addBackground(traces.Find(output()))
 }
 
 // attribute returns the stack traces of a call, if await has seen any.

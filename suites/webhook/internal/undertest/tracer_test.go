@@ -59,6 +59,12 @@ func (p *slowLogger) respond(review string) *check.Call {
 	return c
 }
 
+// startController prints the stack trace of a controller after some time, and then regularly.
+func (p *slowLogger) startController(after, period time.Duration) {
+	crash := func() { fmt.Fprintln(&p.output, stackTrace("controller")) }
+	time.AfterFunc(after, func() { wait.Until(crash, period, p.t.Context().Done()) })
+}
+
 // send makes a step, and returns its call and the time that it took.
 func (p *slowLogger) send(review string, wait patience) (*check.Call, time.Duration) {
 	start, output := time.Now(), p.output.Follow()
@@ -69,14 +75,17 @@ func (p *slowLogger) send(review string, wait patience) (*check.Call, time.Durat
 }
 
 // TestEachCallGetsItsOwnTrace sends random reviews to programs with random delays, of which half
-// have a controller that panics regularly.
+// have a controller that panics regularly. No two events have the same time, because their order
+// would be random.
 func TestEachCallGetsItsOwnTrace(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
-			p := newSlowLogger(t, time.Duration(random.IntN(21)*random.IntN(21))*time.Millisecond)
-			if period := time.Duration(100+random.IntN(2000)) * time.Millisecond; seed%2 == 0 {
-				go wait.Until(func() { fmt.Fprintln(&p.output, stackTrace("controller")) }, period, t.Context().Done())
+			milliseconds := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
+			p := newSlowLogger(t, milliseconds(random.IntN(21)*random.IntN(21))+time.Microsecond)
+			if seed%2 == 0 {
+				period := 100 + random.IntN(2000)
+				p.startController(milliseconds(random.IntN(period))+2*time.Microsecond, milliseconds(period))
 			}
 			reviews := slices.Concat(slices.Repeat([]string{allowed, allowed, allowed, deliberate}, 20),
 				[]string{crashing, crashing, crashing, swallowed})
