@@ -33,14 +33,14 @@ func withOutput(result undertest.CaseResult) reports.Case {
 func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 	ran := map[string]reports.Case{}
 	for _, loaded := range j.cases {
-		if c := j.webhook.ResultOf(loaded.ID); c.ID != "" {
+		if c := j.webhook.Cases.ResultOf(loaded.ID); c.ID != "" {
 			ran[c.ID] = withOutput(c)
 		}
 	}
 	result.AddCases(runner.AllResults(j.cases, j.cases, ran, result.Selection, endedEarly))
 	list.AddCases(result.Cases)
 	for _, loaded := range j.cases {
-		c := j.webhook.ResultOf(loaded.ID)
+		c := j.webhook.Cases.ResultOf(loaded.ID)
 		if j.Explain && c.Outcome == reports.Pass {
 			result.Explanations = append(result.Explanations, c.Explanations...)
 		}
@@ -53,7 +53,7 @@ func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 // gapOf returns a gap if the pass of a case does not count, as when no webhook was called.
 // Otherwise, it returns the zero value.
 func (j *job) gapOf(c *format.LoadedCase) reports.Gap {
-	result := j.webhook.ResultOf(c.ID)
+	result := j.webhook.Cases.ResultOf(c.ID)
 	if result.Outcome != reports.Pass || slices.ContainsFunc(result.Requests, (*check.Result).HasReached) ||
 		!tables.ExpectsAdmission(c) {
 		return result.Gap

@@ -257,7 +257,7 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 			return nil, ctx.Err()
 		}
 		j.run.Progress(fmt.Sprintf("%d of %d cases", i, len(j.cases)))
-		j.webhook.RunCase(ctx, c)
+		j.webhook.Cases.RunCase(ctx, c)
 	}
 	summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	if failed := j.webhook.Program.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {

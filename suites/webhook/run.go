@@ -114,10 +114,10 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))
 	}
-	if first := s.webhook.RunCase(ctx, c); s.result.Verdict == "" && s.webhook.MayWithdraw(ctx, first) {
+	if first := s.webhook.Cases.RunCase(ctx, c); s.result.Verdict == "" && s.webhook.Cases.MayWithdraw(ctx, first) {
 		s.finish(ctx, t)
 	}
-	switch result := withOutput(s.webhook.ResultOf(c.ID)); {
+	switch result := withOutput(s.webhook.Cases.ResultOf(c.ID)); {
 	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
 		t.Skip("not checked: " + output.Escape(cmp.Or(s.gapOf(c).Reason, result.NotRunReason())))
 	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result):

@@ -44,7 +44,7 @@ func (j *job) save(result *reports.Result) (err error) {
 
 // reviewOf returns the review that shows a finding, or "".
 func (j *job) reviewOf(finding reports.Finding) string {
-	deciding := cmp.Or(j.confirmed[finding.Key], j.webhook.ResultOf(finding.Case).Last().Deciding())
+	deciding := cmp.Or(j.confirmed[finding.Key], j.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
 	if deciding == nil {
 		return ""
 	}

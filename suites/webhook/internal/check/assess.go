@@ -56,6 +56,15 @@ func (r *Result) IsExcused() bool { return r.Assessment.excuse() != "" }
 // HasCrashed reports whether a call has no valid answer, and nothing excuses that.
 func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsExcused() }
 
+// HasLastingFailure reports whether a request shows a crash or a rejected patch. These count with
+// any configuration, unlike a wrong path or a wrong caBundle.
+func (r *Result) HasLastingFailure() bool {
+	isOfAddress := func(c *Call) bool { return c.Code == http.StatusNotFound || c.IsUntrusted() }
+	hasCrashed := func(c *Call) bool { return c.Crash != "" || (c.Problem() != "" && !isOfAddress(c)) }
+	isWrong := r.MayBeWrong() && r.Assessment != Correct
+	return slices.ContainsFunc(r.Calls, hasCrashed) || (isWrong && !slices.ContainsFunc(r.Calls, isOfAddress))
+}
+
 // Assess returns the assessment of a result, by the object that was sent. The first call may make
 // control requests.
 func (p *Pass) Assess(r *Result) Assessment {

@@ -1,12 +1,16 @@
 package check
 
 import (
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	admissionv1 "k8s.io/api/admission/v1"
@@ -44,6 +48,28 @@ type Call struct {
 	Dropped []edit.Path
 
 	changes []edit.Change // nil until they are needed
+}
+
+// ErrNotReady means that a call was not made, because the program had not started yet.
+var ErrNotReady = errors.New("the webhook is not ready yet")
+
+// ResponseLimit returns the time after which a call counts as a hang. It is longer than the webhook's
+// timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
+func ResponseLimit(h *manifests.Webhook) time.Duration {
+	return min(h.Timeout()+5*time.Second, 25*time.Second)
+}
+
+// HasHung reports whether the call did not end within its ResponseLimit.
+func (c *Call) HasHung() bool { return c.Took >= ResponseLimit(c.Webhook) }
+
+// IsUntrusted reports whether API servers reject the certificate of the server.
+func (c *Call) IsUntrusted() bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
+
+// HasConnected reports whether the review reached the program.
+func (c *Call) HasConnected() bool {
+	operation, isNetwork := errors.AsType[*net.OpError](c.Err)
+	isRefused := isNetwork && operation.Op == "dial"
+	return !isRefused && !c.IsUntrusted() && !errors.Is(c.Err, ErrNotReady)
 }
 
 // Evidence returns the review and the answer.

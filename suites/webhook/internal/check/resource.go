@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
@@ -57,4 +58,14 @@ func (r *Resource) IsConvertedBy(h *manifests.Webhook) bool {
 // Empty returns an object of the resource that has only apiVersion and kind.
 func (r *Resource) Empty() Object {
 	return Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}
+}
+
+// ObjectPath returns the URL path of an object.
+func (r *Resource) ObjectPath(object Object) string {
+	return r.Path(edit.NamespaceOf(object), edit.NameOf(object), "")
+}
+
+// CollectionPath returns the URL path of the objects in the namespace of an object.
+func (r *Resource) CollectionPath(object Object) string {
+	return r.Path(edit.NamespaceOf(object), "", "")
 }

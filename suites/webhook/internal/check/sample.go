@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
@@ -54,8 +55,8 @@ const (
 
 // String returns the version, the kind and the name of the sample.
 func (s *Sample) String() string {
-	prefix, _ := get(s.Object, "metadata", "generateName").(string)
-	name := cmp.Or(s.Name, nameOf(s.Object), prefix+"*")
+	prefix, _ := edit.Get(s.Object, "metadata", "generateName").(string)
+	name := cmp.Or(s.Name, edit.NameOf(s.Object), prefix+"*")
 	return fmt.Sprint(s.Object["apiVersion"], " ", s.Object["kind"], " ", name)
 }
 

@@ -170,6 +170,12 @@ func (s Step) Named(id, title string) Step {
 	return s
 }
 
+// InMode returns the step with another mode.
+func (s Step) InMode(mode Mode) Step {
+	s.Mode = mode
+	return s
+}
+
 // Allowed reports whether admission has accepted the request.
 func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
 
@@ -294,7 +300,7 @@ func (r *Result) Stored() Object {
 	} else if !r.Denied() {
 		return nil
 	}
-	if prefix, _ := get(object, "metadata", "generateName").(string); prefix != "" && nameOf(object) == "" {
+	if prefix, _ := edit.Get(object, "metadata", "generateName").(string); prefix != "" && edit.NameOf(object) == "" {
 		return edit.With(object, prefix+"x7k2p", "metadata", "name")
 	}
 	return object
@@ -307,11 +313,4 @@ func AsWritten(object Object) Object {
 		edits = append(edits, edit.Edit{Op: edit.Remove, Path: edit.Path{"metadata", name}})
 	}
 	return edits.Apply(object)
-}
-
-func get(object Object, path ...string) any { return edit.Path(path).Get(object) }
-
-func nameOf(object Object) string {
-	name, _ := get(object, "metadata", "name").(string)
-	return name
 }

@@ -66,8 +66,6 @@ type Fault struct {
 
 type object = check.Object
 
-func get(value any, path ...string) any { return edit.Path(path).Get(value) }
-
 // Describe returns a line for each finding.
 func Describe(findings []check.Finding) (text string) {
 	for _, f := range findings {

@@ -102,7 +102,7 @@ func defaultWidget(r *Review) {
 
 // checkWidget is the validator. It checks only the fields that have changed.
 func checkWidget(r *Review) {
-	changed := func(name string) bool { return r.Old == nil || r.Get("spec", name) != get(r.Old, "spec", name) }
+	changed := func(name string) bool { return r.Old == nil || r.Get("spec", name) != edit.Get(r.Old, "spec", name) }
 	if r.Kind.Kind != "Widget" || r.IsDeleting() {
 		return
 	}

@@ -57,7 +57,7 @@ type Review struct {
 }
 
 // Get returns a field of the object.
-func (r *Review) Get(path ...string) any { return get(r.Object, path...) }
+func (r *Review) Get(path ...string) any { return edit.Get(r.Object, path...) }
 
 // Set sets a field of the object, if there is one.
 func (r *Review) Set(value any, path ...string) {
@@ -147,8 +147,8 @@ func (f Fault) handler(s *Server) http.Handler {
 		body, _ := io.ReadAll(request.Body)
 		_ = utiljson.Unmarshal(body, &received)
 		var converted []any
-		for i, item := range get(received, "request", "objects").([]any) {
-			widget := edit.With(item.(object), get(received, "request", "desiredAPIVersion"), "apiVersion")
+		for i, item := range edit.Get(received, "request", "objects").([]any) {
+			widget := edit.With(item.(object), edit.Get(received, "request", "desiredAPIVersion"), "apiVersion")
 			if f.Convert != nil {
 				widget = f.Convert(&Review{Server: s, Index: i}, widget)
 			}
@@ -158,7 +158,7 @@ func (f Fault) handler(s *Server) http.Handler {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		received["response"] = object{
-			"uid": get(received, "request", "uid"), "result": object{"status": "Success"}, "convertedObjects": converted,
+			"uid": edit.Get(received, "request", "uid"), "result": object{"status": "Success"}, "convertedObjects": converted,
 		}
 		_ = json.NewEncoder(w).Encode(received)
 	})

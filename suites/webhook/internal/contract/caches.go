@@ -40,7 +40,7 @@ func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
 	name, original := "gatehouse-"+strings.ToLower(rand.Text()[:8]), ""
 	var steps []check.Step
 	for _, s := range samples {
-		own, _ := get(s.Object, "metadata", "namespace").(string)
+		own, _ := edit.Get(s.Object, "metadata", "namespace").(string)
 		if !strings.HasPrefix(own, check.Namespace) || cmp.Or(original, own) != own {
 			continue
 		}
@@ -59,7 +59,7 @@ func afterNewSetup(p *pass, samples []*check.Sample) check.Outcome {
 	var steps []check.Step
 	for _, s := range samples {
 		isNamed := func(other object) bool {
-			name := fmt.Sprint(get(other, "metadata", "name"))
+			name := fmt.Sprint(edit.Get(other, "metadata", "name"))
 			return other["kind"] != "Namespace" && strings.Contains(fmt.Sprint(s.Object), name)
 		}
 		if slices.ContainsFunc(s.Setup, isNamed) {

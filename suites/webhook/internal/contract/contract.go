@@ -8,7 +8,6 @@ package contract
 import (
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
@@ -55,5 +54,3 @@ func ifProcess(run func(*pass) check.Outcome) func(*pass) check.Outcome {
 }
 
 type object = check.Object
-
-func get(value any, path ...string) any { return edit.Path(path).Get(value) }

@@ -32,8 +32,6 @@ func TestEveryCheckHasAFault(t *testing.T) {
 
 type object = edit.Object
 
-func get(value any, path ...string) any { return edit.Path(path).Get(value) }
-
 // TestFindingsOccurAgain has a fault for each way of confirming that package properties does not have.
 func TestFindingsOccurAgain(t *testing.T) {
 	SkipIfShort(t, "it runs all checks")

@@ -36,12 +36,12 @@ func convertsLists(p *pass) check.Outcome {
 		}
 		var review, answer object
 		_ = utiljson.Unmarshal(r.Calls[0].Review, &review) // the API server has encoded it
-		first, _ := get(review, "request", "objects", edit.Index(0)).(object)
+		first, _ := edit.Get(review, "request", "objects", edit.Index(0)).(object)
 		both := []any{first, edit.With(first, "second", "metadata", "name")}
 		body, _ := json.Marshal(edit.With(review, both, "request", "objects")) // no error for decoded JSON
 		sent := p.webhook.Registration.Post(p.Context(), r.Calls[0], body)
 		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
-		if get(answer, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
+		if edit.Get(answer, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
 			return check.Passed()
 		}
 		step := directStep{"two-objects", "review with two objects"}

@@ -274,8 +274,8 @@ func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
 // review that gets the result of another one can be seen.
 func withOtherNames(p *pass, typical *check.Result) []*check.Call {
 	calls := slices.Clone(typical.Calls)
-	name, _ := get(typical.Body, "metadata", "name").(string)
-	prefix, _ := get(typical.Body, "metadata", "generateName").(string)
+	name, _ := edit.Get(typical.Body, "metadata", "name").(string)
+	prefix, _ := edit.Get(typical.Body, "metadata", "generateName").(string)
 	if name != "" {
 		prefix = name + "-"
 	}

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 func ownRequestFaults() []Fault {
 	// Only the controller of the project adds this annotation.
 	isReconciling := func(r *Review) bool {
-		return r.Get("metadata", "annotations", "reconciled") != get(r.Old, "metadata", "annotations", "reconciled") &&
+		return r.Get("metadata", "annotations", "reconciled") != edit.Get(r.Old, "metadata", "annotations", "reconciled") &&
 			r.Operation == "UPDATE"
 	}
 	return []Fault{

@@ -184,7 +184,7 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 	}
 	body := func(apiVersion, kind, field string, value object) object {
 		return object{"apiVersion": apiVersion, "kind": kind, field: value,
-			"metadata": object{"name": get(old, "metadata", "name")}}
+			"metadata": object{"name": edit.Get(old, "metadata", "name")}}
 	}
 	switch subresource {
 	case "log":
@@ -207,8 +207,8 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 	case "ephemeralcontainers":
 		return debugging(old, object{"name": "debugger", "image": "busybox"}), true
 	case "resize":
-		resources, _ := get(old, "spec", "containers", edit.Index(0), "resources").(object)
-		if get(resources, "requests", "cpu") != nil && get(resources, "limits") == nil { // the QoS class must stay
+		resources, _ := edit.Get(old, "spec", "containers", edit.Index(0), "resources").(object)
+		if edit.Get(resources, "requests", "cpu") != nil && edit.Get(resources, "limits") == nil { // the QoS class must stay
 			resources = edit.With(resources, "150m", "requests", "cpu")
 		}
 		return resizing(old, resources), true
@@ -225,7 +225,7 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 func nodeName(p *check.Pass) any {
 	for _, other := range cmp.Or(p.Sample, &check.Sample{}).Setup {
 		if other["kind"] == "Node" {
-			return get(other, "metadata", "name")
+			return edit.Get(other, "metadata", "name")
 		}
 	}
 	return "gatehouse"

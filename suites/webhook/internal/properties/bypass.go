@@ -221,10 +221,10 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 	with := func(names ...string) object {
 		container := object{"name": otherContainer}
 		for _, name := range []string{"image", "securityContext", "resources"} {
-			container[name] = get(own, name)
+			container[name] = edit.Get(own, name)
 		}
 		for _, name := range names {
-			container[name] = get(denied, name)
+			container[name] = edit.Get(denied, name)
 		}
 		maps.DeleteFunc(container, func(_ string, value any) bool { return value == nil })
 		return container
@@ -232,7 +232,7 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 	replacing := func(names ...string) object {
 		pod := p.Sample.Object
 		for _, name := range names {
-			pod = edit.With(pod, get(denied, name), first.Child(name)...)
+			pod = edit.With(pod, edit.Get(denied, name), first.Child(name)...)
 		}
 		return pod
 	}
@@ -250,8 +250,8 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later", isSame))
 		}
 	}
-	resources := get(denied, "resources")
-	if isPod && !reflect.DeepEqual(resources, get(own, "resources")) && isReason("resources") {
+	resources := edit.Get(denied, "resources")
+	if isPod && !reflect.DeepEqual(resources, edit.Get(own, "resources")) && isReason("resources") {
 		resize := resizing(old, resources)
 		isSame := sameValue(first.Child("resources"))
 		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later", isSame))

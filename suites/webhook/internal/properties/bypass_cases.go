@@ -92,7 +92,7 @@ func sameObject(denied object) sameChange {
 		if len(changedByUser(bypass.Object, expected.Result)) > 0 {
 			return nil
 		}
-		return edit.With(denied, get(expected.Object, "metadata", "name"), "metadata", "name")
+		return edit.With(denied, edit.Get(expected.Object, "metadata", "name"), "metadata", "name")
 	}
 }
 
@@ -113,7 +113,7 @@ func changedByUser(from object, r *check.Result) (fields []edit.Path) {
 func contentOf(o object) object {
 	metadata := object{"labels": object{}, "annotations": object{}, "ownerReferences": []any{}}
 	for name := range metadata {
-		if value := get(o, "metadata", name); value != nil {
+		if value := edit.Get(o, "metadata", name); value != nil {
 			metadata[name] = value
 		}
 	}
@@ -129,7 +129,7 @@ func sameContainer(list edit.Path) sameChange {
 	return func(expected check.CaseWrite, bypass *check.Result) object {
 		containers, _ := list.Get(bypass.Object).([]any)
 		candidates, _ := list.Get(expected.Object).([]any)
-		added := slices.IndexFunc(containers, func(c any) bool { return get(c, "name") == otherContainer })
+		added := slices.IndexFunc(containers, func(c any) bool { return edit.Get(c, "name") == otherContainer })
 		switch isMain := list[len(list)-1] == "containers"; {
 		case added < 0, isMain && len(candidates) < 2:
 			return nil
@@ -139,8 +139,8 @@ func sameContainer(list edit.Path) sameChange {
 			candidates = candidates[1:]
 		}
 		i := slices.IndexFunc(candidates, func(c any) bool {
-			return get(c, "image") == get(containers[added], "image") &&
-				reflect.DeepEqual(get(c, "securityContext"), get(containers[added], "securityContext"))
+			return edit.Get(c, "image") == edit.Get(containers[added], "image") &&
+				reflect.DeepEqual(edit.Get(c, "securityContext"), edit.Get(containers[added], "securityContext"))
 		})
 		if i < 0 {
 			return nil

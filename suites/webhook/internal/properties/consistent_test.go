@@ -3,6 +3,7 @@ package properties_test
 import (
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -16,7 +17,7 @@ func consistentFaults() []Fault {
 			Want: "the webhook denies this request, but allows it another time",
 			Validate: func(r *Review) {
 				if r.Operation == "DELETE" && *r.DryRun {
-					_, isRepeated := r.Shared.LoadOrStore(get(r.Old, "metadata", "uid"), true)
+					_, isRepeated := r.Shared.LoadOrStore(edit.Get(r.Old, "metadata", "uid"), true)
 					r.DenyIf(isRepeated && !r.IsFixed, "it is gone")
 				}
 			}},

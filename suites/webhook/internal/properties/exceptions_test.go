@@ -162,7 +162,7 @@ func nearlyExcusedFaults() []Fault {
 		{Rule: "removable", Name: "denies each deletion with the code 400, or only some",
 			Key: "validate.example.com delete example.com/v1 Widget small", Want: "each DELETE with the code 400",
 			Validate: func(r *Review) {
-				if r.Object == nil && (!r.IsFixed || get(r.Old, "spec", "color") != nil) {
+				if r.Object == nil && (!r.IsFixed || edit.Get(r.Old, "spec", "color") != nil) {
 					r.DenyWith(http.StatusBadRequest, "cannot decode")
 				}
 			}},

@@ -37,14 +37,14 @@ func writingStatus(p *check.Pass, old object) check.Step {
 // applying returns the request of kubectl apply --server-side with the manifest of a stored sample.
 func applying(p *check.Pass, old object) check.Step {
 	return check.Step{ID: "apply", Title: "UPDATE that applies the same manifest again", Verb: check.Apply, Old: old,
-		Body: edit.With(edit.Without(p.Sample.Object, "status"), get(old, "metadata", "name"), "metadata", "name")}
+		Body: edit.With(edit.Without(p.Sample.Object, "status"), edit.Get(old, "metadata", "name"), "metadata", "name")}
 }
 
 // annotatingOlder returns an update of a sample that is older than the mutating webhooks.
 func annotatingOlder(p *check.Pass) check.Step {
 	step := Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
 	if created := p.Created(); created.Allowed() && created.IsChanged() {
-		step.Old = edit.With(created.Body, get(created.Stored(), "metadata", "name"), "metadata", "name")
+		step.Old = edit.With(created.Body, edit.Get(created.Stored(), "metadata", "name"), "metadata", "name")
 	}
 	return step
 }

@@ -93,7 +93,7 @@ func changedAgain(p *check.Pass, first, second *check.Result) []edit.Change {
 		return nil
 	}
 	step := first.Step
-	step.Body = edit.With(step.Body, get(second.Body, "metadata", "name"), "metadata", "name")
+	step.Body = edit.With(step.Body, edit.Get(second.Body, "metadata", "name"), "metadata", "name")
 	third := p.Repeat(step)
 	if !third.Allowed() {
 		return changes

@@ -50,7 +50,7 @@ func idempotentFaults() []Fault {
 			Replace: slices.Concat(ForPods, []string{"IfNeeded", "Never"}), Admitted: Pod,
 			Mutate: func(r *Review) {
 				containers := r.Get("spec", "containers").([]any)
-				if get(containers[len(containers)-1], "name") != "logs" || !r.IsFixed {
+				if edit.Get(containers[len(containers)-1], "name") != "logs" || !r.IsFixed {
 					r.Set(append(containers, object{"name": "logs", "image": "logs"}), "spec", "containers")
 				}
 			}},

@@ -46,8 +46,6 @@ const (
 
 type object = check.Object
 
-func get(value any, path ...string) any { return edit.Path(path).Get(value) }
-
 // notAllowed returns the outcome of a rule about allowed objects for an input that is not allowed.
 // Variations may be denied, but a sample is meant to be allowed.
 func notAllowed(p *check.Pass) check.Outcome {

@@ -27,8 +27,6 @@ func TestEveryCheckHasAFault(t *testing.T) { ExpectAFaultForEach(t, properties.A
 
 type object = edit.Object
 
-func get(value any, path ...string) any { return edit.Path(path).Get(value) }
-
 // TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each fault.
 func TestEditsAreGenerated(t *testing.T) {
 	all := faults()

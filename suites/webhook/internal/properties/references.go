@@ -94,7 +94,7 @@ func asAdmitted(p *check.Pass, o object, others []object) object {
 	if !r.Allowed() {
 		return nil
 	}
-	if uid := get(o, "metadata", "uid"); uid != nil { // the objects that it owns refer to it
+	if uid := edit.Get(o, "metadata", "uid"); uid != nil { // the objects that it owns refer to it
 		return edit.With(r.Stored(), uid, "metadata", "uid")
 	}
 	return r.Stored()

@@ -78,7 +78,7 @@ func finalizing(p *check.Pass, old object) check.Step {
 // finalizingOne returns the update with which the garbage collector removes one of several finalizers.
 func finalizingOne(p *check.Pass, old object) check.Step {
 	step := finalizing(p, old).Named("finalize-one", "UPDATE that removes one of several finalizers")
-	if all, _ := get(step.Old, "metadata", "finalizers").([]any); len(all) > 0 {
+	if all, _ := edit.Get(step.Old, "metadata", "finalizers").([]any); len(all) > 0 {
 		step.Body, step.User = edit.With(step.Body, all[:len(all)-1], "metadata", "finalizers"), garbageCollector()
 	}
 	return step
@@ -287,5 +287,5 @@ func someAreDeletable(p *check.Pass) check.Outcome {
 }
 
 func hasFinalizers(r *check.Result) bool {
-	return !edit.IsZero(get(r.Object, "metadata", "finalizers"))
+	return !edit.IsZero(edit.Get(r.Object, "metadata", "finalizers"))
 }

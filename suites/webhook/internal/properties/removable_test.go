@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -58,13 +59,13 @@ func removableFaults() []Fault {
 			Key:  "validate.example.com Widget update-correct", Want: "users cannot correct an object",
 			Validate: func(r *Review) {
 				isNegative := r.Get("spec", "size") == int64(-1) ||
-					(get(r.Old, "spec", "size") == int64(-1) && !r.IsFixed)
+					(edit.Get(r.Old, "spec", "size") == int64(-1) && !r.IsFixed)
 				r.DenyIf(isNegative && r.Object != nil && !r.IsDeleting(), "the size is negative")
 			}},
 		{Rule: "removable.protected", Name: "protects all objects, or only some",
 			Key: "validate.example.com Widget", Want: "and of all its variations",
 			Validate: func(r *Review) {
-				r.DenyIf(r.Operation == "DELETE" && (get(r.Old, "spec", "color") != nil || !r.IsFixed), "it is in use")
+				r.DenyIf(r.Operation == "DELETE" && (edit.Get(r.Old, "spec", "color") != nil || !r.IsFixed), "it is in use")
 			}},
 	}
 }

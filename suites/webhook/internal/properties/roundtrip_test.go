@@ -32,7 +32,7 @@ func roundTripFaults() []Fault {
 			Edit: "spec.size: 0", IsIdleIfFixed: true,
 			Key: "conversion.widgets.example.com v1-v2 spec.size zero", Want: "spec.size changes from 0 to 3",
 			Convert: func(r *Review, widget object) object {
-				if get(widget, "spec", "size") == int64(0) && !r.IsFixed {
+				if edit.Get(widget, "spec", "size") == int64(0) && !r.IsFixed {
 					return edit.With(widget, int64(3), "spec", "size")
 				}
 				return widget
@@ -56,7 +56,7 @@ func roundTripFaults() []Fault {
 			Key:  "conversion.widgets.example.com get-v2 example.com/v1 Widget -spec.size",
 			Want: "the connection ends",
 			Convert: func(r *Review, widget object) object {
-				r.CrashIf(get(widget, "spec", "color") == "green" && get(widget, "spec", "size") == nil)
+				r.CrashIf(edit.Get(widget, "spec", "color") == "green" && edit.Get(widget, "spec", "size") == nil)
 				return widget
 			}},
 		{Rule: "round-trip.answers", Name: "fails for an allowed value, or only for invalid objects",
@@ -66,9 +66,9 @@ func roundTripFaults() []Fault {
 			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]", "replicas: {type: integer", "replicas: {type: integer, minimum: 0"},
 			Mutate:  func(*Review) {},
 			Convert: func(r *Review, widget object) object {
-				if get(widget, "spec", "replicas") == int64(-1) ||
-					(get(widget, "spec", "size") == int64(-1) && !r.IsFixed &&
-						get(widget, "spec", "color") == "green") {
+				if edit.Get(widget, "spec", "replicas") == int64(-1) ||
+					(edit.Get(widget, "spec", "size") == int64(-1) && !r.IsFixed &&
+						edit.Get(widget, "spec", "color") == "green") {
 					return nil
 				}
 				return widget
@@ -81,7 +81,7 @@ func roundTripFaults() []Fault {
 			Mutate:   func(*Review) {},
 			Validate: func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
 			Convert: func(_ *Review, widget object) object {
-				if get(widget, "spec", "size") == int64(-1) && get(widget, "spec", "color") == "green" {
+				if edit.Get(widget, "spec", "size") == int64(-1) && edit.Get(widget, "spec", "color") == "green" {
 					return nil
 				}
 				return widget
@@ -99,7 +99,7 @@ func roundTripFaults() []Fault {
 				if widget["apiVersion"] == "example.com/v1" {
 					from, to = to, from
 				}
-				if value := get(widget, "spec", from); value != nil && r.IsFixed {
+				if value := edit.Get(widget, "spec", from); value != nil && r.IsFixed {
 					widget = edit.With(widget, value, "spec", to)
 				}
 				return edit.Without(widget, "spec", from)
@@ -123,8 +123,8 @@ func losing(path ...string) func(*Review, object) object {
 }
 
 func movingSize(r *Review, widget object) object {
-	size := get(widget, "spec", "size")
-	if r.IsFixed || size == nil || get(widget, "spec", "lid") != nil {
+	size := edit.Get(widget, "spec", "size")
+	if r.IsFixed || size == nil || edit.Get(widget, "spec", "lid") != nil {
 		return widget
 	}
 	return edit.With(edit.Without(widget, "spec", "size"), size, "spec", "lid", "weight")

@@ -73,7 +73,7 @@ func faultsFor(shape shape) []Fault {
 		return func(r *Review) {
 			containers, _ := r.Get(spec.Child("containers")...).([]any)
 			for i, container := range containers {
-				if strings.HasSuffix(fmt.Sprint(get(container, "image")), "app:v1") {
+				if strings.HasSuffix(fmt.Sprint(edit.Get(container, "image")), "app:v1") {
 					visit(r, spec.Child("containers", edit.Index(i)))
 				}
 			}

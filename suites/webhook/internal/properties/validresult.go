@@ -229,7 +229,7 @@ func withoutName(r *check.Result) string {
 }
 
 func generatedName(p *check.Pass, created *check.Result) check.Outcome {
-	name, _ := get(created.Stored(), "metadata", "name").(string)
+	name, _ := edit.Get(created.Stored(), "metadata", "name").(string)
 	withName := p.Do(check.Creation(edit.With(p.Sample.Object, name, "metadata", "name")))
 	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
 	r := p.Do(check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName"))

@@ -6,7 +6,8 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
+
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -45,7 +46,7 @@ func (w *Webhook) checkAsStored(
 	}
 	found, err := r.follow(ctx, r.stored.waitUntilComplete) // after the cases
 	for pass := 0; err == nil && (pass == 0 || (pass == 1 && found == rewrite)); pass++ {
-		if err := w.rerunCases(ctx); err != nil {
+		if err := w.Cases.rerunCases(ctx); err != nil {
 			return summaries, statistics, err
 		}
 		first := summaries
@@ -59,7 +60,7 @@ func (w *Webhook) checkAsStored(
 	if err != nil {
 		return summaries, statistics, err
 	}
-	return summaries, statistics, inOrder(ctx, w.doubtCases, r.objects.verify)
+	return summaries, statistics, inOrder(ctx, w.Cases.doubtCases, r.objects.verify)
 }
 
 // withLastingFailures adds the crashes and the rejected patches of the first pass to the summaries
@@ -71,27 +72,12 @@ func withLastingFailures(second, first []check.Summary) []check.Summary {
 	for i := range first {
 		isDropped := func(f check.Finding) bool {
 			isKnown := slices.ContainsFunc(second[i].Findings, func(g check.Finding) bool { return g.Covers(f) })
-			return f.Result == nil || !hasLastingFailure(f.Result) || isKnown
+			return f.Result == nil || !f.Result.HasLastingFailure() || isKnown
 		}
 		second[i].Findings = append(second[i].Findings, slices.DeleteFunc(first[i].Findings, isDropped)...)
 		second[i].Unconfirmed = append(second[i].Unconfirmed, slices.DeleteFunc(first[i].Unconfirmed, isDropped)...)
 	}
 	return second
-}
-
-// onlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
-// run, which may load what it serves. Otherwise, it returns the zero value.
-func (w *Webhook) onlyNotFound() reports.Gap {
-	f, others := w.Registration.forwarder, w.Program.Container.Others
-	if f == nil || !f.hasNotFound.Load() || f.hasOther.Load() || len(others) == 0 {
-		return reports.Gap{}
-	}
-	return reports.Gap{
-		Key: "containers",
-		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
-			strings.Join(others, ", "),
-		Remedy: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
-	}
 }
 
 // withoutNotFound replaces the findings about the answer 404 by a gap.
@@ -152,7 +138,7 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.
 	}
 	w.storage.removeObject(ctx)
 	complete := func(object Object) Object {
-		path := collectionPath(w.api.ResourceOf(object), object) + "?dryRun=All"
+		path := w.api.ResourceOf(object).CollectionPath(object) + "?dryRun=All"
 		return w.api.prepare(ctx, http.MethodPost, path, asInCluster(object)).Fields()
 	}
 	want, schema := complete(*shown), w.api.SchemaOf(*shown)
@@ -179,18 +165,13 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.
 func (w *Webhook) chooseWrites(ctx context.Context) {
 	w.storage.needsRealWrites = slices.ContainsFunc(w.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
 		slices.ContainsFunc(w.Sampler.samples, func(s *check.Sample) bool {
-			dry := w.sender.Send(ctx, inMode(s.Creation(), check.DryRun))
+			dry := w.sender.Send(ctx, s.Creation().InMode(check.DryRun))
 			if dry.Defect == check.Hangs {
 				return false
 			}
-			stored := w.sender.Send(ctx, inMode(s.Creation(), check.Real))
+			stored := w.sender.Send(ctx, s.Creation().InMode(check.Real))
 			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
 		})
-}
-
-func inMode(step check.Step, mode check.Mode) check.Step {
-	step.Mode = mode
-	return step
 }
 
 // Surroundings returns what checks know about the webhook.
@@ -199,7 +180,7 @@ func (w *Webhook) Surroundings() check.Surroundings {
 	return check.Surroundings{
 		Webhooks:   w.Manifests.AllWebhooks(),
 		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.addsFinalizer,
-		Managers: w.Program.managers, IsExpectedDenial: w.sender.expected.has, ExpectedLike: w.expectedLike,
+		Managers: w.Program.managers, IsExpectedDenial: w.sender.expected.has, ExpectedLike: w.Cases.expectedLike,
 		User: w.api.user,
 	}
 }
@@ -209,7 +190,7 @@ func (w *Webhook) addsFinalizer(ctx context.Context, step check.Step) bool {
 	kind := w.api.ResourceOf(step.Old).GroupResource()
 	hasNew := func() bool {
 		stored, err := w.api.Read(ctx, step.Old)
-		return err == nil && !reflect.DeepEqual(get(stored, "metadata", "finalizers"), get(w.storage.state.stored, "metadata", "finalizers"))
+		return err == nil && !reflect.DeepEqual(edit.Get(stored, "metadata", "finalizers"), edit.Get(w.storage.state.stored, "metadata", "finalizers"))
 	}
 	if _, isKnown := w.finalizes[kind]; !isKnown && w.Program.Proxy.IsUsed() && w.storage.arrange(ctx, step) {
 		w.finalizes[kind] = w.Waits.Until(ctx, w.Waits.Caches, hasNew)
@@ -280,3 +261,60 @@ func (w *Webhook) Validate(ctx context.Context, object Object) error {
 
 // Requests returns the number of steps that were made.
 func (w *Webhook) Requests() int { return w.counts.requests }
+
+// Reconcile lets the controllers of the program work on the object that create has stored, and then on its
+// deletion. It returns their requests for this object that crashed a webhook, or were denied before the deletion.
+func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []*check.Result {
+	var before, after []*check.Result
+	own := &w.Registration.forwarder.own
+	awaitTraces := func() {
+		begun := own.searchesBegun.Load()
+		w.Waits.Until(ctx, w.Waits.Answer, func() bool { return own.searchesEnded.Load() >= begun })
+	}
+	own.collectIn(&before)
+	object := create().Object
+	if object != nil {
+		w.Waits.Sleep(ctx, w.Waits.Caches)
+		w.Program.WaitUntilIdle(ctx)
+		awaitTraces()
+		own.collectIn(&after)
+		w.api.prepare(ctx, http.MethodDelete, w.api.PathOf(object), deleteNow())
+		w.Waits.Until(ctx, w.Waits.Idle, func() bool {
+			_, err := w.api.Read(ctx, object)
+			return err != nil
+		})
+	}
+	awaitTraces()
+	own.collectIn(nil)
+	failed := slices.Concat(before, slices.DeleteFunc(after, (*check.Result).Denied))
+	return slices.DeleteFunc(failed, func(r *check.Result) bool {
+		var old Object
+		_ = utiljson.Unmarshal(r.Calls[0].Request.OldObject.Raw, &old) // a creation has none
+		return old == nil || edit.UIDOf(old) != edit.UIDOf(object)
+	})
+}
+
+// BackgroundTrace returns the stack traces that the program has printed without a review, or "".
+func (w *Webhook) BackgroundTrace() string {
+	if w.sender == nil {
+		return ""
+	}
+	return w.sender.tracer.known.background().String()
+}
+
+// Count counts the calls of a request for an input.
+func (w *Webhook) Count(r *check.Result, in check.Input) {
+	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
+		w.counts.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
+	}
+	w.counts.ofChecks += len(r.Calls)
+	w.counts.countCalls(r)
+}
+
+// onlyNotFound is like Registration.onlyNotFound, and also works before Start.
+func (w *Webhook) onlyNotFound() reports.Gap {
+	if w.Registration.forwarder == nil {
+		return reports.Gap{}
+	}
+	return w.Registration.onlyNotFound()
+}

@@ -79,7 +79,7 @@ webhooks:
 	p.authority, err = certs.NewAuthority("test")
 	must(t, err)
 	t.Cleanup(func() { must(t, p.stop()) })
-	must(t, p.start(t.Context()))
+	must(t, p.start(t.Context(), Protection{}))
 	return p
 }
 

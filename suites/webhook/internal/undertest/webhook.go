@@ -8,7 +8,6 @@ package undertest
 import (
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -22,12 +21,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
 // Webhook is a webhook under test behind an API server. Call [NewWebhook] and Start. Checks that need
@@ -38,6 +34,7 @@ type Webhook struct {
 	Program      *Program
 	Registration *Registration
 	Sampler      *Sampler
+	Cases        *Runner
 	// Redactor knows the Secrets that the author has written.
 	Redactor secrets.Redactor
 	// Target describes the API server.
@@ -50,43 +47,20 @@ type Webhook struct {
 	api      *api
 	storage  *storage
 	sender   *sender
-	runner   *runner.UserTables
 	counts   *counts
 	cleanups []func() error
 	// postponed are the objects that the API server has not accepted without the webhook.
 	postponed []manifest.Object
-	// cleanedUp has the paths of the objects that earlier cases have created and removed.
-	cleanedUp []string
-	cases     caseLog
 	// finalizes has the results of addsFinalizer.
 	finalizes map[schema.GroupResource]bool
 	hasVaried bool // Check has run with variations
-}
-
-// Options describe a webhook.
-type Options struct {
-	Config *config.File
-	// Sandbox reads the files that Config names. It may be nil.
-	Sandbox   *source.Sandbox
-	Manifests *manifests.Installation
-	// Written are the author's samples. Check removes the source of those that are only setup.
-	Written []*check.Sample
-	// Unreadable are the mistakes in the files of the samples.
-	Unreadable []*manifest.InvalidError
-	// Tables have the author's cases.
-	Tables *tables.Loaded
-	// Handler makes the webhook's handler if it runs in this process.
-	Handler func(*rest.Config) (http.Handler, error)
-	// Progress gets the lines that the engine prints while it pulls an image.
-	Progress func(line string)
-	Waits    Waits
 }
 
 // NewWebhook returns a webhook with the default waits. Set its other options before Start.
 func NewWebhook() *Webhook {
 	return &Webhook{
 		Options: Options{Tables: &tables.Loaded{}, Progress: func(string) {}, Waits: DefaultWaits()},
-		Program: &Program{}, Registration: &Registration{}, Sampler: &Sampler{}, api: &api{},
+		Program: &Program{}, Registration: &Registration{}, Sampler: &Sampler{}, Cases: &Runner{}, api: &api{},
 		counts: newCounts(), finalizes: map[schema.GroupResource]bool{},
 	}
 }
@@ -99,11 +73,11 @@ func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 		return err
 	}
 	w.cleanups = append(w.cleanups, w.Program.stop, w.Registration.stop)
-	if err := inOrder(ctx, w.installManifests, w.Registration.watchRegistrations, w.Program.start); err != nil {
+	if err := inOrder(ctx, w.installManifests, w.Registration.watchRegistrations); err != nil {
 		return err
 	}
-	if w.Program.StartError != nil {
-		return nil
+	if err := w.Program.start(ctx, w.Registration.Protection()); err != nil || w.Program.StartError != nil {
+		return err
 	}
 	return inOrder(ctx, w.Registration.activate, w.installPostponed)
 }
@@ -156,8 +130,12 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 		return err
 	}
 	user, subject := w.defaultUser()
-	w.api.user, w.runner = user, &runner.UserTables{Runner: r, User: user}
-	return w.runner.GrantAll(ctx, subject)
+	w.api.user = user
+	w.Cases = &Runner{
+		options: &w.Options, redactor: w.Redactor, api: w.api, program: w.Program, registration: w.Registration,
+		sender: w.sender, counts: w.counts, tables: &runner.UserTables{Runner: r, User: user},
+	}
+	return w.Cases.tables.GrantAll(ctx, subject)
 }
 
 // assemble makes the parts of the webhook.

@@ -3,12 +3,8 @@ package undertest
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,7 +40,7 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	c := call()
 	r := &check.Result{Calls: []*check.Call{c}, Problem: c.Problem(), Assessment: check.OwnRequest}
 	switch {
-	case c.Err != nil && (ctx.Err() != nil || !hasConnected(c)): // the process starts or ends
+	case c.Err != nil && (ctx.Err() != nil || !c.HasConnected()): // the process starts or ends
 		return r
 	case c.Request.UserInfo.Username != o.username:
 		r.Assessment = check.OutsideSteps
@@ -76,13 +72,6 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 		o.add(r)
 	}
 	return r
-}
-
-// hasConnected reports whether the review of a call has reached the program.
-func hasConnected(c *check.Call) bool {
-	operation, isNetwork := errors.AsType[*net.OpError](c.Err)
-	isRefused := isNetwork && operation.Op == "dial"
-	return !isRefused && !isUntrusted(c) && !errors.Is(c.Err, errNotReady)
 }
 
 // ownStep describes a request of the program.
@@ -117,45 +106,4 @@ func (o *ownRequests) collectIn(failed *[]*check.Result) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.failed = failed
-}
-
-// Disturb says that the program's own requests may fail because of a check, until end is called.
-func (r *Registration) Disturb() (end func()) {
-	r.forwarder.own.disturbances.Add(1)
-	return func() { r.forwarder.own.disturbances.Add(-1) }
-}
-
-// Pause lets the program's own requests skip its admission webhooks, until resume is called.
-func (r *Registration) Pause() (resume func()) { return r.forwarder.pause() }
-
-// Reconcile lets the controllers of the program work on the object that create has stored, and then on its
-// deletion. It returns their requests for this object that crashed a webhook, or were denied before the deletion.
-func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []*check.Result {
-	var before, after []*check.Result
-	own := &w.Registration.forwarder.own
-	awaitTraces := func() {
-		begun := own.searchesBegun.Load()
-		w.Waits.Until(ctx, w.Waits.Answer, func() bool { return own.searchesEnded.Load() >= begun })
-	}
-	own.collectIn(&before)
-	object := create().Object
-	if object != nil {
-		w.Waits.Sleep(ctx, w.Waits.Caches)
-		w.Program.WaitUntilIdle(ctx)
-		awaitTraces()
-		own.collectIn(&after)
-		w.api.prepare(ctx, http.MethodDelete, objectPath(w.api.ResourceOf(object), object), deleteNow())
-		w.Waits.Until(ctx, w.Waits.Idle, func() bool {
-			_, err := w.api.Read(ctx, object)
-			return err != nil
-		})
-	}
-	awaitTraces()
-	own.collectIn(nil)
-	failed := slices.Concat(before, slices.DeleteFunc(after, (*check.Result).Denied))
-	return slices.DeleteFunc(failed, func(r *check.Result) bool {
-		var old Object
-		_ = utiljson.Unmarshal(r.Calls[0].Request.OldObject.Raw, &old) // a creation has none
-		return old == nil || uidOf(old) != uidOf(object)
-	})
 }

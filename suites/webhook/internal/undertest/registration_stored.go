@@ -118,7 +118,7 @@ func (s *storedWebhooks) install(ctx context.Context) {
 func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ error) {
 	for _, empty := range []Object{newConfiguration("", true), newConfiguration("", false)} {
 		resource := s.api.ResourceOf(empty)
-		objects, err := s.api.list(ctx, collectionPath(resource, empty))
+		objects, err := s.api.list(ctx, resource.CollectionPath(empty))
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}
@@ -128,7 +128,7 @@ func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ 
 				continue
 			}
 			webhooks, err := webhooksIn(object, s.options.Config.Path)
-			if err := cmp.Or(err, s.keepTurnedOff(ctx, objectPath(resource, object), webhooks)); err != nil {
+			if err := cmp.Or(err, s.keepTurnedOff(ctx, resource.ObjectPath(object), webhooks)); err != nil {
 				return nil, err
 			}
 			all = append(all, webhooks...)

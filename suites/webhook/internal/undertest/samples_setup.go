@@ -39,7 +39,7 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 			continue
 		}
 		r := s.api.ResourceOf(sample.Object)
-		if r.IsNamespaced && get(sample.Object, "metadata", "namespace") == nil {
+		if r.IsNamespaced && edit.Get(sample.Object, "metadata", "namespace") == nil {
 			home = cmp.Or(home, s.options.namespaceFor(r))
 		}
 		sample.Source, sample.Object = check.Admitted, s.api.inNamespace(sample.Object, s.options.namespaceFor(r))
@@ -102,12 +102,12 @@ func repeatWhileAnySucceeds(samples []*check.Sample, try func(*check.Sample) boo
 // installNamespace creates the namespace of an object, unless it exists: as one of some objects has it, or
 // else with the labels that the selectors ask for.
 func (s *Sampler) installNamespace(ctx context.Context, object Object, known []Object) {
-	name, _ := get(object, "metadata", "namespace").(string)
+	name, _ := edit.Get(object, "metadata", "namespace").(string)
 	if name == "" || s.namespaces[name] != nil {
 		return
 	}
 	namespace := s.options.NewNamespace(name)
-	if i := slices.IndexFunc(known, isSameAs(namespace)); i >= 0 {
+	if i := slices.IndexFunc(known, edit.IsSameAs(namespace)); i >= 0 {
 		namespace = known[i]
 	}
 	s.namespaces[name] = namespace
@@ -119,11 +119,13 @@ func (s *Sampler) installNamespace(ctx context.Context, object Object, known []O
 // addToSetup creates an object. It adds it to a setup, from which steps can remove it, unless it contains
 // other objects or belongs to the manifests.
 func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object) ([]Object, error) {
-	path := objectPath(s.api.ResourceOf(object), object)
-	isInside := func(sample *check.Sample) bool { return get(sample.Object, "metadata", "namespace") == nameOf(object) }
+	path := s.api.PathOf(object)
+	isInside := func(sample *check.Sample) bool {
+		return edit.Get(sample.Object, "metadata", "namespace") == edit.NameOf(object)
+	}
 	switch {
 	case s.api.defaults[path] != nil: // the object replaces it
-	case nameOf(object) == "":
+	case edit.NameOf(object) == "":
 		return setup, s.api.install(ctx, object)
 	case s.api.prepare(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
 		return setup, s.api.prepare(ctx, http.MethodPatch, path, object).Err()
@@ -134,17 +136,10 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 	return setup, s.storage.replaceSetup(ctx, setup)
 }
 
-// isSameAs returns a function that reports whether an object has the kind, the namespace and the name of another.
-func isSameAs(a Object) func(Object) bool {
-	return func(b Object) bool {
-		return a["kind"] == b["kind"] && namespaceOf(a) == namespaceOf(b) && nameOf(a) == nameOf(b)
-	}
-}
-
 // AsSample returns an object of a setup as the author has written it.
 func (s *Sampler) AsSample(object Object) Object {
 	for _, sample := range s.options.Written {
-		if isSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {
+		if edit.IsSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {
 			return sample.Object
 		}
 	}
@@ -154,8 +149,8 @@ func (s *Sampler) AsSample(object Object) Object {
 // seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
 func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*check.Sample) {
 	place := func(object Object) Object {
-		object = s.api.inNamespace(object, nameOf(set.Namespace))
-		plain := newNamespace(namespaceOf(object), nil)
+		object = s.api.inNamespace(object, edit.NameOf(set.Namespace))
+		plain := edit.NewNamespace(edit.NamespaceOf(object), nil)
 		s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, plain}))
 		return object
 	}
@@ -172,7 +167,7 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 	for _, object := range set.Objects {
 		switch {
 		case s.api.ResourceOf(object) == nil: // the case reports it
-		case s.options.Manifests.Has(object), isSameAs(s.options.account())(place(object)): // steps would remove it
+		case s.options.Manifests.Has(object), edit.IsSameAs(s.options.account())(place(object)): // steps would remove it
 		case object["kind"] == "Namespace":
 			_ = s.api.install(ctx, object) // the case reports an error
 		default:
@@ -187,8 +182,8 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 
 // labelNamespace adds the labels and the annotations of a Namespace to the stored one, if a sample is in it.
 func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
-	name := nameOf(labeled)
-	answer := s.api.prepare(ctx, http.MethodPatch, objectPath(s.api.ResourceOf(labeled), labeled), labeled)
+	name := edit.NameOf(labeled)
+	answer := s.api.prepare(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
 	if answer.Err() != nil { // it has no sample, or the case reports the error
 		return
 	}
@@ -199,7 +194,7 @@ func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
 
 // mutated returns an object as it is stored if only the mutating webhooks get it.
 func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Object {
-	if !s.options.Names(s.api.ResourceOf(object)) && nameOf(object) != "" {
+	if !s.options.Names(s.api.ResourceOf(object)) && edit.NameOf(object) != "" {
 		return object
 	}
 	step := check.Creation(object).Named("create-setup", "CREATE of an object in the setup of a case")
@@ -217,7 +212,7 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 	var earlier []Object
 	wanted := slices.DeleteFunc(slices.Clone(all), func(s *check.Sample) bool { return s.Source == check.Denied })
 	repeatWhileAnySucceeds(wanted, func(sample *check.Sample) bool {
-		others := slices.DeleteFunc(slices.Clone(earlier), isSameAs(sample.Object))
+		others := slices.DeleteFunc(slices.Clone(earlier), edit.IsSameAs(sample.Object))
 		first, r := results[sample], s.findSetup(ctx, sample, others)
 		if !r.Allowed() {
 			results[sample] = cmp.Or(first, r)
@@ -248,9 +243,9 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 // tryWithoutLaterSetup sets EarlyRejection if a sample needs a later one that is only setup.
 func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *check.Sample) {
 	later := objectsOf(s.options.Written[slices.Index(s.options.Written, sample)+1:])
-	step := inMode(sample.Creation(), check.DryRun).Named("create-without-setup", "CREATE without the later samples")
+	step := sample.Creation().InMode(check.DryRun).Named("create-without-setup", "CREATE without the later samples")
 	step.Setup = slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
-		return slices.ContainsFunc(later, isSameAs(object))
+		return slices.ContainsFunc(later, edit.IsSameAs(object))
 	})
 	if len(step.Setup) == len(sample.Setup) || !s.sender.program.Proxy.IsUsed() {
 		return
@@ -333,26 +328,12 @@ func traits(r *check.Result) (all []string) {
 	return all
 }
 
-// namespaceFor returns the namespace for a sample of a resource that names none. It is check.Namespace, unless the
-// webhooks for the resource select others by their names.
-func (o *Options) namespaceFor(r *check.Resource) string {
-	name := check.Namespace
-	for _, s := range o.selections() {
-		if s.Names(r) && s.namespace() == check.Namespace {
-			return check.Namespace
-		} else if s.Names(r) && name == check.Namespace {
-			name = s.namespace()
-		}
-	}
-	return name
-}
-
 // Namespace returns the namespace with a name.
 func (s *Sampler) Namespace(name string) Object {
 	if known := s.namespaces[name]; known != nil {
 		return known
 	}
-	return newNamespace(name, nil)
+	return edit.NewNamespace(name, nil)
 }
 
 // objectsOf returns the objects of samples.

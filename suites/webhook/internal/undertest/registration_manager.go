@@ -8,11 +8,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
@@ -51,7 +52,6 @@ const (
 
 func newRegistration(p *Program, f *forwarder, isIsolated bool) *Registration {
 	objects := &checkObjects{api: p.api, byPath: map[string]Object{}}
-	p.objects = objects
 	return &Registration{
 		options: p.options, api: p.api, program: p, forwarder: f, objects: objects,
 		stored: &storedWebhooks{
@@ -59,6 +59,11 @@ func newRegistration(p *Program, f *forwarder, isIsolated bool) *Registration {
 			last: map[webhookID]entry{},
 		},
 	}
+}
+
+// Protection returns the objects of the check, which the program must not change.
+func (r *Registration) Protection() Protection {
+	return Protection{Has: r.objects.has, OnWrite: r.objects.inspect}
 }
 
 // forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API servers
@@ -140,41 +145,6 @@ func (r *Registration) adoptServices(ctx context.Context) error {
 	return nil
 }
 
-// holdConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
-// Some operators keep writing their own issuer into their CRDs.
-func (r *Registration) holdConversions(ctx context.Context) error {
-	if len(r.options.Manifests.Conversions) == 0 {
-		return nil
-	}
-	for _, h := range r.options.Manifests.Conversions {
-		if r.options.serves(h) {
-			r.forwarder.conversions.hold(h, r.forwarder.forward(h))
-			continue
-		}
-		r.forwarder.conversions.hold(h, r.forwarder.relabeler())
-		r.api.unconverted = append(r.api.unconverted, h.Configuration)
-	}
-	holder := entry{
-		Name:                    "conversions.gatehouse.example.com",
-		ClientConfig:            r.forwarder.redirectConversions(),
-		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
-		Rules: []admissionregistrationv1.RuleWithOperations{{
-			Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
-			Rule: admissionregistrationv1.Rule{
-				APIGroups: []string{"apiextensions.k8s.io"}, APIVersions: []string{"v1"},
-				Resources: []string{"customresourcedefinitions"},
-			},
-		}},
-	}
-	service := Object{
-		"apiVersion": "v1", "kind": "Service",
-		"metadata": Object{"name": forwarderService, "namespace": metav1.NamespaceSystem},
-		"spec":     Object{"type": corev1.ServiceTypeExternalName, "externalName": "127.0.0.1"},
-	}
-	return errors.Join(r.objects.create(ctx, service),
-		r.objects.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder)), r.api.waitUntilInEffect(ctx))
-}
-
 // register creates the configurations of the check. The webhooks get failurePolicy Fail and the
 // longest timeout, so that no fault is hidden.
 func (r *Registration) register(ctx context.Context) error {
@@ -220,4 +190,19 @@ func (r *Registration) register(ctx context.Context) error {
 	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
 	defer r.forwarder.pause()()
 	return errors.Join(err, create("c", true, peer), r.api.waitUntilInEffect(ctx))
+}
+
+// onlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
+// run, which may load what it serves. Otherwise, it returns the zero value.
+func (r *Registration) onlyNotFound() reports.Gap {
+	f, others := r.forwarder, r.program.Container.Others
+	if !f.hasNotFound.Load() || f.hasOther.Load() || len(others) == 0 {
+		return reports.Gap{}
+	}
+	return reports.Gap{
+		Key: "containers",
+		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
+			strings.Join(others, ", "),
+		Remedy: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
+	}
 }

@@ -53,9 +53,6 @@ func isSuspicious(r *check.Result, c *check.Call) bool {
 // isCertainCrash reports whether a call has failed, whatever the program prints.
 func isCertainCrash(c *check.Call) bool { return c.Crash != "" || c.Problem() != "" }
 
-// canResend reports whether the review of a call is fast enough to be sent several times.
-func canResend(c *check.Call) bool { return c.Took < answerLimit(c.Webhook) }
-
 // findAll sets Traces in some calls of a step. p is the patience for suspicious responses.
 func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p patience) {
 	var explained traces.List
@@ -142,7 +139,7 @@ func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List,
 	// A known stack trace is enough, unless the same response often comes without one.
 	needsProof := c.HasServerError() || (c.Response.Allowed && !isCertainCrash(c))
 	switch {
-	case len(seen) == 0, !canResend(c):
+	case len(seen) == 0, c.HasHung():
 		return nil
 	case !needsProof && len(foreground) > 0 && len(foreground.Except(t.known.of(c))) == 0:
 		return foreground

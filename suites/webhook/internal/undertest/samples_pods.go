@@ -38,7 +38,7 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 		if sample.Source != check.Admitted || !s.createsPods(sample.Object) {
 			continue
 		}
-		workload := s.sender.Send(ctx, inMode(sample.Creation(), check.DryRun)).Stored()
+		workload := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Stored()
 		if workload == nil { // a check reports that
 			workload = sample.Object
 		}
@@ -56,15 +56,15 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 func (s *Sampler) resolvePods(ctx context.Context, written []*check.Sample) {
 	stored := sync.OnceValue(func() (all []Object) {
 		for _, sample := range written {
-			if r := s.sender.Send(ctx, inMode(sample.Creation(), check.DryRun)); r.Allowed() && !r.IsConflict {
-				all = append(slices.DeleteFunc(all, isSameAs(r.Stored())), r.Stored())
+			if r := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)); r.Allowed() && !r.IsConflict {
+				all = append(slices.DeleteFunc(all, edit.IsSameAs(r.Stored())), r.Stored())
 			}
 		}
 		return all
 	})
 	for _, pod := range s.samples {
 		if slices.Contains(written, pod.Workload) {
-			isInSetup := func(object Object) bool { return slices.ContainsFunc(pod.Setup, isSameAs(object)) }
+			isInSetup := func(object Object) bool { return slices.ContainsFunc(pod.Setup, edit.IsSameAs(object)) }
 			pod.Setup = s.findSetup(ctx, pod, slices.DeleteFunc(slices.Clone(stored()), isInSetup)).Setup
 		}
 	}
@@ -77,7 +77,7 @@ func (s *Sampler) stopVaryingBarePods(ctx context.Context) {
 	}
 	for _, sample := range s.samples {
 		isBare := sample.Source == check.Builtin && sample.Object["kind"] == "Pod"
-		if isBare && s.sender.Send(ctx, inMode(sample.Creation(), check.DryRun)).Denied() {
+		if isBare && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() {
 			sample.Source = check.Similar
 		}
 	}
@@ -95,13 +95,13 @@ func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 		return nil
 	}
 	s.storage.arrange(ctx, check.Step{})
-	pod := &check.Sample{Object: workload, Name: nameOf(workload) + "-*"}
+	pod := &check.Sample{Object: workload, Name: edit.NameOf(workload) + "-*"}
 	for s.createsPods(pod.Object) {
 		owner, err := s.api.Read(ctx, pod.Object)
-		if err != nil || nameOf(owner) == "" { // it is not among the manifests
+		if err != nil || edit.NameOf(owner) == "" { // it is not among the manifests
 			owner = s.asStored(ctx, pod.Object)
-			written := edit.With(check.AsWritten(pod.Object), nameOf(owner), "metadata", "name")
-			pod.Setup = append(pod.Setup, edit.With(written, uidOf(owner), "metadata", "uid"))
+			written := edit.With(check.AsWritten(pod.Object), edit.NameOf(owner), "metadata", "name")
+			pod.Setup = append(pod.Setup, edit.With(written, edit.UIDOf(owner), "metadata", "uid"))
 		}
 		typed, err := workloads.Decode(owner)
 		if err != nil {
@@ -120,16 +120,11 @@ func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 // asStored returns a workload with the defaults of the API server, and with a uid that is the same in each run.
 // It returns nil if the API server rejects the workload.
 func (s *Sampler) asStored(ctx context.Context, workload Object) Object {
-	path := collectionPath(s.api.ResourceOf(workload), workload) + "?dryRun=All"
+	path := s.api.ResourceOf(workload).CollectionPath(workload) + "?dryRun=All"
 	stored := s.api.prepare(ctx, http.MethodPost, path, check.AsWritten(workload)).Fields()
 	if stored == nil {
 		return nil
 	}
-	uid := uuid.NewSHA1(uuid.Nil, []byte(path+nameOf(workload))).String()
-	return edit.ReplaceTexts(stored, map[string]string{uidOf(stored): uid}) // a Job also has it in labels
-}
-
-func uidOf(object Object) string {
-	uid, _ := get(object, "metadata", "uid").(string)
-	return uid
+	uid := uuid.NewSHA1(uuid.Nil, []byte(path+edit.NameOf(workload))).String()
+	return edit.ReplaceTexts(stored, map[string]string{edit.UIDOf(stored): uid}) // a Job also has it in labels
 }

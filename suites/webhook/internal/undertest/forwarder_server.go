@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,13 +12,13 @@ import (
 	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -160,32 +158,6 @@ func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
 	})
 }
 
-// relabeler returns where API servers reach a conversion webhook that changes only apiVersion.
-func (f *forwarder) relabeler() clientConfig {
-	return f.handle(func(w http.ResponseWriter, _ *http.Request, body []byte, _ *admissionv1.AdmissionReview,
-		_ *check.Result,
-	) {
-		relabel(w, body)
-	})
-}
-
-// redirectConversions returns where API servers reach a mutating webhook for CRDs; see heldConversions.
-func (f *forwarder) redirectConversions() clientConfig {
-	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
-		_ *check.Result,
-	) {
-		allow(w, review, f.conversions.patchFor(review.Request))
-	})
-}
-
-// answerLimit returns the time after which a call counts as a hang. It is longer than the webhook's
-// timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
-func answerLimit(h *manifests.Webhook) time.Duration {
-	return min(h.Timeout()+5*time.Second, 25*time.Second)
-}
-
-var errNotReady = errors.New("the webhook is not ready yet")
-
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte) *check.Call {
 	if !h.IsConversion {
@@ -193,7 +165,7 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte)
 		defer f.calls.Add(-1)
 	}
 	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
-	c.Err = errNotReady
+	c.Err = check.ErrNotReady
 	if to := f.routeTo(h); to.client != nil {
 		c.Path = to.path
 		c.Answer = to.client.Do(ctx, to.path+to.query, body, to.limit)
@@ -214,7 +186,7 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte)
 func (f *forwarder) resend(ctx context.Context, first *check.Call) *check.Call {
 	c := f.call(ctx, first.Webhook, first.Review)
 	c.Request = first.Request
-	if c.Problem() != "" && first.Problem() == "" && hasConnected(c) && ctx.Err() == nil {
+	if c.Problem() != "" && first.Problem() == "" && c.HasConnected() && ctx.Err() == nil {
 		f.record.add(&check.Result{
 			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps,
 		})
@@ -243,7 +215,7 @@ func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
 	for h, client := range clients {
 		routes[h] = route{
 			client: client, path: h.Path(), query: "?timeout=" + h.Timeout().String(),
-			limit: answerLimit(h), failsOpen: !h.FailsClosed(),
+			limit: check.ResponseLimit(h), failsOpen: !h.FailsClosed(),
 		}
 	}
 	f.disconnect()
@@ -259,65 +231,15 @@ func (f *forwarder) disconnect() {
 	})
 }
 
-// peer returns where API servers reach the mutating webhook that comes first, or last. It records the
-// object, and makes the changes of the step once.
-func (f *forwarder) peer(isLast bool) clientConfig {
-	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
-		step *check.Result,
-	) {
-		var patch []Object
-		f.update(step, func() {
-			var object Object
-			_ = utiljson.Unmarshal(review.Request.Object.Raw, &object) // the API server has encoded it
-			seen, edits := &step.Sent, step.Before
-			if isLast {
-				seen, edits = &step.Mutated, step.After
-			}
-			if *seen == nil {
-				object = edits.Apply(object)
-				for _, e := range edits {
-					patch = append(patch, Object{"op": "add", "path": "/" + e.Path[0], "value": object[e.Path[0]]})
-				}
-			}
-			*seen = edit.Without(object, "metadata", "managedFields")
-			if step.Verb == check.Create {
-				*seen = asInCluster(*seen)
-			}
-		})
-		allow(w, review, patch)
-	})
-}
-
-// allow answers a review.
-func allow(w http.ResponseWriter, review *admissionv1.AdmissionReview, patch []Object) {
-	response := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
-	if patch != nil {
-		response.Patch, _ = json.Marshal(patch) // no error for decoded JSON
-		response.PatchType = new(admissionv1.PatchTypeJSONPatch)
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: response})
-}
-
-// relabel answers a ConversionReview as the strategy None would: it changes only apiVersion. API servers
-// convert an object for admission before they validate it, so that nothing else shows whether it is valid.
-func relabel(w http.ResponseWriter, body []byte) {
-	var review Object
-	_ = utiljson.Unmarshal(body, &review) // the API server has encoded it
-	objects, _ := get(review, "request", "objects").([]any)
-	for _, object := range objects {
-		object.(Object)["apiVersion"] = get(review, "request", "desiredAPIVersion")
-	}
-	review["response"] = Object{
-		"uid": get(review, "request", "uid"), "result": Object{"status": "Success"}, "convertedObjects": objects,
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(review)
-}
-
 // isAmong reports whether a selection has a webhook that gets a request.
 func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
 	isConverted := h.IsConversion || (request.RequestKind != nil && *request.RequestKind != request.Kind)
 	return s == check.AllWebhooks || (s == check.MutatingWebhooks && h.Mutating) ||
 		(s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion) || (s == check.OtherVersions && isConverted)
 }
+
+type clientConfig = admissionregistrationv1.WebhookClientConfig
+
+// forwarderService is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because programs
+// set their path only in a Service.
+const forwarderService = ownPrefix + "forwarder"

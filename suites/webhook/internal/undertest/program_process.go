@@ -3,12 +3,10 @@ package undertest
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -19,7 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
@@ -132,7 +130,7 @@ func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *
 	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.options.Manifests.WebhookAccount().Name
 	owner, err := p.api.Read(ctx, p.api.inNamespace(workload.Object.Object, workload.Namespace))
 	if err == nil && workload.Kind == "Deployment" {
-		spec := Object{"selector": get(owner, "spec", "selector"), "template": get(owner, "spec", "template")}
+		spec := Object{"selector": edit.Get(owner, "spec", "selector"), "template": edit.Get(owner, "spec", "template")}
 		metadata := Object{
 			"name": own.Name + "-5d8f7c9b6", "namespace": own.Namespace, "ownerReferences": referencesTo(owner),
 		}
@@ -143,7 +141,7 @@ func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *
 	if err != nil || workload.Kind == "Pod" {
 		return own
 	}
-	own.Name, own.OwnerReferences = nameOf(owner)+"-x7k2p", referencesTo(owner)
+	own.Name, own.OwnerReferences = edit.NameOf(owner)+"-x7k2p", referencesTo(owner)
 	own.APIVersion, own.Kind = "v1", "Pod"
 	own.Status = corev1.PodStatus{
 		Phase: corev1.PodRunning, PodIP: "127.0.0.1",
@@ -160,23 +158,6 @@ func referencesTo(owner Object) []metav1.OwnerReference {
 	return []metav1.OwnerReference{*metav1.NewControllerRef(u, u.GroupVersionKind())}
 }
 
-// dataOf returns the content of a ConfigMap or a Secret, and whether it exists.
-func (a *api) dataOf(ctx context.Context, kind, namespace, name string) (map[string][]byte, bool) {
-	path := fmt.Sprintf("/api/v1/namespaces/%s/%ss/%s", namespace, strings.ToLower(kind), url.PathEscape(name))
-	answer, data := a.prepare(ctx, http.MethodGet, path, nil), map[string][]byte{}
-	for _, field := range []string{"data", "binaryData"} {
-		entries, _ := answer.Fields()[field].(Object)
-		for key, value := range entries {
-			text, _ := value.(string)
-			data[key] = []byte(text)
-			if kind == pod.Secret || field == "binaryData" {
-				data[key], _ = base64.StdEncoding.DecodeString(text) // the API server has encoded it
-			}
-		}
-	}
-	return data, answer.Err() == nil
-}
-
 // writeOwnSecrets writes a new certificate into the Secrets that cert-manager or a Job would fill.
 func (p *Program) writeOwnSecrets(ctx context.Context) error {
 	files, err := deploy.CertificateFiles(p.authority, p.options.Manifests.ServerNames())
@@ -188,7 +169,7 @@ func (p *Program) writeOwnSecrets(ctx context.Context) error {
 		secret := p.newSecret(own.Name)
 		secret["data"] = data
 		err = errors.Join(err, p.api.install(ctx, secret))
-		err = errors.Join(err, p.api.prepare(ctx, http.MethodPatch, objectPath(p.api.ResourceOf(secret), secret),
+		err = errors.Join(err, p.api.prepare(ctx, http.MethodPatch, p.api.PathOf(secret),
 			secret).Err())
 	}
 	return err
@@ -215,110 +196,4 @@ func certificateFile(key string) string {
 // RotateCertificate replaces the files of the certificate that Gatehouse has made.
 func (p *Program) RotateCertificate(ctx context.Context) error {
 	return errors.Join(p.Endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
-}
-
-// StartError says why a process has not become ready.
-type StartError struct {
-	*deploy.StartError
-	// Refused are the requests of the process that the API server has rejected. Last are its last other ones,
-	// which show what a process waits for.
-	Refused, Last []string
-	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely cause.
-	Forbidden string
-	// Cause is the likely cause otherwise, or "".
-	Cause string
-	// Differences say how the process runs differently from its pod. They need not be the cause.
-	Differences []string
-}
-
-func (e *StartError) Error() string {
-	lines := []string{e.Err.Error()}
-	if e.Output != "" {
-		lines = append(lines, "the end of its output:", indent(e.Output))
-	}
-	if len(e.Refused) > 0 {
-		lines = append(lines, "the API server has rejected these requests:", indent(strings.Join(e.Refused, "\n")))
-	}
-	if len(e.Last) > 0 {
-		lines = append(lines, "its last successful requests:", indent(strings.Join(e.Last, "\n")))
-	}
-	if e.Cause != "" {
-		lines = append(lines, "the likely cause: "+e.Cause)
-	}
-	if len(e.Differences) > 0 {
-		lines = append(lines, "it does not run exactly as in its pod:", indent(strings.Join(e.Differences, "\n")))
-	}
-	return strings.Join(lines, "\n")
-}
-
-func indent(text string) string {
-	return "  " + strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", "\n  ")
-}
-
-// explainStart adds the rejected requests and the likely cause to the error of a process.
-func (p *Program) explainStart(failed *deploy.StartError) *StartError {
-	const maxRefused, maxLast = 8, 5
-	e := &StartError{StartError: failed}
-	for _, request := range p.Proxy.Requests() {
-		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
-		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Refused, text) {
-			e.Refused = append(e.Refused, text)
-		} else if request.Code < http.StatusBadRequest && !failed.HasEnded {
-			e.Last = slices.DeleteFunc(e.Last, func(earlier string) bool { return earlier == request.String() })
-			e.Last = append(e.Last[max(len(e.Last)+1-maxLast, 0):], request.String())
-		}
-		switch unserved := request.Unserved(failed.Output); {
-		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // programs go on without them
-			e.Forbidden = request.String()
-		case unserved != "":
-			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the CRD to them"
-		case request.Code == http.StatusUnprocessableEntity:
-			e.Cause = fmt.Sprintf("the API server considers its request %s invalid", request)
-		}
-	}
-	e.Refused = e.Refused[max(len(e.Refused)-maxRefused, 0):]
-	if errors.Is(failed, process.ErrSucceeded) && e.Cause == "" {
-		e.Cause = "it exited with status 0 at two starts, so it probably lacks the argument that makes it serve"
-	}
-	if cause := p.causeInSetup(failed.Output); cause != "" {
-		e.Forbidden, e.Cause = "", cause
-	}
-	if e.Forbidden == "" {
-		e.Differences = p.differencesFromPod()
-	}
-	return e
-}
-
-func (p *Program) differencesFromPod() []string {
-	differences := slices.Clone(p.Container.Omitted)
-	if p.Images != nil {
-		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
-	}
-	hasVolume := slices.ContainsFunc(p.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
-	if hasVolume && !p.options.Config.Run.ContainerPaths { // not every program names a missing file
-		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
-	}
-	if p.Container.Preparer != "" {
-		differences = append(differences, "if the init container "+p.Container.Preparer+" would make the "+
-			"certificate, use ${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env")
-	}
-	return differences
-}
-
-// causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".
-func (p *Program) causeInSetup(output string) string {
-	if p.options.Config.Run.ContainerPaths || p.Images != nil {
-		return ""
-	}
-	const lastLines = 5 // earlier ones may be about what the program can do without
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
-	signs := []string{pod.AccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
-	for _, m := range p.Container.Mounts {
-		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
-	}
-	if slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(end, sign) }) {
-		return "the program has a hard-coded path from its container: add --container-paths"
-	}
-	return ""
 }

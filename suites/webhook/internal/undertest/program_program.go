@@ -9,11 +9,10 @@ import (
 	"net"
 	"net/http"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
@@ -43,7 +42,6 @@ type Program struct {
 	options   *Options
 	redactor  secrets.Redactor
 	api       *api
-	objects   *checkObjects
 	authority *certs.Authority
 	token     string // of the service account
 	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
@@ -52,8 +50,22 @@ type Program struct {
 	restartError error
 }
 
+// Protection names the objects that the program cannot change. The zero value names none.
+type Protection struct {
+	// Has reports whether the object at a URL path is protected.
+	Has func(path string) bool
+	// OnWrite gets the object that a write of the program would have stored there.
+	OnWrite func(path string, written Object)
+}
+
 // start starts the proxy and the server. Call stop in any case.
-func (p *Program) start(ctx context.Context) error { return inOrder(ctx, p.startProxy, p.startServer) }
+func (p *Program) start(ctx context.Context, protection Protection) error {
+	if err := p.startProxy(ctx); err != nil {
+		return err
+	}
+	p.Proxy.IsProtected, p.Proxy.OnProtected = protection.Has, protection.OnWrite
+	return p.startServer(ctx)
+}
 
 func (p *Program) stop() (err error) {
 	if p.Endpoint != nil {
@@ -69,16 +81,16 @@ func (p *Program) stop() (err error) {
 // without manifests may do everything.
 func (p *Program) startProxy(ctx context.Context) error {
 	account, object := p.options.Manifests.WebhookAccount(), p.options.account()
-	err := p.api.install(ctx, newNamespace(account.Namespace, nil))
+	err := p.api.install(ctx, edit.NewNamespace(account.Namespace, nil))
 	if _, notFound := p.api.Read(ctx, object); notFound != nil {
 		err = errors.Join(err, p.api.install(ctx, object))
 	}
-	delete(p.api.defaults, objectPath(p.api.ResourceOf(object), object)) // the token would end with the account
+	delete(p.api.defaults, p.api.PathOf(object)) // the token would end with the account
 	if len(p.options.Config.Manifests) == 0 {
 		subject := Object{"kind": "ServiceAccount", "name": account.Name, "namespace": account.Namespace}
 		err = errors.Join(err, p.api.install(ctx, newBinding("cluster-admin", subject)), p.api.waitUntilInEffect(ctx))
 	}
-	answer := p.api.prepare(ctx, http.MethodPost, objectPath(p.api.ResourceOf(object), object)+"/token",
+	answer := p.api.prepare(ctx, http.MethodPost, p.api.PathOf(object)+"/token",
 		Object{"spec": Object{"expirationSeconds": 24 * 60 * 60}})
 	if err := errors.Join(err, answer.Err()); err != nil {
 		return fmt.Errorf("create a token of the service account %s/%s: %w", account.Namespace, account.Name, err)
@@ -87,16 +99,13 @@ func (p *Program) startProxy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.token, _ = get(answer.Fields(), "status", "token").(string)
+	p.token, _ = edit.Get(answer.Fields(), "status", "token").(string)
 	p.Proxy, err = apiproxy.Start(p.api.target.RESTConfig(), p.token, certificate, p.authority.PEM())
 	if err != nil {
 		return err
 	}
 	p.Proxy.OnWrite = func(r apiproxy.Request) { p.Effects.beforeWrite(context.WithoutCancel(ctx), r) }
 	p.Proxy.OnCreated = p.Effects.afterCreation
-	if p.objects != nil {
-		p.Proxy.IsProtected, p.Proxy.OnProtected = p.objects.has, p.objects.inspect
-	}
 	return nil
 }
 
@@ -150,26 +159,6 @@ func (p *Program) redactOutput(err error) error {
 		failed.Output = p.redactor.Text(failed.Output)
 	}
 	return err
-}
-
-// WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API server.
-func (p *Program) WaitUntilIdle(ctx context.Context) {
-	p.options.Waits.Until(ctx, p.options.Waits.Idle, func() bool {
-		requests := p.Proxy.Follow()
-		p.options.Waits.Sleep(ctx, p.options.Waits.Interval)
-		return len(requests()) == 0
-	})
-}
-
-// managers returns the field managers of the writes of the program.
-func (p *Program) managers() sets.Set[string] {
-	managers := sets.New[string]()
-	for _, request := range p.Proxy.Requests() {
-		if request.IsWrite() {
-			managers.Insert(request.Manager)
-		}
-	}
-	return managers
 }
 
 // IsOwn reports whether Gatehouse has made a certificate.

@@ -104,7 +104,9 @@ func (e *Effects) add(path string, c change) {
 	}
 }
 
-func isSameObject(a, b Object) bool { return get(a, "metadata", "uid") == get(b, "metadata", "uid") }
+func isSameObject(a, b Object) bool {
+	return edit.Get(a, "metadata", "uid") == edit.Get(b, "metadata", "uid")
+}
 
 // inspect keeps a request if it is the first dry run with some kind of write.
 func (e *Effects) inspect(r *check.Result) {

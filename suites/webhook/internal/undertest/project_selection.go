@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -88,7 +89,7 @@ func (o *Options) NewNamespace(name string) Object {
 	for _, s := range o.selections() {
 		maps.Copy(labels, requiredLabels(s.NamespaceSelector))
 	}
-	return newNamespace(name, labels)
+	return edit.NewNamespace(name, labels)
 }
 
 // notServed returns the gap for a webhook that does not lead to the program. It has no reason for the others.
@@ -127,4 +128,18 @@ func (o *Options) otherWebhookFor(r *check.Resource) *manifests.Webhook {
 		}
 	}
 	return nil
+}
+
+// namespaceFor returns the namespace for a sample of a resource that names none. It is check.Namespace, unless the
+// webhooks for the resource select others by their names.
+func (o *Options) namespaceFor(r *check.Resource) string {
+	name := check.Namespace
+	for _, s := range o.selections() {
+		if s.Names(r) && s.namespace() == check.Namespace {
+			return check.Namespace
+		} else if s.Names(r) && name == check.Namespace {
+			name = s.namespace()
+		}
+	}
+	return name
 }

@@ -2,24 +2,21 @@ package undertest
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"net/url"
 	"strconv"
 	"sync"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
-
-type clientConfig = admissionregistrationv1.WebhookClientConfig
-
-// forwarderService is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because programs
-// set their path only in a Service.
-const forwarderService = ownPrefix + "forwarder"
 
 // heldConversions lets the conversion webhooks of CRDs lead to the forwarder, whatever is written there, and
 // remembers what was meant. It is safe for concurrent use.
@@ -112,4 +109,39 @@ func (c *heldConversions) written() (all []*manifests.Webhook) {
 		}
 	}
 	return all
+}
+
+// holdConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
+// Some operators keep writing their own issuer into their CRDs.
+func (r *Registration) holdConversions(ctx context.Context) error {
+	if len(r.options.Manifests.Conversions) == 0 {
+		return nil
+	}
+	for _, h := range r.options.Manifests.Conversions {
+		if r.options.serves(h) {
+			r.forwarder.conversions.hold(h, r.forwarder.forward(h))
+			continue
+		}
+		r.forwarder.conversions.hold(h, r.forwarder.relabeler())
+		r.api.unconverted = append(r.api.unconverted, h.Configuration)
+	}
+	holder := entry{
+		Name:                    "conversions.gatehouse.example.com",
+		ClientConfig:            r.forwarder.redirectConversions(),
+		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
+		Rules: []admissionregistrationv1.RuleWithOperations{{
+			Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
+			Rule: admissionregistrationv1.Rule{
+				APIGroups: []string{"apiextensions.k8s.io"}, APIVersions: []string{"v1"},
+				Resources: []string{"customresourcedefinitions"},
+			},
+		}},
+	}
+	service := Object{
+		"apiVersion": "v1", "kind": "Service",
+		"metadata": Object{"name": forwarderService, "namespace": metav1.NamespaceSystem},
+		"spec":     Object{"type": corev1.ServiceTypeExternalName, "externalName": "127.0.0.1"},
+	}
+	return errors.Join(r.objects.create(ctx, service),
+		r.objects.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder)), r.api.waitUntilInEffect(ctx))
 }

@@ -1,13 +1,10 @@
 package undertest
 
 import (
-	"context"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
@@ -49,24 +46,4 @@ func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		t.writes.times.Store(request.GroupResource(), time.Now())
 	}
 	return answer, err
-}
-
-// lastCachedWrite returns when Gatehouse has last written a resource that the program lists or watches.
-func (p *Program) lastCachedWrite() time.Time { return p.api.writes.latest(p.Proxy.HasListed) }
-
-// waitForCaches waits until the caches of the program can have all that Gatehouse has written. No program says
-// when they have, and a controller may have to work on an object first.
-func (p *Program) waitForCaches(ctx context.Context) {
-	if left := p.options.Waits.Caches - time.Since(p.lastCachedWrite()); left > 0 {
-		p.options.Waits.Sleep(ctx, left)
-		p.WaitUntilIdle(ctx)
-	}
-}
-
-// readsObjects reports whether the program has read anything but webhook configurations and discovery.
-func (p *Program) readsObjects() bool {
-	return slices.ContainsFunc(p.Proxy.Requests(), func(request apiproxy.Request) bool {
-		r := request.GroupResource()
-		return request.Method == http.MethodGet && !r.Empty() && r.Group != admissionregistrationv1.GroupName
-	})
 }

@@ -33,10 +33,6 @@ type checkObjects struct {
 	ofCases [][2]any
 }
 
-func (c *checkObjects) pathOf(object Object) string {
-	return objectPath(c.api.ResourceOf(object), object)
-}
-
 func (c *checkObjects) locked(do func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -45,7 +41,7 @@ func (c *checkObjects) locked(do func()) {
 
 // create creates an object of the check.
 func (c *checkObjects) create(ctx context.Context, object Object) error {
-	path := c.pathOf(object)
+	path := c.api.PathOf(object)
 	c.locked(func() { c.byPath[path] = nil })
 	created := c.api.create(ctx, object)
 	c.locked(func() {
@@ -94,8 +90,8 @@ func withDefaults(e entry) entry {
 
 // delete deletes an object of the check.
 func (c *checkObjects) delete(ctx context.Context, object Object) {
-	c.api.prepare(ctx, http.MethodDelete, c.pathOf(object), nil) // the next creation has the error
-	c.locked(func() { c.byPath[c.pathOf(object)] = nil })        // events for it may still come
+	c.api.prepare(ctx, http.MethodDelete, c.api.PathOf(object), nil) // the next creation has the error
+	c.locked(func() { c.byPath[c.api.PathOf(object)] = nil })        // events for it may still come
 }
 
 // has reports whether a path is that of an object of the check.
@@ -106,20 +102,20 @@ func (c *checkObjects) has(path string) (isOwn bool) {
 
 // addOfCase says that a case has created an object.
 func (c *checkObjects) addOfCase(object Object) {
-	c.locked(func() { c.ofCases = append(c.ofCases, [2]any{object["kind"], nameOf(object)}) })
+	c.locked(func() { c.ofCases = append(c.ofCases, [2]any{object["kind"], edit.NameOf(object)}) })
 }
 
 // isOfProgram reports whether a stored configuration belongs neither to the check, nor to a case, nor to a probe.
 func (c *checkObjects) isOfProgram(configuration Object) bool {
-	isProbe := get(configuration, "metadata", "labels", cluster.RunLabel) != nil &&
-		strings.HasPrefix(nameOf(configuration), probePrefix)
+	isProbe := edit.Get(configuration, "metadata", "labels", cluster.RunLabel) != nil &&
+		strings.HasPrefix(edit.NameOf(configuration), probePrefix)
 	kind, _ := configuration["kind"].(string)
 	path := "/apis/" + admissionregistrationv1.SchemeGroupVersion.String() + "/" + strings.ToLower(kind) + "s/" +
-		nameOf(configuration)
+		edit.NameOf(configuration)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, isOwn := c.byPath[path]
-	return !isOwn && !isProbe && !slices.Contains(c.ofCases, [2]any{kind, nameOf(configuration)})
+	return !isOwn && !isProbe && !slices.Contains(c.ofCases, [2]any{kind, edit.NameOf(configuration)})
 }
 
 // inspect gets the object that a write of the program would have stored. The write has had no effect. It is harmless
@@ -146,7 +142,7 @@ func (c *checkObjects) verify(ctx context.Context) error {
 		if answer.Code == 0 {
 			return answer.Err()
 		}
-		if answer.Field("metadata", "resourceVersion") != get(stored[path], "metadata", "resourceVersion") {
+		if answer.Field("metadata", "resourceVersion") != edit.Get(stored[path], "metadata", "resourceVersion") {
 			changed = path
 		}
 	}

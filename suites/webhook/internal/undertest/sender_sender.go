@@ -55,13 +55,13 @@ func (s *sender) Send(ctx context.Context, step check.Step) *check.Result {
 // repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its caBundle.
 func (s *sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
 	const maxReconnects = 3
-	if !slices.ContainsFunc(r.Calls, isUntrusted) || !s.program.isProcess() || s.reconnects == maxReconnects {
+	if !slices.ContainsFunc(r.Calls, (*check.Call).IsUntrusted) || !s.program.isProcess() || s.reconnects == maxReconnects {
 		return r
 	}
 	s.reconnects++
 	s.api.err = cmp.Or(s.api.err, s.registration.connect(ctx))
 	second := s.sendOnce(ctx, r.Step)
-	if !slices.ContainsFunc(second.Calls, isUntrusted) && second.HasReached() {
+	if !slices.ContainsFunc(second.Calls, (*check.Call).IsUntrusted) && second.HasReached() {
 		r.Assessment = check.NewIssuer
 	}
 	return second
@@ -183,9 +183,9 @@ func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
 	send := func(method, path string, body any) *client.Response {
 		return s.exchange(ctx, r, newRequest(setupUser(), method, path, body))
 	}
-	written := send(http.MethodPost, collectionPath(from, object), object) // a conversion can already fail here
+	written := send(http.MethodPost, from.CollectionPath(object), object) // a conversion can already fail here
 	if written.Err() == nil && from.Has("status") && object["status"] != nil {
-		written = send(http.MethodPatch, objectPath(from, object)+"/status", Object{"status": object["status"]})
+		written = send(http.MethodPatch, from.ObjectPath(object)+"/status", Object{"status": object["status"]})
 	}
 	if written.Status().Reason == metav1.StatusReasonAlreadyExists {
 		s.storage.state.object = nil // it belongs to somebody else
@@ -193,7 +193,7 @@ func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
 	if written.Code/100 == 4 {
 		return &check.Result{Step: r.Step, Calls: r.Calls, Causes: r.Causes, Message: r.Message}
 	}
-	if written.Err() == nil && send(http.MethodGet, objectPath(to, object), nil).Err() == nil {
+	if written.Err() == nil && send(http.MethodGet, to.ObjectPath(object), nil).Err() == nil {
 		r.Object = check.AsWritten(r.Object)
 	}
 	return r
@@ -214,7 +214,7 @@ func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	var answer Object
 	_ = utiljson.Unmarshal(c.Body, &answer) // another answer has no object
 	r := &check.Result{Step: step, Calls: []*check.Call{c}}
-	r.Object, _ = get(answer, "response", "convertedObjects", edit.Index(0)).(Object)
+	r.Object, _ = edit.Get(answer, "response", "convertedObjects", edit.Index(0)).(Object)
 	if c.Problem() == "" && r.Object != nil {
 		r.Code = http.StatusOK
 		return r
@@ -233,7 +233,7 @@ func (s *sender) deleteAsUser(ctx context.Context, object Object) {
 		ID: "delete-real", Title: "DELETE that is not a dry run", Verb: check.Delete, Mode: check.Real,
 		Old: check.AsWritten(object), Setup: s.storage.state.setup, User: s.storage.state.user,
 	}}
-	path := objectPath(s.api.ResourceOf(object), object)
+	path := s.api.PathOf(object)
 	s.exchange(ctx, r, newRequest(*cmp.Or(r.User, s.api.user), http.MethodDelete, path, deleteNow()))
 }
 
@@ -247,14 +247,14 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 		object, body = body, asInCluster(body)
 	}
 	resource := s.api.ResourceOf(object)
-	method, path := http.MethodPost, objectPath(resource, object)
+	method, path := http.MethodPost, resource.ObjectPath(object)
 	subresource, options, _ := strings.Cut(step.Subresource, "?")
 	query, _ := url.ParseQuery(options) // the checks write it
 	switch step.Verb {
 	case check.Create:
 		s.api.removeDefault(ctx, path)
 		defer s.api.restoreDefault(ctx, path)
-		path = collectionPath(resource, object)
+		path = resource.CollectionPath(object)
 	case check.Patch:
 		method = http.MethodPatch
 	case check.Put:
@@ -264,8 +264,8 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 	case check.Delete:
 		method, body = http.MethodDelete, deleteNow()
 	case check.DeleteCollection:
-		method, path, body = http.MethodDelete, collectionPath(resource, object), deleteNow()
-		query.Set("fieldSelector", "metadata.name="+nameOf(object))
+		method, path, body = http.MethodDelete, resource.CollectionPath(object), deleteNow()
+		query.Set("fieldSelector", "metadata.name="+edit.NameOf(object))
 	}
 	isDryRun := body != nil && (step.Mode == check.DryRun || (step.Mode == check.Auto && !s.storage.needsRealWrites))
 	switch {
@@ -289,25 +289,7 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 	}
 }
 
-// fill adds a request and its answer to a result.
-func (s *sender) fill(r *check.Result, request string, answer *client.Response) {
-	r.Request, r.Code, r.Object = request, answer.Code, answer.Fields()
-	r.Warnings = s.redactor.Texts(answer.Warnings)
-	isOwnTimeout := answer.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
-	if answer.Code == 0 || isOwnTimeout {
-		s.api.err = answer.Err()
-	}
-	status := s.redactor.Status(answer.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
-	if r.Patcher() != nil { // the API server may quote what a webhook has written
-		status.Message = s.redactor.Text(status.Message)
-	}
-	r.RawMessage, r.Message = answer.Status().Message, status.Message
-	if status.Details != nil {
-		r.Causes = status.Details.Causes
-	}
-}
-
 // canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to try.
 func (s *sender) canSend(step check.Step) bool {
-	return s.api.err == nil && (step.Verb == check.Create || nameOf(step.Old) != "")
+	return s.api.err == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
 }

@@ -63,7 +63,7 @@ func (s *Sampler) prepareSamples(ctx context.Context) error {
 	for _, sample := range slices.Concat(s.generatedSamples(s.samples), s.pods(ctx, s.samples)) {
 		var known []Object
 		if sample.Source == check.OwnPod {
-			known = []Object{newNamespace(namespaceOf(sample.Object), nil)}
+			known = []Object{edit.NewNamespace(edit.NamespaceOf(sample.Object), nil)}
 		}
 		s.installNamespace(ctx, sample.Object, known)
 		if sample.Workload == nil {
@@ -102,12 +102,12 @@ func (s *Sampler) mayReach(created *check.Result) bool {
 // moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
 func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 	for _, sample := range s.samples {
-		if sample.Source != check.FromSchema || get(sample.Object, "metadata", "namespace") != check.Namespace {
+		if sample.Source != check.FromSchema || edit.Get(sample.Object, "metadata", "namespace") != check.Namespace {
 			continue
 		}
 		moved := edit.With(sample.Object, s.options.Manifests.Namespace, "metadata", "namespace")
-		if s.sender.Send(ctx, inMode(sample.Creation(), check.DryRun)).Denied() &&
-			s.sender.Send(ctx, inMode(sample.Complete(check.Creation(moved)), check.DryRun)).Allowed() {
+		if s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() &&
+			s.sender.Send(ctx, sample.Complete(check.Creation(moved)).InMode(check.DryRun)).Allowed() {
 			sample.Object = moved
 		}
 	}
@@ -115,7 +115,7 @@ func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 
 // generatedSamples returns a sample of each kind that a webhook needs and that has none.
 func (s *Sampler) generatedSamples(written []*check.Sample) (generated []*check.Sample) {
-	for _, plain := range s.options.plainSamples() {
+	for _, plain := range plainSamples(s.options) {
 		r := s.api.ResourceOf(plain.Object)
 		if r == nil {
 			continue
@@ -131,20 +131,6 @@ func (s *Sampler) generatedSamples(written []*check.Sample) (generated []*check.
 	return generated
 }
 
-// plainSamples returns an object of each common built-in kind, and of each version of each CRD.
-func (o *Options) plainSamples() (samples []*check.Sample) {
-	for _, object := range generate.Builtin() {
-		samples = append(samples, &check.Sample{Object: object.Object, Source: check.Builtin})
-	}
-	for _, crd := range o.Manifests.CRDs {
-		for _, version := range generate.ServedVersions(crd) {
-			object := generate.Custom(crd, version).Object
-			samples = append(samples, &check.Sample{Object: object, Source: check.FromSchema})
-		}
-	}
-	return samples
-}
-
 // hasSampleFor reports whether a sample of a resource has the namespace and the labels that a selection
 // asks for. Only samples that get variations count.
 func (s *Sampler) hasSampleFor(selection selection, r *check.Resource, samples []*check.Sample) bool {
@@ -153,8 +139,8 @@ func (s *Sampler) hasSampleFor(selection selection, r *check.Resource, samples [
 		if !sample.IsVaried() || s.api.ResourceOf(sample.Object) != r {
 			return false
 		}
-		isInNamespace := !r.IsNamespaced || namespace == check.Namespace || namespace == namespaceOf(sample.Object)
-		ownLabels, _ := get(sample.Object, "metadata", "labels").(Object)
+		isInNamespace := !r.IsNamespaced || namespace == check.Namespace || namespace == edit.NamespaceOf(sample.Object)
+		ownLabels, _ := edit.Get(sample.Object, "metadata", "labels").(Object)
 		return isInNamespace && sets.KeySet(ownLabels).IsSuperset(labels)
 	})
 }
@@ -195,14 +181,22 @@ func (s *Sampler) authorizeUsers(ctx context.Context) error {
 	binding := newBinding(role, subjects...)
 	return errors.Join(
 		s.api.install(ctx, granted),
-		s.api.prepare(ctx, http.MethodPatch, objectPath(s.api.ResourceOf(granted), granted), granted).Err(),
+		s.api.prepare(ctx, http.MethodPatch, s.api.PathOf(granted), granted).Err(),
 		s.api.install(ctx, binding),
-		s.api.prepare(ctx, http.MethodPatch, objectPath(s.api.ResourceOf(binding), binding), binding).Err(),
+		s.api.prepare(ctx, http.MethodPatch, s.api.PathOf(binding), binding).Err(),
 		s.api.waitUntilInEffect(ctx))
 }
 
-func newBinding(role string, subjects ...Object) Object {
-	return Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
-		"metadata": Object{"name": "gatehouse:" + role}, "roleRef": Object{"kind": "ClusterRole", "name": role},
-		"subjects": subjects}
+// plainSamples returns an object of each common built-in kind, and of each version of each CRD.
+func plainSamples(o *Options) (samples []*check.Sample) {
+	for _, object := range generate.Builtin() {
+		samples = append(samples, &check.Sample{Object: object.Object, Source: check.Builtin})
+	}
+	for _, crd := range o.Manifests.CRDs {
+		for _, version := range generate.ServedVersions(crd) {
+			object := generate.Custom(crd, version).Object
+			samples = append(samples, &check.Sample{Object: object, Source: check.FromSchema})
+		}
+	}
+	return samples
 }

@@ -94,7 +94,7 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 	}
 	s.state.stored = answer.Fields()
 	if answer.Err() == nil && isDeleting {
-		answer = s.api.prepare(ctx, http.MethodDelete, objectPath(s.api.ResourceOf(object), object), deleteNow())
+		answer = s.api.prepare(ctx, http.MethodDelete, s.api.PathOf(object), deleteNow())
 	}
 	s.state.object, s.state.isDeleting, s.state.isChanged = object, isDeleting, answer.Err() != nil
 	return answer.Err() == nil
@@ -118,7 +118,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	}
 	for _, object := range slices.Backward(s.state.setup) {
 		if !contains(setup, object) {
-			delete(s.uids, uidOf(object))
+			delete(s.uids, edit.UIDOf(object))
 			s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
 		}
 	}
@@ -142,11 +142,11 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 // install creates an object of the setup, and remembers its uid if others can refer to it.
 func (s *storage) install(ctx context.Context, object Object) error {
 	err := s.api.install(ctx, s.withRealUIDs(object))
-	if err != nil || uuid.Validate(uidOf(object)) != nil {
+	if err != nil || uuid.Validate(edit.UIDOf(object)) != nil {
 		return err
 	}
 	if stored, err := s.api.Read(ctx, object); err == nil {
-		s.uids[uidOf(object)] = uidOf(stored)
+		s.uids[edit.UIDOf(object)] = edit.UIDOf(stored)
 	}
 	return nil
 }

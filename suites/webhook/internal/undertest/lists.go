@@ -1,17 +1,12 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
-	"net/http"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -19,84 +14,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 )
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
-
-// counts has the calls of the webhooks under test.
-type counts struct {
-	calls, answers map[*manifests.Webhook]int
-	decisions      map[*manifests.Webhook]reports.Decisions
-	// reactions has the denials and the changes.
-	reactions footprint.Answers
-	// requests is the number of steps that were made.
-	requests int
-	// ofChecks is the number of all calls, without those for cases.
-	ofChecks int
-	// resources has the calls of each webhook by resource, whose name may have a subresource.
-	resources map[*manifests.Webhook]map[schema.GroupResource]int
-	// samples has the requests for an unedited sample that have reached a webhook.
-	samples map[*check.Sample]int
-	// withoutToken has the names of the added containers that have got no token mount.
-	withoutToken sets.Set[string]
-}
-
-func newCounts() *counts {
-	return &counts{
-		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
-		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
-		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
-		reactions: footprint.Answers{},
-	}
-}
-
-// Count counts the calls of a request for an input.
-func (w *Webhook) Count(r *check.Result, in check.Input) {
-	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
-		w.counts.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
-	}
-	w.counts.ofChecks += len(r.Calls)
-	w.counts.countCalls(r)
-}
-
-func (n *counts) countCalls(r *check.Result) {
-	n.withoutToken.Insert(addedWithoutToken(r)...)
-	for _, c := range r.Calls {
-		n.calls[c.Webhook]++
-		if c != r.Broken && c.Problem() == "" {
-			n.answers[c.Webhook]++
-			n.addDecision(c, r)
-			n.reactions.Add(c)
-		}
-		if n.resources[c.Webhook] == nil {
-			n.resources[c.Webhook] = map[schema.GroupResource]int{}
-		}
-		name := path.Join(c.Request.Resource.Resource, c.Request.SubResource)
-		n.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
-	}
-}
-
-// addDecision counts a valid answer.
-func (n *counts) addDecision(c *check.Call, r *check.Result) {
-	d := n.decisions[c.Webhook]
-	switch {
-	case c.Webhook.IsConversion && r.Code < http.StatusInternalServerError:
-		d.Converted++
-	case c.Denies():
-		d.Denied++
-	case len(c.Changes()) > 0:
-		d.Changed++
-	case c.Response.Allowed:
-		d.Allowed++
-	}
-	if len(c.Response.Warnings) > 0 {
-		d.Warned++
-	}
-	n.decisions[c.Webhook] = d
-}
 
 // Footprint says what the installation does to a cluster. It returns nil unless the manifests are installed, and the
 // API server still runs.
@@ -123,9 +46,6 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 
 // Reached reports whether a request of a check has reached a webhook.
 func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.calls[h] > 0 }
-
-// hasAnswered reports whether a webhook has given a valid answer.
-func (n *counts) hasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
 
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
@@ -255,11 +175,11 @@ func (w *Webhook) listLateConversions(ctx context.Context, list *reports.Checkli
 	}
 	crds, _ := w.api.list(ctx, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions") // earlier lists report that
 	for _, crd := range crds {
-		versions, _ := get(crd, "spec", "versions").([]any)
-		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == nameOf(crd) }
-		isConverted := len(versions) > 1 && get(crd, "spec", "conversion", "strategy") == "Webhook"
+		versions, _ := edit.Get(crd, "spec", "versions").([]any)
+		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == edit.NameOf(crd) }
+		isConverted := len(versions) > 1 && edit.Get(crd, "spec", "conversion", "strategy") == "Webhook"
 		if isConverted && !slices.ContainsFunc(w.Manifests.Conversions, isKnown) {
-			list.Skip(check.WebhookItem(&manifests.Webhook{IsConversion: true, Configuration: nameOf(crd)}), reports.Gap{
+			list.Skip(check.WebhookItem(&manifests.Webhook{IsConversion: true, Configuration: edit.NameOf(crd)}), reports.Gap{
 				Reason: "the process has registered the conversion webhook, and Gatehouse does not connect to it",
 				Remedy: "Add the CRD with its conversion to the manifests.",
 			})
@@ -310,29 +230,6 @@ func resourcesIn(rules []rule) (resources []schema.GroupResource) {
 		}
 	}
 	return resources
-}
-
-// serves reports whether the API server serves a resource, whose name may have a subresource.
-func (a *api) serves(named schema.GroupResource) bool {
-	name, subresource, _ := strings.Cut(named.Resource, "/")
-	return slices.ContainsFunc(a.Resources(), func(r *check.Resource) bool {
-		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
-	})
-}
-
-// addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
-func addedWithoutToken(r *check.Result) []string {
-	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // the check adds containers too
-		return nil
-	}
-	first, last := r.Calls[0].Request, r.Calls[len(r.Calls)-1].Request
-	var sent, lastSeen Object
-	if first.Kind.Kind != "Pod" || first.Operation != admissionv1.Create ||
-		json.Unmarshal(first.Object.Raw, &sent) != nil || json.Unmarshal(last.Object.Raw, &lastSeen) != nil {
-		return nil
-	}
-	// A denied pod is only in the last call.
-	return append(workloads.AddedWithoutToken(sent, lastSeen), workloads.AddedWithoutToken(sent, r.Object)...)
 }
 
 // ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and that have got no

@@ -128,3 +128,12 @@ func (r *Registration) Post(ctx context.Context, to *check.Call, body []byte) *c
 	c.Request = to.Request
 	return c
 }
+
+// Disturb says that the program's own requests may fail because of a check, until end is called.
+func (r *Registration) Disturb() (end func()) {
+	r.forwarder.own.disturbances.Add(1)
+	return func() { r.forwarder.own.disturbances.Add(-1) }
+}
+
+// Pause lets the program's own requests skip its admission webhooks, until resume is called.
+func (r *Registration) Pause() (resume func()) { return r.forwarder.pause() }

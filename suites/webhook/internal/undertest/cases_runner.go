@@ -1,0 +1,226 @@
+package undertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
+)
+
+// Runner runs the author's cases, and keeps their results true if the program changes its webhooks.
+type Runner struct {
+	options      *Options
+	redactor     secrets.Redactor
+	api          *api
+	program      *Program
+	registration *Registration
+	sender       *sender
+	counts       *counts
+	tables       *runner.UserTables
+
+	log caseLog
+	// cleanedUp has the paths of the objects that earlier cases have created and removed.
+	cleanedUp []string
+}
+
+// caseLog has the cases that have run, in their order.
+type caseLog []*loggedCase
+
+type loggedCase struct {
+	loaded *format.LoadedCase
+	result CaseResult
+	// webhooks are those that were stored when the case began.
+	webhooks snapshot
+}
+
+// outdated returns the cases that began with other webhooks.
+func (l caseLog) outdated(now snapshot) caseLog {
+	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.webhooks == now })
+}
+
+func (l caseLog) writes() (all []expectedWrite) {
+	for _, c := range l {
+		all = append(all, c.result.writes...)
+	}
+	return all
+}
+
+// RunCase runs a case, unless it has run: with a second timing, opposite expectations could both
+// pass. Check runs it again only if the program has changed its webhooks.
+func (w *Runner) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
+	if w.ResultOf(c.ID).ID == "" {
+		webhooks := w.registration.awaitLasting(ctx)
+		w.log = append(w.log, &loggedCase{loaded: c, result: w.runCaseOnce(ctx, c), webhooks: webhooks})
+	}
+	return w.ResultOf(c.ID)
+}
+
+// ResultOf returns the result of the case with an id, or the zero value if it has not run.
+func (w *Runner) ResultOf(id string) CaseResult {
+	i := slices.IndexFunc(w.log, func(c *loggedCase) bool { return c.loaded.ID == id })
+	if i < 0 {
+		return CaseResult{}
+	}
+	c := w.log[i].result
+	if gap := w.registration.onlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
+		c.Outcome, c.Cause, c.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
+		c.Failures, c.Transcript, c.Fixture = nil, nil, nil
+	}
+	return c
+}
+
+// MayWithdraw reports whether Check can still withdraw the failure of a case, because the program
+// has the permission to change its webhooks.
+func (w *Runner) MayWithdraw(ctx context.Context, c CaseResult) bool {
+	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && w.program.mayWriteWebhooks(ctx)
+}
+
+// rerunCases runs the outdated cases again.
+func (w *Runner) rerunCases(ctx context.Context) error {
+	return w.forOutdatedCases(ctx, func(c *loggedCase) {
+		c.webhooks = w.registration.awaitLasting(ctx)
+		c.result = afterRerun(c.result, w.runCaseOnce(ctx, c.loaded))
+	})
+}
+
+const writeFinalWebhooks = "Write the webhooks into the manifests as the program stores them, or let it store " +
+	"them before it is ready, for example by turning off leader election."
+
+// doubtCases gives a gap to the outdated cases that have passed.
+func (w *Runner) doubtCases(ctx context.Context) error {
+	return w.forOutdatedCases(ctx, func(c *loggedCase) {
+		if c.result.Outcome == reports.Pass {
+			c.result.Gap = reports.Gap{
+				Reason: "the program changed its webhooks after the case had run", Remedy: writeFinalWebhooks,
+			}
+		}
+	})
+}
+
+// forOutdatedCases calls a function for each case that has not run with the current webhooks. The
+// objects of the last step are absent in the meantime, because a change can come and go with them.
+func (w *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) error {
+	if len(w.log.outdated(snapshotOf(w.options.Manifests))) == 0 {
+		return nil
+	}
+	last := check.Step{Setup: w.sender.storage.state.setup}
+	if err := w.followWith(ctx, check.Step{}); err != nil {
+		return err
+	}
+	for _, c := range w.log.outdated(w.registration.awaitLasting(ctx)) {
+		if ctx.Err() == nil {
+			do(c)
+		}
+	}
+	w.registration.awaitLasting(ctx)
+	return w.followWith(ctx, last)
+}
+
+// followWith registers the webhooks that the program stores while the objects of a step exist.
+func (w *Runner) followWith(ctx context.Context, step check.Step) error {
+	w.sender.prepare(ctx, step)
+	_, err := w.registration.follow(ctx, w.registration.stored.waitUntilComplete)
+	return err
+}
+
+// afterRerun returns the result of a case that ran before and after a change of the webhooks.
+func afterRerun(first, second CaseResult) CaseResult {
+	passed, failed := first, second
+	if first.Outcome == reports.Fail {
+		passed, failed = second, first
+	}
+	switch {
+	case failed.Outcome != reports.Fail:
+		second.Gap = first.Gap
+		return second
+	case failed.Last().HasLastingFailure(), !passed.Outcome.IsExecuted():
+		return failed
+	case first.Outcome == second.Outcome:
+		return second
+	case !haveSameCalls(first, second): // the change explains the difference
+		return second
+	}
+	passed.Gap = reports.Gap{
+		Reason: "the program changed its webhooks, so the case ran twice, and it failed once with the same calls: " +
+			failed.Finding().Message,
+		Remedy: writeFinalWebhooks,
+	}
+	return passed
+}
+
+// haveSameCalls reports whether two runs of a case reached the same webhooks, as far as both got.
+func haveSameCalls(a, b CaseResult) bool {
+	isSame := func(a, b *check.Call) bool { return a.Webhook == b.Webhook && a.Path == b.Path && a.Code == b.Code }
+	n := min(len(a.Requests), len(b.Requests))
+	return slices.EqualFunc(a.Requests[:n], b.Requests[:n], func(a, b *check.Result) bool {
+		return slices.EqualFunc(a.Calls, b.Calls, isSame)
+	})
+}
+
+// CaseResult is what has happened to a case.
+type CaseResult struct {
+	reports.Case
+	// Namespace is the name of the namespace that the case has had.
+	Namespace string
+	// Requests are those of the steps, also those that read a stored object.
+	Requests []*check.Result
+	// Explanations has the answers of the webhooks for each step.
+	Explanations []reports.Evidence
+	// Gap says why a pass does not count. It has no reason if it does.
+	Gap reports.Gap
+
+	// writes are those of a case that has passed.
+	writes []expectedWrite
+}
+
+// Last returns the last request. It is empty before the first one.
+func (c CaseResult) Last() *check.Result {
+	if len(c.Requests) == 0 {
+		return &check.Result{}
+	}
+	return c.Requests[len(c.Requests)-1]
+}
+
+func (w *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) CaseResult {
+	notRun := func(reason string) CaseResult {
+		result := runner.Describe(c)
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
+		return CaseResult{Case: result}
+	}
+	if gap := w.program.lacksServer(); gap.Reason != "" {
+		return notRun(gap.Reason)
+	}
+	w.sender.storage.arrange(ctx, check.Step{})
+	run := &caseRun{runner: w, resume: func() {}}
+	result := run.run(ctx, c)
+	if errors.Is(w.api.err, container.ErrLost) {
+		return notRun(container.ErrLost.Error())
+	}
+	if other := run.otherWebhook; other != nil && result.Outcome == reports.Fail {
+		gap := w.options.notServed(other)
+		if !result.Last().HasReached() {
+			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
+		}
+		result.Failures[0].Advice = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
+	}
+	if result.Outcome == reports.Pass {
+		result.writes = run.writes
+	}
+	for _, r := range result.Requests {
+		w.counts.requests++
+		w.counts.countCalls(r)
+		if result.Outcome == reports.Pass && (r.Broken != nil || r.FailsInConversion()) {
+			r.Assessment = check.ExpectedByCase
+			w.registration.forwarder.record.add(r)
+		}
+	}
+	return result
+}

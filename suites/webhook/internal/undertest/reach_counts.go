@@ -1,0 +1,98 @@
+package undertest
+
+import (
+	"encoding/json"
+	"net/http"
+	"path"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
+)
+
+// counts has the calls of the webhooks under test.
+type counts struct {
+	calls, answers map[*manifests.Webhook]int
+	decisions      map[*manifests.Webhook]reports.Decisions
+	// reactions has the denials and the changes.
+	reactions footprint.Answers
+	// requests is the number of steps that were made.
+	requests int
+	// ofChecks is the number of all calls, without those for cases.
+	ofChecks int
+	// resources has the calls of each webhook by resource, whose name may have a subresource.
+	resources map[*manifests.Webhook]map[schema.GroupResource]int
+	// samples has the requests for an unedited sample that have reached a webhook.
+	samples map[*check.Sample]int
+	// withoutToken has the names of the added containers that have got no token mount.
+	withoutToken sets.Set[string]
+}
+
+func newCounts() *counts {
+	return &counts{
+		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
+		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
+		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
+		reactions: footprint.Answers{},
+	}
+}
+
+func (n *counts) countCalls(r *check.Result) {
+	n.withoutToken.Insert(addedWithoutToken(r)...)
+	for _, c := range r.Calls {
+		n.calls[c.Webhook]++
+		if c != r.Broken && c.Problem() == "" {
+			n.answers[c.Webhook]++
+			n.addDecision(c, r)
+			n.reactions.Add(c)
+		}
+		if n.resources[c.Webhook] == nil {
+			n.resources[c.Webhook] = map[schema.GroupResource]int{}
+		}
+		name := path.Join(c.Request.Resource.Resource, c.Request.SubResource)
+		n.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
+	}
+}
+
+// addDecision counts a valid answer.
+func (n *counts) addDecision(c *check.Call, r *check.Result) {
+	d := n.decisions[c.Webhook]
+	switch {
+	case c.Webhook.IsConversion && r.Code < http.StatusInternalServerError:
+		d.Converted++
+	case c.Denies():
+		d.Denied++
+	case len(c.Changes()) > 0:
+		d.Changed++
+	case c.Response.Allowed:
+		d.Allowed++
+	}
+	if len(c.Response.Warnings) > 0 {
+		d.Warned++
+	}
+	n.decisions[c.Webhook] = d
+}
+
+// hasAnswered reports whether a webhook has given a valid answer.
+func (n *counts) hasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
+
+// addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
+func addedWithoutToken(r *check.Result) []string {
+	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // the check adds containers too
+		return nil
+	}
+	first, last := r.Calls[0].Request, r.Calls[len(r.Calls)-1].Request
+	var sent, lastSeen Object
+	if first.Kind.Kind != "Pod" || first.Operation != admissionv1.Create ||
+		json.Unmarshal(first.Object.Raw, &sent) != nil || json.Unmarshal(last.Object.Raw, &lastSeen) != nil {
+		return nil
+	}
+	// A denied pod is only in the last call.
+	return append(workloads.AddedWithoutToken(sent, lastSeen), workloads.AddedWithoutToken(sent, r.Object)...)
+}
