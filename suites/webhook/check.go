@@ -79,8 +79,8 @@ func (j *job) launch(ctx context.Context) error {
 		return &reports.InputError{Err: err}
 	}
 	err := j.start(ctx)
-	if err == nil && j.webhook.Program.StartError != nil {
-		err = j.webhook.Program.StartError
+	if err == nil && j.webhook.Program.Info().StartError != nil {
+		err = j.webhook.Program.Info().StartError
 	}
 	return j.redact(err)
 }
@@ -107,7 +107,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		result.Section = j.webhook.Footprint(ctx)
 	}
 	if result.Section != nil {
-		result.Section.Prominent = j.webhook.Program.Images != nil && !j.isSelection()
+		result.Section.Prominent = j.webhook.Program.Info().Images != nil && !j.isSelection()
 	}
 	err = errors.Join(err, j.stop())
 	for _, c := range j.run.Checks {
@@ -119,7 +119,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		j.addFindings(result, summary)
 		noteRaces(result, summary)
 		if i < 0 || err != nil {
-			summary.Lack = reports.Gap{Key: "run", Reason: endedEarly, Remedy: "Correct that first."}
+			summary.Lack = reports.Gap{Key: "run", Reason: endedEarly, Remedy: check.CorrectFirst}
 		}
 		summary.List(&list, result)
 		result.Tests = append(result.Tests, j.testsOf(summary)...)
@@ -173,8 +173,8 @@ func (j *job) addProgramFindings(result *reports.Result) {
 
 // noteProcessDifferences adds a note for each way in which the webhook did not run as in its pod.
 func (j *job) noteProcessDifferences(result *reports.Result) {
-	program := j.webhook.Program
-	if program.HasExitedOnce {
+	info := j.webhook.Program.Info()
+	if info.HasExitedOnce {
 		result.Add(podRule(), reports.Finding{
 			Key:     "restart",
 			Message: "the program exited with status 0 before it was ready, so Gatehouse started it again",
@@ -188,11 +188,11 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 			Change: "Nothing. To check that too, run the program with gatehouse webhook.",
 		})
 	}
-	if program.CommandLine == nil {
+	if info.CommandLine == nil {
 		return
 	}
 	item := objectItem(&j.webhook.Manifests.ServerWorkload().Object)
-	for _, omitted := range program.Container.Omitted {
+	for _, omitted := range info.Container.Omitted {
 		result.Add(podRule(), reports.Finding{
 			Key: omitted, Item: item, Position: item.Position, Message: omitted,
 			Change: "If the webhook needs it, add it to the manifests, or set other flags and variables in " +
@@ -215,7 +215,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 		result.Add(podRule(), reports.Finding{
 			Key: "token-mount",
 			Message: "unlike in a cluster, these added containers got no token mount: " +
-				j.webhook.Redactor.Text(reports.Some(added, maxNames)),
+				j.webhook.Redactor().Text(reports.Some(added, maxNames)),
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
 	}
@@ -236,7 +236,7 @@ func (j *job) redact(err error) error {
 	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err == nil || isInvalid {
 		return err
 	}
-	return redactedError{err, j.webhook.Redactor.Text(err.Error())}
+	return redactedError{err, j.webhook.Redactor().Text(err.Error())}
 }
 
 // execute starts the servers, and runs the cases and the checks.
@@ -257,10 +257,10 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 			return nil, ctx.Err()
 		}
 		j.run.Progress(fmt.Sprintf("%d of %d cases", i, len(j.cases)))
-		j.webhook.Cases.RunCase(ctx, c)
+		j.webhook.Cases.Run(ctx, c)
 	}
 	summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
-	if failed := j.webhook.Program.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
+	if failed := j.webhook.Program.Info().StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
 		err = failed
 	}
 	return summaries, err
@@ -303,12 +303,12 @@ func (j *job) describe(result *reports.Result) {
 	if j.webhook.Target.Name != "" {
 		result.Target = j.webhook.Target
 	}
-	if words := j.webhook.Program.CommandLine; words != nil {
+	if words := j.webhook.Program.Info().CommandLine; words != nil {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
-			Title: "the command", Text: j.webhook.Redactor.Text(output.CommandLine(words)),
+			Title: "the command", Text: j.webhook.Redactor().Text(output.CommandLine(words)),
 		})
 	}
-	if images := j.webhook.Program.Images; images != nil {
+	if images := j.webhook.Program.Info().Images; images != nil {
 		for _, name := range slices.Sorted(maps.Keys(images.ByName)) {
 			id := strings.TrimPrefix(images.ByName[name].ID, "sha256:") // only docker has the prefix
 			result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))

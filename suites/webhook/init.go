@@ -128,7 +128,7 @@ func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text
 	i.Tests = []string{draft}
 	runCases := func(j *job) (results []undertest.CaseResult) {
 		for _, c := range j.cases {
-			results = append(results, j.webhook.Cases.RunCase(ctx, c))
+			results = append(results, j.webhook.Cases.Run(ctx, c))
 		}
 		return results
 	}

@@ -119,7 +119,7 @@ type job struct {
 }
 
 func newJob(o Options) *job {
-	j := &job{Options: o, webhook: undertest.NewWebhook(), confirmed: map[string]*check.Call{}}
+	j := &job{Options: o, webhook: undertest.NewWebhook(undertest.NewProject()), confirmed: map[string]*check.Call{}}
 	j.load = sync.OnceValue(j.read)
 	return j
 }

@@ -94,7 +94,7 @@ func noteRaces(result *reports.Result, o check.Summary) {
 }
 
 func (j *job) newFinding(f check.Finding) reports.Finding {
-	redact := j.webhook.Redactor.ServerText // for the paths in a patch
+	redact := j.webhook.Redactor().ServerText // for the paths in a patch
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Mistake()), Field: f.Field, Version: f.Version,
@@ -121,7 +121,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
-	if server := j.webhook.Program.Endpoint; server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
+	if server := j.webhook.Program.Endpoint(); server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
 		finding.Change = f.Check.Change + " " + f.Check.InGo
 	}
 	return finding
@@ -214,10 +214,10 @@ func (j *job) caseFor(f check.Finding) string {
 	namespace := edit.Without(j.webhook.Sampler.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
 	context := casetext.Context{Namespace: namespace, Resource: j.webhook.ResourceOf(object).Resource}
 	for _, object := range step.Setup {
-		context.Setup = append(context.Setup, j.webhook.Redactor.Object(object, nil))
+		context.Setup = append(context.Setup, j.webhook.Redactor().Object(object, nil))
 	}
-	step.Body = j.webhook.Redactor.Object(workloads.WithoutToken(step.Body), step.Old)
-	step.Old, step.User = j.webhook.Redactor.Object(workloads.WithoutToken(step.Old), nil), f.Input.Sample.User
+	step.Body = j.webhook.Redactor().Object(workloads.WithoutToken(step.Body), step.Old)
+	step.Old, step.User = j.webhook.Redactor().Object(workloads.WithoutToken(step.Old), nil), f.Input.Sample.User
 	expect := "allowed"
 	if f.Result.Denied() {
 		expect = "denied"
@@ -264,7 +264,7 @@ func decidingCall(f check.Finding) *check.Call {
 
 // objects returns the objects of a request as YAML.
 func (j *job) objects(step check.Step) string {
-	step.Body, step.Old = j.webhook.Redactor.Object(step.Body, step.Old), j.webhook.Redactor.Object(step.Old, nil)
+	step.Body, step.Old = j.webhook.Redactor().Object(step.Body, step.Old), j.webhook.Redactor().Object(step.Old, nil)
 	var parts []string
 	add := func(comment string, object check.Object) {
 		if !edit.IsZero(object) || object["metadata"] != nil {

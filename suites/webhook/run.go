@@ -114,7 +114,7 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))
 	}
-	if first := s.webhook.Cases.RunCase(ctx, c); s.result.Verdict == "" && s.webhook.Cases.MayWithdraw(ctx, first) {
+	if first := s.webhook.Cases.Run(ctx, c); s.result.Verdict == "" && s.webhook.Cases.MayWithdraw(ctx, first) {
 		s.finish(ctx, t)
 	}
 	switch result := withOutput(s.webhook.Cases.ResultOf(c.ID)); {

@@ -25,7 +25,7 @@ func Start(ctx context.Context, o Options) (*Instance, error) {
 		err = errors.Join(err, rejected)
 	}
 	if err == nil {
-		err = j.redact(j.webhook.Registration.Unregistered)
+		err = j.redact(j.webhook.Registration.Unregistered())
 	}
 	if err != nil {
 		return nil, errors.Join(err, j.stop())

@@ -145,6 +145,9 @@ func Unanswered(r *Result) Outcome {
 	return Join()
 }
 
+// CorrectFirst is the remedy of a gap that follows from a finding.
+const CorrectFirst = "Correct that first."
+
 func noAnswer() reports.Gap {
-	return reports.Gap{Key: "answers", Reason: "a request gets no valid answer", Remedy: "Correct that first."}
+	return reports.Gap{Key: "answers", Reason: "a request gets no valid answer", Remedy: CorrectFirst}
 }

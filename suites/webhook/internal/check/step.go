@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
@@ -302,6 +303,14 @@ func (r *Result) Stored() Object {
 	}
 	if prefix, _ := edit.Get(object, "metadata", "generateName").(string); prefix != "" && edit.NameOf(object) == "" {
 		return edit.With(object, prefix+"x7k2p", "metadata", "name")
+	}
+	return object
+}
+
+// AsInCluster returns an object as webhooks get it in a cluster, where pods have a token volume.
+func AsInCluster(object Object) Object {
+	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
+		return workloads.WithToken(object, nil)
 	}
 	return object
 }

@@ -207,7 +207,7 @@ func (f Fault) edit(t testing.TB, sample object) edit.Edit {
 // RunChecks runs checks on a new API server and a new webhook.
 func (f Fault) RunChecks(t testing.TB, o Options) []check.Summary {
 	t.Helper()
-	env, isFixed := undertest.NewWebhook(), o.IsFixed
+	env, isFixed := undertest.NewWebhook(undertest.NewProject()), o.IsFixed
 	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, isFixed)
 	env.Waits.Rotation, env.Waits.Caches = time.Second, 300*time.Millisecond
 	if isFixed {

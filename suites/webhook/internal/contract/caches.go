@@ -79,7 +79,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	if len(steps) == 0 {
 		return check.NotApplicable("no allowed sample needs a new object")
 	}
-	waits, release := p.webhook.Waits, p.webhook.Program.Proxy.HoldEvents()
+	waits, release := p.webhook.Waits, p.webhook.Program.Proxy().HoldEvents()
 	defer waits.Clock.AfterFunc(waits.Caches, release).Stop() // some webhooks wait for their informers
 	var early []*check.Result
 	for _, step := range steps {

@@ -38,7 +38,7 @@ func on(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 // disturbing is like on, for a check during which the webhook's own requests may fail.
 func disturbing(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 	return on(w, func(p *pass) check.Outcome {
-		defer w.Registration.Disturb()()
+		defer w.Forwarder.Disturb()()
 		return run(p)
 	})
 }

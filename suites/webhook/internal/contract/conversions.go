@@ -39,7 +39,7 @@ func convertsLists(p *pass) check.Outcome {
 		first, _ := edit.Get(review, "request", "objects", edit.Index(0)).(object)
 		both := []any{first, edit.With(first, "second", "metadata", "name")}
 		body, _ := json.Marshal(edit.With(review, both, "request", "objects")) // no error for decoded JSON
-		sent := p.webhook.Registration.Post(p.Context(), r.Calls[0], body)
+		sent := p.webhook.Forwarder.Post(p.Context(), r.Calls[0], body)
 		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
 		if edit.Get(answer, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
 			return check.Passed()

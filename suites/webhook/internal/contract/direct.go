@@ -137,7 +137,7 @@ func withoutTypicalCall(p *pass) check.Outcome {
 func resend(p *pass, c *check.Call) (*check.Call, string) {
 	uid := uuid.NewUUID()
 	review := bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1)
-	sent := p.webhook.Registration.Post(p.Context(), c, review)
+	sent := p.webhook.Forwarder.Post(p.Context(), c, review)
 	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
 		return sent, problem
 	}
@@ -306,7 +306,7 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 		for _, before := range places {
 			body = bytes.Replace(body, []byte(before), []byte(before+field+`":"a field of a later version","`), 1)
 		}
-		switch sent := p.webhook.Registration.Post(p.Context(), c, body); {
+		switch sent := p.webhook.Forwarder.Post(p.Context(), c, body); {
 		case sent.Problem() != "":
 			return failedCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
@@ -326,7 +326,7 @@ func acceptsLargeReviews(p *pass) check.Outcome {
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
 		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
-		sent := p.webhook.Registration.Post(p.Context(), c, review)
+		sent := p.webhook.Forwarder.Post(p.Context(), c, review)
 		sent.Review = c.Review
 		if sent.Problem() != "" || (c.Response.Allowed && !sent.Response.Allowed) {
 			return failedCall(p, r, sent, directStep{"large", "review of 3 MiB"},

@@ -33,7 +33,7 @@ func answersOwnRequests(p *pass) check.Outcome {
 			p.webhook.Program.MayChange(p.Context(), p.Sample.Object, subresource)
 	}
 	isWatched := p.webhook.Config.Run != nil && p.Sample.IsVaried() &&
-		p.webhook.Program.Proxy.HasListed(p.ResourceOf(p.Sample.Object).GroupResource())
+		p.webhook.Program.Proxy().HasListed(p.ResourceOf(p.Sample.Object).GroupResource())
 	switch {
 	case !slices.Contains([]check.Source{check.Admitted, check.Similar, check.WorkloadPod}, p.Sample.Source):
 		return check.NotApplicable("the object is not one that the user expects to be allowed")

@@ -88,7 +88,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 
 func starts(p *pass) check.Outcome {
 	w := p.webhook
-	switch failed := w.Program.StartError; {
+	switch failed := w.Program.Info().StartError; {
 	case failed == nil:
 		return startsAgain(p)
 	case failed.Forbidden != "":
@@ -134,7 +134,7 @@ func forbidden(p *pass, request string) string {
 
 func hasPermissions(p *pass) check.Outcome {
 	typicalCalls(p)
-	requests := p.webhook.Program.Proxy.Requests()
+	requests := p.webhook.Program.Proxy().Requests()
 	if len(requests) == 0 {
 		return check.NotApplicable("the webhook sends no requests")
 	}
@@ -151,7 +151,7 @@ func hasPermissions(p *pass) check.Outcome {
 func hasGoodCertificate(p *pass) check.Outcome {
 	w := p.webhook
 	return check.Each(w.Served(), func(h *manifests.Webhook) check.Outcome {
-		certificate := w.Registration.Client(h).Certificate
+		certificate := w.Forwarder.Client(h).Certificate
 		if certificate == nil {
 			return noCertificate()
 		}
@@ -197,7 +197,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 		return check.NotApplicable("the program serves none of the webhooks") // each of them is a gap
 	}
 	h := w.Served()[0]
-	client := w.Registration.Client(h)
+	client := w.Forwarder.Client(h)
 	switch {
 	case len(w.Manifests.Certificates) == 0 && !h.InjectsCABundle():
 		return check.NotApplicable("nothing in the manifests renews the certificate")
@@ -210,7 +210,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 		return check.NotCheckedf("replace the certificate: %v", err)
 	}
 	servesNew := func() bool {
-		served, err := w.Program.Endpoint.Certificate(p.Context(), client.TLS.ServerName)
+		served, err := w.Program.Endpoint().Certificate(p.Context(), client.TLS.ServerName)
 		return err == nil && !served.Equal(client.Certificate)
 	}
 	if w.Waits.Until(p.Context(), w.Waits.Rotation, servesNew) {
@@ -230,7 +230,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	}
 	ctx, c := p.Context(), typical[0].Calls[0]
 	w.Prepare(ctx, typical[0].Step)
-	client := w.Registration.Client(c.Webhook)
+	client := w.Forwarder.Client(c.Webhook)
 	client.Close()
 	connection, err := client.Server.DialTLS(ctx, client.TLS)
 	if err != nil {
@@ -242,8 +242,8 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
 		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:half])
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
-	_ = w.Program.Endpoint.Terminate()   // if the process has ended, the review gets no answer
-	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint.IsListening(ctx) })
+	_ = w.Program.Endpoint().Terminate() // if the process has ended, the review gets no answer
+	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint().IsListening(ctx) })
 	w.Waits.Sleep(ctx, w.Waits.Reaction)     // a server that is not graceful closes its connections now
 	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
 	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
@@ -253,7 +253,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 		return check.Passed()
 	}
 	f := check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"}
-	if server := w.Program.Endpoint; !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
+	if server := w.Program.Endpoint(); !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
 		f.Level, f.Cause = reports.LevelNote, "no-handler"
 		f.Message += ", because the program has no handler; as process 1 of a container, it would ignore the signal"
 		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."

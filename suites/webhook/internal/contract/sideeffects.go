@@ -65,7 +65,7 @@ func writeSteps(p *pass, mode check.Mode) (steps []check.Step) {
 
 func declaresWrites(p *pass) check.Outcome {
 	steps := writeSteps(p, check.Real)
-	defer p.webhook.Program.Effects.Undo(p.Context())()
+	defer p.webhook.Program.Effects().Undo(p.Context())()
 	search := writeSearch{pass: p, when: "although sideEffects is None", found: writers{}}
 	return check.Each(steps, func(step check.Step) check.Outcome {
 		r := p.Repeat(step)
@@ -79,10 +79,10 @@ func declaresWrites(p *pass) check.Outcome {
 // dryRunsWriteNothing makes the dry runs for the samples, and then those again during which the webhook has written
 // earlier in the run.
 func dryRunsWriteNothing(p *pass) check.Outcome {
-	steps, effects := writeSteps(p, check.DryRun), p.webhook.Program.Effects
+	steps, effects := writeSteps(p, check.DryRun), p.webhook.Program.Effects()
 	defer effects.Undo(p.Context())()
 	search := writeSearch{pass: p, when: "during a dry run", found: writers{}}
-	requests := p.webhook.Program.Proxy.Follow()
+	requests := p.webhook.Program.Proxy().Follow()
 	outcome := check.Each(steps, func(step check.Step) check.Outcome { return search.confirm(p.Repeat(step)) })
 
 	outcome = check.Join(outcome, search.afterAnswers(steps, requests))
@@ -118,12 +118,12 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.isExplained(r, kind) })
 	pause := s.webhook.Waits.Interval
 	for i := 0; i < repetitions && len(writes) > 0; i++ {
-		program.Effects.Undo(ctx)
+		program.Effects().Undo(ctx)
 		program.WaitUntilIdle(ctx)
-		requests := program.Proxy.Follow()
+		requests := program.Proxy().Follow()
 		s.webhook.Waits.Sleep(ctx, pause)
 		between := writesIn(requests())
-		release := program.Proxy.HoldEvents() // so that controllers do not react to the stored object
+		release := program.Proxy().HoldEvents() // so that controllers do not react to the stored object
 		start := time.Now()
 		during := writesDuring(s.Repeat(r.Step))
 		pause = max(pause, 2*time.Since(start))
@@ -198,7 +198,7 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 
 // writesAfter returns the writes of the process during a function, and for some time after it.
 func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
-	requests := s.webhook.Program.Proxy.Follow()
+	requests := s.webhook.Program.Proxy().Follow()
 	do()
 	s.webhook.Waits.Sleep(s.Context(), d)
 	return writesIn(requests())
@@ -238,9 +238,9 @@ func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration
 
 // writesAlone reports whether a kind of write follows each time that only the review of a call is sent.
 func (s writeSearch) writesAlone(c *check.Call, kind string, delay time.Duration) bool {
-	defer s.webhook.Registration.Pause()() // the request of a controller could reach the writer
+	defer s.webhook.Forwarder.Pause()() // the request of a controller could reach the writer
 	writes := func() bool {
-		s.webhook.Program.Effects.Undo(s.Context())
+		s.webhook.Program.Effects().Undo(s.Context())
 		return s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != ""
 	}
 	return check.Repetitions{}.Repeat(check.Effort{Never: 1, Always: 3}, writes) == check.Always

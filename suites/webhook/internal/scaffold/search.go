@@ -179,7 +179,7 @@ func (s *searcher) findVariance(r *request) {
 	result := s.webhook.Send(s.ctx, step)
 	first := cmp.Or(result.Denial, result.Patcher())
 	for i := 0; i < repetitions && first != nil && result.Broken == nil; i++ {
-		again := s.webhook.Registration.Post(s.ctx, first, first.Review)
+		again := s.webhook.Forwarder.Post(s.ctx, first, first.Review)
 		r.problem = cmp.Or(r.problem, again.Problem())
 		r.hasVaryingText = r.hasVaryingText || again.Status().Message != first.Status().Message
 		if !bytes.Equal(again.Response.Patch, first.Response.Patch) {

@@ -221,7 +221,7 @@ func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b
 		if slices.ContainsFunc(r.varying, func(c edit.Change) bool { return path.HasPrefix(c.Path) }) {
 			return false
 		}
-		shown := server.Redactor.Field(a.Object, path, value)
+		shown := server.Redactor().Field(a.Object, path, value)
 		return reflect.DeepEqual([]any{shown, path.Get(a.Object), path.Get(b.Object)}, []any{value, value, value})
 	}
 	if r.Version != "" { // controllers write the metadata and the status

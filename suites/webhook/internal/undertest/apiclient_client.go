@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -8,14 +9,18 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// api is a client of the API server.
-type api struct {
+// Client is a client of the API server.
+type Client struct {
 	target target.Target
 	// err is the first error of the environment.
 	err       error
@@ -31,20 +36,48 @@ type api struct {
 	unconverted []string
 }
 
-func newAPI(t target.Target) (*api, error) {
-	writes := &writeTimes{}
-	c, err := client.New(writes.record(t.RESTConfig()))
-	return &api{target: t, client: c, writes: writes, defaults: map[string]Object{}, replaced: map[string]Object{}}, err
+// NewClient returns a client of an API server. user makes the requests that name none. The client
+// knows no resource until Discover is called.
+func NewClient(t target.Target, user *check.User, clock clock.PassiveClock) (*Client, error) {
+	writes := &writeTimes{clock: clock}
+	recording, err := client.New(writes.record(t.RESTConfig()))
+	if err != nil {
+		return nil, err
+	}
+	return &Client{
+		target: t, client: recording, writes: writes, user: user,
+		defaults: map[string]Object{}, replaced: map[string]Object{},
+	}, nil
 }
 
-// send sends a request as a user.
-func (a *api) send(ctx context.Context, user check.User, method, path string, body any) *client.Response {
-	return a.client.Send(ctx, newRequest(user, method, path, body))
+// Fail records an error of the environment, unless it is nil or not the first one.
+func (c *Client) Fail(err error) { c.err = cmp.Or(c.err, err) }
+
+// Err returns the first error of the environment. After one, the results of a run say nothing.
+func (c *Client) Err() error { return c.err }
+
+// User returns the user of the requests that name none.
+func (c *Client) User() *check.User { return c.user }
+
+// RESTConfig returns the client configuration of an administrator.
+func (c *Client) RESTConfig() *rest.Config { return c.target.RESTConfig() }
+
+// Decisions returns the API server's records for a request, or nil if it keeps none.
+func (c *Client) Decisions(auditID string) []decision.Record {
+	if recorder, keepsRecords := c.target.(runner.DecisionRecorder); keepsRecords {
+		return recorder.Decisions(auditID)
+	}
+	return nil
 }
 
-// newRequest returns a request of a user. The body of a PATCH request is a merge patch, unless the URL has a
+// Send sends a request as the user that it names.
+func (c *Client) Send(ctx context.Context, request *client.Request) *client.Response {
+	return c.client.Send(ctx, request)
+}
+
+// NewRequest returns a request of a user. The body of a PATCH request is a merge patch, unless the URL has a
 // field manager.
-func newRequest(user check.User, method, path string, body any) *client.Request {
+func NewRequest(user check.User, method, path string, body any) *client.Request {
 	var data []byte
 	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
 		data, _ = json.Marshal(body) // no error for API types
@@ -58,13 +91,13 @@ func newRequest(user check.User, method, path string, body any) *client.Request 
 	return &client.Request{Method: method, Path: path, ContentType: contentType, Body: data, User: &user}
 }
 
-// prepare sends a request that no webhook sees.
-func (a *api) prepare(ctx context.Context, method, path string, body any) *client.Response {
-	return a.send(ctx, setupUser(), method, path, body)
+// Do sends a request as SetupUser, so that no webhook sees it. It is safe for concurrent use.
+func (c *Client) Do(ctx context.Context, method, path string, body any) *client.Response {
+	return c.Send(ctx, NewRequest(SetupUser(), method, path, body))
 }
 
-// waitUntilInEffect waits until all that was installed affects new requests.
-func (a *api) waitUntilInEffect(ctx context.Context) error {
+// WaitUntilInEffect waits until all that was installed affects new requests.
+func (c *Client) WaitUntilInEffect(ctx context.Context) error {
 	var resources []schema.GroupResource
 	for _, name := range []string{
 		"mutatingwebhookconfigurations.admissionregistration.k8s.io",
@@ -74,5 +107,8 @@ func (a *api) waitUntilInEffect(ctx context.Context) error {
 	} {
 		resources = append(resources, schema.ParseGroupResource(name))
 	}
-	return a.target.WaitUntilEffective(ctx, resources...)
+	return c.target.WaitUntilEffective(ctx, resources...)
 }
+
+// IsIsolated reports whether the API server skips all webhooks but those at the forwarder's address.
+func (c *Client) IsIsolated() bool { return c.target.Info().Name == target.FakeAPI }

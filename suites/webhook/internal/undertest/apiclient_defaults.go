@@ -1,7 +1,6 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 
@@ -9,33 +8,46 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// addDefaults creates the default objects that a namespace lacks.
-func (a *api) addDefaults(ctx context.Context, namespace string) error {
-	for _, object := range workloads.DefaultObjects(namespace, a.target.RESTConfig().CAData) {
-		r := a.ResourceOf(object)
-		created := a.prepare(ctx, http.MethodPost, r.CollectionPath(object), object)
+// AddDefaults creates the default objects that a namespace lacks.
+func (c *Client) AddDefaults(ctx context.Context, namespace string) error {
+	for _, object := range workloads.DefaultObjects(namespace, c.target.RESTConfig().CAData) {
+		r := c.ResourceOf(object)
+		created := c.Do(ctx, http.MethodPost, r.CollectionPath(object), object)
 		if created.Code == 0 { // what a policy of the manifests denies is also absent in a cluster
 			return created.Err()
 		}
 		if created.Succeeded() {
-			a.defaults[r.ObjectPath(object)] = object
+			c.defaults[r.ObjectPath(object)] = object
 		}
 	}
 	return nil
 }
 
+// IsDefault reports whether the object at a path is a default object.
+func (c *Client) IsDefault(path string) bool { return c.defaults[path] != nil }
+
+// KeepDefault prevents that another object replaces the default object at a path.
+func (c *Client) KeepDefault(path string) { delete(c.defaults, path) }
+
+// RemoveDefault deletes the object at a path if it is a default object, so that a request can create
+// another one. If that has not happened, restore brings the default object back.
+func (c *Client) RemoveDefault(ctx context.Context, path string) (restore func()) {
+	c.removeDefault(ctx, path)
+	return func() { c.restoreDefault(ctx, path) }
+}
+
 // removeDefault deletes the object at a path if it is a default object, so that a user's object can replace it.
-func (a *api) removeDefault(ctx context.Context, path string) {
-	if object := a.defaults[path]; object != nil {
-		a.prepare(ctx, http.MethodDelete, path, nil)
-		a.replaced[path] = object
-		delete(a.defaults, path)
+func (c *Client) removeDefault(ctx context.Context, path string) {
+	if object := c.defaults[path]; object != nil {
+		c.Do(ctx, http.MethodDelete, path, nil)
+		c.replaced[path] = object
+		delete(c.defaults, path)
 	}
 }
 
 // restoreDefault takes back removeDefault, unless another object is at the path.
-func (a *api) restoreDefault(ctx context.Context, path string) {
-	if object := a.replaced[path]; object != nil {
-		a.err = cmp.Or(a.err, a.addDefaults(ctx, edit.NamespaceOf(object)))
+func (c *Client) restoreDefault(ctx context.Context, path string) {
+	if object := c.replaced[path]; object != nil {
+		c.Fail(c.AddDefaults(ctx, edit.NamespaceOf(object)))
 	}
 }

@@ -15,13 +15,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// discover reads which resources the API server serves.
-func (a *api) discover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
-	all, err := a.client.Resources(ctx)
+// Discover reads which resources the API server serves.
+func (c *Client) Discover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
+	all, err := c.client.Resources(ctx)
 	if err != nil {
 		return err
 	}
-	a.resources = map[schema.GroupVersionKind]*check.Resource{}
+	c.resources = map[schema.GroupVersionKind]*check.Resource{}
 	for _, listed := range all {
 		r := &check.Resource{Served: listed}
 		for _, crd := range crds {
@@ -29,25 +29,25 @@ func (a *api) discover(ctx context.Context, crds []*apiextensionsv1.CustomResour
 				r.CRD = crd
 			}
 		}
-		if r.CRD != nil && slices.Contains(a.unconverted, r.CRD.Name) { // checks must not compare its versions
+		if r.CRD != nil && slices.Contains(c.unconverted, r.CRD.Name) { // checks must not compare its versions
 			r.CRD = new(*r.CRD)
 			r.CRD.Spec.Conversion = nil
 			r.CRD.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{r.DefinedVersion()}
 		}
-		a.resources[r.GroupVersion().WithKind(r.Kind)] = r
+		c.resources[r.GroupVersion().WithKind(r.Kind)] = r
 	}
 	return nil
 }
 
-// rediscover waits until new CRDs are served, and reads the resources again.
-func (a *api) rediscover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
-	return errors.Join(a.waitUntilInEffect(ctx), a.discover(ctx, crds))
+// Rediscover waits until new CRDs are served, and reads the resources again.
+func (c *Client) Rediscover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
+	return errors.Join(c.WaitUntilInEffect(ctx), c.Discover(ctx, crds))
 }
 
 // Resources returns the resources that the API server serves, sorted by group, name and version.
-func (a *api) Resources() []*check.Resource {
+func (c *Client) Resources() []*check.Resource {
 	var all []*check.Resource
-	for _, r := range a.resources {
+	for _, r := range c.resources {
 		all = append(all, r)
 	}
 	slices.SortFunc(all, func(a, b *check.Resource) int {
@@ -58,39 +58,39 @@ func (a *api) Resources() []*check.Resource {
 }
 
 // ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
-func (a *api) ResourceOf(object Object) *check.Resource {
-	return a.resources[(&unstructured.Unstructured{Object: object}).GroupVersionKind()]
+func (c *Client) ResourceOf(object Object) *check.Resource {
+	return c.resources[(&unstructured.Unstructured{Object: object}).GroupVersionKind()]
 }
 
 // SchemaOf returns the schema of an object. It is empty if the API server publishes none.
-func (a *api) SchemaOf(object Object) *edit.Schema {
-	r := a.ResourceOf(object)
+func (c *Client) SchemaOf(object Object) *edit.Schema {
+	r := c.ResourceOf(object)
 	if r == nil {
 		return &edit.Schema{}
 	}
 	if defined := r.DefinedVersion().Schema; defined != nil {
 		return defined.OpenAPIV3Schema
 	}
-	return a.schemas.Get(a.client, r.GroupVersion().WithKind(r.Kind))
+	return c.schemas.Get(c.client, r.GroupVersion().WithKind(r.Kind))
 }
 
-// serves reports whether the API server serves a resource, whose name may have a subresource.
-func (a *api) serves(named schema.GroupResource) bool {
+// Serves reports whether the API server serves a resource, whose name may have a subresource.
+func (c *Client) Serves(named schema.GroupResource) bool {
 	name, subresource, _ := strings.Cut(named.Resource, "/")
-	return slices.ContainsFunc(a.Resources(), func(r *check.Resource) bool {
+	return slices.ContainsFunc(c.Resources(), func(r *check.Resource) bool {
 		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
 	})
 }
 
-// isInstallable reports whether the API server serves the kind of an object, and can work with it. It could not
+// IsInstallable reports whether the API server serves the kind of an object, and can work with it. It could not
 // reach the server of an APIService, without which namespaces are never deleted.
-func (a *api) isInstallable(object Object) bool {
-	return a.ResourceOf(object) != nil && object["kind"] != "APIService"
+func (c *Client) IsInstallable(object Object) bool {
+	return c.ResourceOf(object) != nil && object["kind"] != "APIService"
 }
 
-// inNamespace returns an object with a namespace, if its kind needs one.
-func (a *api) inNamespace(object Object, fallback string) Object {
-	if !a.ResourceOf(object).IsNamespaced {
+// InNamespace returns an object with a namespace, if its kind needs one.
+func (c *Client) InNamespace(object Object, fallback string) Object {
+	if !c.ResourceOf(object).IsNamespaced {
 		return edit.Without(object, "metadata", "namespace")
 	}
 	namespace, _ := edit.Get(object, "metadata", "namespace").(string)
@@ -98,4 +98,8 @@ func (a *api) inNamespace(object Object, fallback string) Object {
 }
 
 // PathOf returns the URL path of an object whose kind the API server serves.
-func (a *api) PathOf(object Object) string { return a.ResourceOf(object).ObjectPath(object) }
+func (c *Client) PathOf(object Object) string { return c.ResourceOf(object).ObjectPath(object) }
+
+// IgnoreConversions lets the resources of a CRD seem to have no other versions, from the next Discover
+// on. It is for a conversion webhook that is not under test.
+func (c *Client) IgnoreConversions(crd string) { c.unconverted = append(c.unconverted, crd) }

@@ -14,12 +14,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// setupUser returns the user that prepares the API server for steps. No webhook is called for it.
-func setupUser() check.User {
+// SetupUser returns the user that prepares the API server for steps. No webhook is called for it.
+func SetupUser() check.User {
 	return check.User{Username: "gatehouse-setup", Groups: []string{"system:masters"}}
 }
 
-// unobserved is a target whose administrator no webhook sees. The runner prepares and cleans up with it.
+// Unobserved returns the API server with SetupUser as its administrator. LastWrite counts its writes.
+func (c *Client) Unobserved() target.Target { return unobserved{c.target, c.writes} }
+
 type unobserved struct {
 	target.Target
 	writes *writeTimes
@@ -27,12 +29,12 @@ type unobserved struct {
 
 func (t unobserved) RESTConfig() *rest.Config {
 	config := t.writes.record(t.Target.RESTConfig())
-	config.Impersonate = rest.ImpersonationConfig{UserName: setupUser().Username, Groups: setupUser().Groups}
+	config.Impersonate = rest.ImpersonationConfig{UserName: SetupUser().Username, Groups: SetupUser().Groups}
 	return config
 }
 
-// allows reports whether a service account may make a request.
-func (a *api) allows(
+// Allows reports whether a service account may make a request.
+func (c *Client) Allows(
 	ctx context.Context, account manifests.Account, request authorizationv1.ResourceAttributes,
 ) (bool, error) {
 	const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
@@ -40,11 +42,12 @@ func (a *api) allows(
 	spec := Object{
 		"user": user.Username, "groups": append(user.Groups, "system:authenticated"), "resourceAttributes": request,
 	}
-	answer := a.prepare(ctx, http.MethodPost, path, Object{"spec": spec})
+	answer := c.Do(ctx, http.MethodPost, path, Object{"spec": spec})
 	return edit.Get(answer.Fields(), "status", "allowed") == true, answer.Err()
 }
 
-func newBinding(role string, subjects ...Object) Object {
+// NewBinding returns a ClusterRoleBinding for a ClusterRole.
+func NewBinding(role string, subjects ...Object) Object {
 	return Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
 		"metadata": Object{"name": "gatehouse:" + role}, "roleRef": Object{"kind": "ClusterRole", "name": role},
 		"subjects": subjects}

@@ -7,18 +7,20 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
-// writeTimes knows when Gatehouse has last written each resource. The zero value is empty.
+// writeTimes knows when Gatehouse has last written each resource.
 type writeTimes struct {
+	clock clock.PassiveClock
 	times sync.Map // has a time.Time for each schema.GroupResource
 }
 
-// latest returns the time of the last write of some resources. It is zero if there was none.
-func (w *writeTimes) latest(matches func(schema.GroupResource) bool) (last time.Time) {
-	for resource, at := range w.times.Range {
+// LastWrite returns when Gatehouse last wrote one of some resources. It is zero if it has not.
+func (c *Client) LastWrite(matches func(schema.GroupResource) bool) (last time.Time) {
+	for resource, at := range c.writes.times.Range {
 		if at := at.(time.Time); at.After(last) && matches(resource.(schema.GroupResource)) {
 			last = at
 		}
@@ -43,7 +45,7 @@ func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	request := apiproxy.NewRequest(r)
 	answer, err := t.next.RoundTrip(r)
 	if err == nil && answer.StatusCode/100 == 2 && r.Method != http.MethodGet && !request.DryRun {
-		t.writes.times.Store(request.GroupResource(), time.Now())
+		t.writes.times.Store(request.GroupResource(), t.writes.clock.Now())
 	}
 	return answer, err
 }

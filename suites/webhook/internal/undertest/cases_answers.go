@@ -8,32 +8,32 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // answersTo describes the calls of a request.
-func (w *Runner) answersTo(r *check.Result, auditID string) runner.Answers {
+func (r *Runner) answersTo(result *check.Result, auditID string) runner.Answers {
 	answers := runner.Answers{IsCalled: map[string]bool{}}
 	var lines []string
-	for i, h := range w.options.Manifests.AllWebhooks() {
+	for _, h := range r.project.Manifests.AllWebhooks() {
 		var texts []string
-		for _, c := range r.Calls {
+		for _, c := range result.Calls {
 			if c.Webhook == h {
-				texts = append(texts, describeCall(r, c))
+				texts = append(texts, describeCall(result, c))
 			}
 		}
 		if !h.IsConversion {
-			answers.IsCalled[h.Name] = answers.IsCalled[h.Name] || r.Called(h)
+			answers.IsCalled[h.Name] = answers.IsCalled[h.Name] || result.Called(h)
 		}
-		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), "not called"+w.whySkipped(i, auditID))
+		skipped := strings.TrimSuffix("not called: "+r.registration.WhySkipped(h, auditID), ": ")
+		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), skipped)
 		lines = append(lines, titleOf(h)+": "+text)
 	}
 	answers.Explanation = strings.Join(lines, "\n")
-	for _, c := range r.Calls {
-		if r.Denied() && c.Denies() {
+	for _, c := range result.Calls {
+		if result.Denied() && c.Denies() {
 			answers.Denials = append(answers.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
 		}
 		answers.Warnings = append(answers.Warnings, c.Response.Warnings...)
@@ -42,10 +42,10 @@ func (w *Runner) answersTo(r *check.Result, auditID string) runner.Answers {
 		}
 	}
 	switch {
-	case r.Broken != nil:
-		answers.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", r.Broken.Webhook, r.Problem)
-	case r.FailsInConversion():
-		answers.Problem = "a conversion fails: " + r.Reason()
+	case result.Broken != nil:
+		answers.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", result.Broken.Webhook, result.Problem)
+	case result.FailsInConversion():
+		answers.Problem = "a conversion fails: " + result.Reason()
 	}
 	return answers
 }
@@ -82,21 +82,4 @@ func describeCall(r *check.Result, c *check.Call) string {
 		text += "; warning: " + warning
 	}
 	return strings.Join(strings.Fields(text), " ")
-}
-
-// whySkipped returns a colon and the reason why the API server has not called the webhook with an index, or ""
-// if it does not record that.
-func (w *Runner) whySkipped(index int, auditID string) string {
-	recorder, records := w.api.target.(runner.DecisionRecorder)
-	if !records {
-		return ""
-	}
-	for _, record := range recorder.Decisions(auditID) {
-		for _, step := range record.Steps {
-			if step.Configuration == ownPrefix+forwardedName(index) && step.Outcome == decision.Skipped {
-				return ": " + w.redactor.Text(step.Reason)
-			}
-		}
-	}
-	return ""
 }

@@ -1,7 +1,6 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -49,14 +48,12 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult
 	return c.result
 }
 
-func (c *caseRun) Redactor() secrets.Redactor { return c.runner.redactor }
+func (c *caseRun) Redactor() secrets.Redactor { return c.runner.project.Redactor() }
 
 // WaitForCaches also follows the program, which may have changed its webhooks because of the setup.
 func (c *caseRun) WaitForCaches(ctx context.Context) {
-	c.runner.program.waitForCaches(ctx)
-	r := c.runner.registration
-	_, err := r.follow(ctx, r.stored.adopt)
-	c.runner.api.err = cmp.Or(c.runner.api.err, err)
+	c.runner.program.WaitForCaches(ctx)
+	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
 }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
@@ -64,14 +61,12 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks
-		mutates := func(s selection) bool { return s.Mutating && s.Names(&check.Resource{Served: request.Resource}) }
-		if slices.ContainsFunc(c.runner.options.selections(), mutates) {
-			c.runner.program.waitForCaches(ctx)
+		if c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
+			c.runner.program.WaitForCaches(ctx)
 		}
 	}
 	if request.Method == http.MethodPost && subresourceOf(request) == "" {
-		c.runner.api.removeDefault(ctx, request.Object)
-		defer c.runner.api.restoreDefault(ctx, request.Object)
+		defer c.runner.api.RemoveDefault(ctx, request.Object)()
 	}
 	createsSetup := request.IsSetup && request.Method == http.MethodPost
 	// A controller that still works on an earlier case can bring back an object of that case.
@@ -84,27 +79,27 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	}
 	var old Object
 	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
-		old = c.runner.api.prepare(ctx, http.MethodGet, request.Path, nil).Fields()
+		old = c.runner.api.Do(ctx, http.MethodGet, request.Path, nil).Fields()
 	}
-	got := c.runner.sender.exchangeForCase(ctx, r, &request.Request)
+	got := c.runner.sender.SendForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
-		left := c.runner.api.prepare(ctx, http.MethodGet, request.Object, nil)
-		if left.Succeeded() && c.runner.api.remove(ctx, left.Fields()) == nil {
+		left := c.runner.api.Do(ctx, http.MethodGet, request.Object, nil)
+		if left.Succeeded() && c.runner.api.Remove(ctx, left.Fields()) == nil {
 			r = &check.Result{Step: r.Step}
-			got = c.runner.sender.exchangeForCase(ctx, r, &request.Request)
+			got = c.runner.sender.SendForCase(ctx, r, &request.Request)
 		}
 	}
 	if request.Stores && got.Code == http.StatusCreated && edit.Get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
 		if request.Resource.Group == admissionregistrationv1.GroupName {
-			c.runner.registration.objects.addOfCase(r.Object)
+			c.runner.registration.AddOfCase(r.Object)
 		}
 	}
 	answers := c.runner.answersTo(r, got.AuditID)
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
 		c.addWrite(ctx, request, *r, old)
-		c.otherWebhook = c.runner.options.otherWebhookFor(&check.Resource{Served: request.Resource})
+		c.otherWebhook = c.runner.project.OtherWebhookFor(&check.Resource{Served: request.Resource})
 	}
 	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
 		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: answers.Explanation}
@@ -119,7 +114,7 @@ func subresourceOf(request runner.Request) string {
 
 // remember keeps the object at a path for Undo, and reports whether it exists.
 func (c *caseRun) remember(ctx context.Context, path string) bool {
-	original := c.runner.api.prepare(ctx, http.MethodGet, path, nil)
+	original := c.runner.api.Do(ctx, http.MethodGet, path, nil)
 	if original.Succeeded() {
 		c.originals = append(c.originals, original.Fields())
 	}
@@ -130,17 +125,17 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 func (c *caseRun) Undo(ctx context.Context) (err error) {
 	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // it ends with its CRD
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
-		if slices.ContainsFunc(c.runner.options.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
-			c.runner.sender.deleteAsUser(ctx, object)
+		if slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
+			c.runner.sender.DeleteAsUser(ctx, object)
 		}
-		err = errors.Join(err, c.runner.api.remove(ctx, object))
+		err = errors.Join(err, c.runner.api.Remove(ctx, object))
 		if !slices.ContainsFunc(c.originals, edit.IsSameAs(object)) {
 			c.runner.cleanedUp = append(c.runner.cleanedUp, c.runner.api.PathOf(object))
 		}
 	}
-	c.resume = c.runner.registration.Pause()
+	c.resume = c.runner.forwarder.Pause()
 	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {
-		err = errors.Join(err, c.runner.api.restore(ctx, check.AsWritten(original)))
+		err = errors.Join(err, c.runner.api.Restore(ctx, check.AsWritten(original)))
 	}
 	return err
 }

@@ -10,25 +10,38 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 )
 
 // Runner runs the author's cases, and keeps their results true if the program changes its webhooks.
 type Runner struct {
-	options      *Options
-	redactor     secrets.Redactor
-	api          *api
+	project      *Project
+	api          *Client
 	program      *Program
-	registration *Registration
-	sender       *sender
-	counts       *counts
+	forwarder    *Server
+	registration *Manager
+	sender       *Sender
+	counts       *Counts
 	tables       *runner.UserTables
+
+	// denials are the steps of all cases that expect one.
+	denials []format.Step
 
 	log caseLog
 	// cleanedUp has the paths of the objects that earlier cases have created and removed.
 	cleanedUp []string
+}
+
+// NewRunner returns a runner for the cases of a project. tables runs a case on the API server of api.
+func NewRunner(
+	p *Project, api *Client, program *Program, forwarder *Server, registration *Manager,
+	sender *Sender, counts *Counts, tables *runner.UserTables,
+) *Runner {
+	return &Runner{
+		project: p, api: api, program: program, forwarder: forwarder, registration: registration, sender: sender,
+		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases),
+	}
 }
 
 // caseLog has the cases that have run, in their order.
@@ -38,11 +51,11 @@ type loggedCase struct {
 	loaded *format.LoadedCase
 	result CaseResult
 	// webhooks are those that were stored when the case began.
-	webhooks snapshot
+	webhooks Generation
 }
 
 // outdated returns the cases that began with other webhooks.
-func (l caseLog) outdated(now snapshot) caseLog {
+func (l caseLog) outdated(now Generation) caseLog {
 	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.webhooks == now })
 }
 
@@ -53,24 +66,24 @@ func (l caseLog) writes() (all []expectedWrite) {
 	return all
 }
 
-// RunCase runs a case, unless it has run: with a second timing, opposite expectations could both
+// Run runs a case, unless it has run: with a second timing, opposite expectations could both
 // pass. Check runs it again only if the program has changed its webhooks.
-func (w *Runner) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
-	if w.ResultOf(c.ID).ID == "" {
-		webhooks := w.registration.awaitLasting(ctx)
-		w.log = append(w.log, &loggedCase{loaded: c, result: w.runCaseOnce(ctx, c), webhooks: webhooks})
+func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) CaseResult {
+	if r.ResultOf(c.ID).ID == "" {
+		webhooks := r.registration.AwaitLasting(ctx)
+		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCaseOnce(ctx, c), webhooks: webhooks})
 	}
-	return w.ResultOf(c.ID)
+	return r.ResultOf(c.ID)
 }
 
 // ResultOf returns the result of the case with an id, or the zero value if it has not run.
-func (w *Runner) ResultOf(id string) CaseResult {
-	i := slices.IndexFunc(w.log, func(c *loggedCase) bool { return c.loaded.ID == id })
+func (r *Runner) ResultOf(id string) CaseResult {
+	i := slices.IndexFunc(r.log, func(c *loggedCase) bool { return c.loaded.ID == id })
 	if i < 0 {
 		return CaseResult{}
 	}
-	c := w.log[i].result
-	if gap := w.registration.onlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
+	c := r.log[i].result
+	if gap := r.registration.OnlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
 		c.Outcome, c.Cause, c.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
 		c.Failures, c.Transcript, c.Fixture = nil, nil, nil
 	}
@@ -79,24 +92,24 @@ func (w *Runner) ResultOf(id string) CaseResult {
 
 // MayWithdraw reports whether Check can still withdraw the failure of a case, because the program
 // has the permission to change its webhooks.
-func (w *Runner) MayWithdraw(ctx context.Context, c CaseResult) bool {
-	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && w.program.mayWriteWebhooks(ctx)
+func (r *Runner) MayWithdraw(ctx context.Context, c CaseResult) bool {
+	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && r.program.MayWriteWebhooks(ctx)
 }
 
-// rerunCases runs the outdated cases again.
-func (w *Runner) rerunCases(ctx context.Context) error {
-	return w.forOutdatedCases(ctx, func(c *loggedCase) {
-		c.webhooks = w.registration.awaitLasting(ctx)
-		c.result = afterRerun(c.result, w.runCaseOnce(ctx, c.loaded))
+// RerunOutdated runs the outdated cases again.
+func (r *Runner) RerunOutdated(ctx context.Context) error {
+	return r.forOutdatedCases(ctx, func(c *loggedCase) {
+		c.webhooks = r.registration.AwaitLasting(ctx)
+		c.result = afterRerun(c.result, r.runCaseOnce(ctx, c.loaded))
 	})
 }
 
 const writeFinalWebhooks = "Write the webhooks into the manifests as the program stores them, or let it store " +
 	"them before it is ready, for example by turning off leader election."
 
-// doubtCases gives a gap to the outdated cases that have passed.
-func (w *Runner) doubtCases(ctx context.Context) error {
-	return w.forOutdatedCases(ctx, func(c *loggedCase) {
+// DoubtOutdated gives a gap to the outdated cases that have passed.
+func (r *Runner) DoubtOutdated(ctx context.Context) error {
+	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		if c.result.Outcome == reports.Pass {
 			c.result.Gap = reports.Gap{
 				Reason: "the program changed its webhooks after the case had run", Remedy: writeFinalWebhooks,
@@ -107,27 +120,27 @@ func (w *Runner) doubtCases(ctx context.Context) error {
 
 // forOutdatedCases calls a function for each case that has not run with the current webhooks. The
 // objects of the last step are absent in the meantime, because a change can come and go with them.
-func (w *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) error {
-	if len(w.log.outdated(snapshotOf(w.options.Manifests))) == 0 {
+func (r *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) error {
+	if len(r.log.outdated(r.registration.Generation())) == 0 {
 		return nil
 	}
-	last := check.Step{Setup: w.sender.storage.state.setup}
-	if err := w.followWith(ctx, check.Step{}); err != nil {
+	last := check.Step{Setup: r.sender.Setup()}
+	if err := r.followWith(ctx, check.Step{}); err != nil {
 		return err
 	}
-	for _, c := range w.log.outdated(w.registration.awaitLasting(ctx)) {
+	for _, c := range r.log.outdated(r.registration.AwaitLasting(ctx)) {
 		if ctx.Err() == nil {
 			do(c)
 		}
 	}
-	w.registration.awaitLasting(ctx)
-	return w.followWith(ctx, last)
+	r.registration.AwaitLasting(ctx)
+	return r.followWith(ctx, last)
 }
 
 // followWith registers the webhooks that the program stores while the objects of a step exist.
-func (w *Runner) followWith(ctx context.Context, step check.Step) error {
-	w.sender.prepare(ctx, step)
-	_, err := w.registration.follow(ctx, w.registration.stored.waitUntilComplete)
+func (r *Runner) followWith(ctx context.Context, step check.Step) error {
+	r.sender.Prepare(ctx, step)
+	_, err := r.registration.AwaitComplete(ctx)
 	return err
 }
 
@@ -189,23 +202,23 @@ func (c CaseResult) Last() *check.Result {
 	return c.Requests[len(c.Requests)-1]
 }
 
-func (w *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) CaseResult {
+func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) CaseResult {
 	notRun := func(reason string) CaseResult {
 		result := runner.Describe(c)
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
 		return CaseResult{Case: result}
 	}
-	if gap := w.program.lacksServer(); gap.Reason != "" {
+	if gap := r.program.LacksServer(); gap.Reason != "" {
 		return notRun(gap.Reason)
 	}
-	w.sender.storage.arrange(ctx, check.Step{})
-	run := &caseRun{runner: w, resume: func() {}}
+	r.sender.Clear(ctx)
+	run := &caseRun{runner: r, resume: func() {}}
 	result := run.run(ctx, c)
-	if errors.Is(w.api.err, container.ErrLost) {
+	if errors.Is(r.api.Err(), container.ErrLost) {
 		return notRun(container.ErrLost.Error())
 	}
 	if other := run.otherWebhook; other != nil && result.Outcome == reports.Fail {
-		gap := w.options.notServed(other)
+		gap := r.project.NotServed(other)
 		if !result.Last().HasReached() {
 			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
 		}
@@ -214,12 +227,11 @@ func (w *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) CaseResu
 	if result.Outcome == reports.Pass {
 		result.writes = run.writes
 	}
-	for _, r := range result.Requests {
-		w.counts.requests++
-		w.counts.countCalls(r)
-		if result.Outcome == reports.Pass && (r.Broken != nil || r.FailsInConversion()) {
-			r.Assessment = check.ExpectedByCase
-			w.registration.forwarder.record.add(r)
+	for _, request := range result.Requests {
+		r.counts.AddForCase(request)
+		if result.Outcome == reports.Pass && request.FailedCall() != nil {
+			request.Assessment = check.ExpectedByCase
+			r.forwarder.Record(request)
 		}
 	}
 	return result

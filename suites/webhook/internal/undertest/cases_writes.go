@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -40,7 +41,7 @@ func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.
 	write := expectedWrite{resource: request.Resource.GroupVersionResource, CaseWrite: check.CaseWrite{Result: &r}}
 	write.Whole = r.Object
 	if r.Subresource != "" {
-		write.Whole = c.runner.api.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
+		write.Whole = c.runner.api.Do(ctx, http.MethodGet, request.Object, nil).Fields()
 	}
 	if name, _ := edit.Get(write.Whole, "metadata", "namespace").(string); name != "" {
 		write.namespace, _ = c.runner.api.Read(ctx, edit.NewNamespace(name, nil)) // without it, the case settles nothing
@@ -49,16 +50,16 @@ func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.
 	c.writes = append(c.writes, write)
 }
 
-// expectedLike implements check.Surroundings.ExpectedLike.
-func (w *Runner) expectedLike(ctx context.Context, step check.Step) (writes []check.CaseWrite) {
-	resource, user := cmp.Or(w.api.ResourceOf(step.Old), w.api.ResourceOf(step.Body)), cmp.Or(step.User, w.api.user)
-	for _, write := range w.log.writes() {
+// ExpectedLike implements check.Surroundings.ExpectedLike.
+func (r *Runner) ExpectedLike(ctx context.Context, step check.Step) (writes []check.CaseWrite) {
+	resource, user := cmp.Or(r.api.ResourceOf(step.Old), r.api.ResourceOf(step.Body)), cmp.Or(step.User, r.api.User())
+	for _, write := range r.log.writes() {
 		isSameRequest := write.resource == resource.GroupVersionResource && write.Subresource == step.Subresource &&
 			write.Verb == step.Verb
 		isSameUser := write.User.Username == user.Username &&
 			sets.New(write.User.Groups...).Equal(sets.New(user.Groups...))
 		if isSameRequest && isSameUser {
-			write.Places = w.placesFor(ctx, write)
+			write.Places = r.placesFor(ctx, write)
 			writes = append(writes, write.CaseWrite)
 		}
 	}
@@ -67,7 +68,7 @@ func (w *Runner) expectedLike(ctx context.Context, step check.Step) (writes []ch
 
 // placesFor returns the namespaces that stand for that of a write. If its name has other labels by now, there is one
 // with the name and one with the labels.
-func (w *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Place {
+func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Place {
 	if write.namespace == nil {
 		return []check.Place{{}}
 	}
@@ -79,14 +80,38 @@ func (w *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Pla
 	name, otherName := edit.NameOf(write.namespace), check.Namespace+"-case"
 	withName := check.Place{Namespace: name, Setup: []Object{contentOf(write.namespace, name)}}
 	withLabels := check.Place{Namespace: otherName, Setup: []Object{contentOf(write.namespace, otherName)}}
-	stored, err := w.api.Read(ctx, write.namespace)
+	stored, err := r.api.Read(ctx, write.namespace)
 	switch {
 	case write.isInOwnNamespace:
 		return []check.Place{withLabels}
-	case err != nil, slices.ContainsFunc(w.sender.storage.state.setup, edit.IsSameAs(write.namespace)):
+	case err != nil, slices.ContainsFunc(r.sender.Setup(), edit.IsSameAs(write.namespace)):
 		return []check.Place{withName}
 	case reflect.DeepEqual(contentOf(stored, name), withName.Setup[0]):
 		return []check.Place{{Namespace: name}}
 	}
 	return []check.Place{{Namespace: name}, withLabels}
+}
+
+// deniedSteps returns the steps of some cases that expect a denial or an error.
+func deniedSteps(cases []*format.LoadedCase) (denied []format.Step) {
+	for _, c := range cases {
+		for _, step := range c.KnownSteps() {
+			if step.Expect.Denied != nil || step.Expect.Error != nil {
+				denied = append(denied, step)
+			}
+		}
+	}
+	return denied
+}
+
+// ExpectsDenial implements check.Surroundings.IsExpectedDenial.
+func (r *Runner) ExpectsDenial(step check.Step) bool {
+	return slices.ContainsFunc(r.denials, func(other format.Step) bool {
+		if step.Subresource == "" {
+			return other.Delete["kind"] == step.Old["kind"]
+		}
+		kind := cmp.Or(other.Create["kind"], other.Update["kind"], other.Patch["kind"])
+		isSameKind := kind != nil && (kind == step.Old["kind"] || kind == step.Body["kind"])
+		return isSameKind && other.Subresource == step.Subresource
+	})
 }

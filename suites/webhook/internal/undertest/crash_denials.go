@@ -1,7 +1,6 @@
 package undertest
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -41,10 +40,8 @@ func (d denial) crash() string {
 	return ""
 }
 
-// expectedDenials are the steps of cases that expect a denial. They are safe for concurrent use.
+// expectedDenials are the denials that cases expect. They are safe for concurrent use.
 type expectedDenials struct {
-	steps []format.Step
-
 	mu sync.Mutex
 	// texts are those that may belong to a denial with a code of 500 or more.
 	texts []string
@@ -54,9 +51,6 @@ func newExpectedDenials(cases []*format.LoadedCase) *expectedDenials {
 	e := &expectedDenials{}
 	for _, c := range cases {
 		for _, step := range c.KnownSteps() {
-			if step.Expect.Denied != nil || step.Expect.Error != nil {
-				e.steps = append(e.steps, step)
-			}
 			if text := ptr.Deref(step.Expect.Denied, ""); text != "" {
 				e.texts = append(e.texts, text)
 			}
@@ -101,16 +95,4 @@ func (e *expectedDenials) needsTrace(c *check.Call) bool {
 // needingTraces returns the calls of a request for which needsTrace is true.
 func (e *expectedDenials) needingTraces(r *check.Result) []*check.Call {
 	return slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return !e.needsTrace(c) })
-}
-
-// has reports whether a case expects the denial of a deletion of the same kind as a step, or of the same subresource.
-func (e *expectedDenials) has(step check.Step) bool {
-	return slices.ContainsFunc(e.steps, func(other format.Step) bool {
-		if step.Subresource == "" {
-			return other.Delete["kind"] == step.Old["kind"]
-		}
-		kind := cmp.Or(other.Create["kind"], other.Update["kind"], other.Patch["kind"])
-		isSameKind := kind != nil && (kind == step.Old["kind"] || kind == step.Body["kind"])
-		return isSameKind && other.Subresource == step.Subresource
-	})
 }

@@ -14,8 +14,6 @@ import (
 // before such a stack trace, and searches among them later.
 type lateTraces struct {
 	tracer *tracer
-	// prepare gives the API server the objects that a step needs.
-	prepare func(context.Context, check.Step)
 
 	// recent may still print a stack trace.
 	recent []pastCall
@@ -69,7 +67,7 @@ func (l *lateTraces) expire() {
 
 // find waits for the last stack traces, and returns the calls that cause late ones. Their Traces are
 // set. Of ordinary calls with the same stack trace, it returns only the first.
-func (l *lateTraces) find(ctx context.Context) []pastCall {
+func (l *lateTraces) find(ctx context.Context, prepare func(check.Step)) []pastCall {
 	if len(l.recent) > 0 {
 		waits := l.tracer.waits
 		waits.Sleep(ctx, waits.Trace-waits.Clock.Since(l.recent[len(l.recent)-1].endedAt))
@@ -85,22 +83,22 @@ func (l *lateTraces) find(ctx context.Context) []pastCall {
 	}
 	l.suspects = nil
 	defer l.tracer.pause()()
-	return slices.Concat(l.search(ctx, suspicious), l.search(ctx, ordinary))
+	return slices.Concat(l.search(ctx, suspicious, prepare), l.search(ctx, ordinary, prepare))
 }
 
 // search divides suspects into halves until it has those that cause a stack trace.
-func (l *lateTraces) search(ctx context.Context, suspects []pastCall) (found []pastCall) {
+func (l *lateTraces) search(ctx context.Context, suspects []pastCall, prepare func(check.Step)) (found []pastCall) {
 	const maxGroups = 100
 	groups := [][]pastCall{suspects}
 	for i := 0; i < maxGroups && len(groups) > 0 && ctx.Err() == nil; i++ {
 		group := groups[0]
 		groups = groups[1:]
-		switch seen := l.resendAll(ctx, group); {
+		switch seen := l.resendAll(ctx, group, prepare); {
 		case len(seen) == 0:
 		case len(group) > 1:
 			groups = slices.Insert(groups, 0, group[:len(group)/2], group[len(group)/2:])
 		default:
-			group[0].Traces = l.tracer.attribute(ctx, group[0].Call, seen, fullPatience)
+			group[0].Traces = l.tracer.attribute(ctx, group[0].Call, seen, FullPatience)
 			if len(group[0].Traces) > 0 {
 				found = append(found, group[0])
 			}
@@ -110,13 +108,13 @@ func (l *lateTraces) search(ctx context.Context, suspects []pastCall) (found []p
 }
 
 // resendAll sends the reviews of some calls again, and returns the stack traces that are worth a search.
-func (l *lateTraces) resendAll(ctx context.Context, calls []pastCall) traces.List {
+func (l *lateTraces) resendAll(ctx context.Context, calls []pastCall, prepare func(check.Step)) traces.List {
 	if len(calls) == 0 {
 		return nil
 	}
 	t, output := l.tracer, l.tracer.follow()
 	for _, c := range calls {
-		l.prepare(ctx, check.Step{Setup: c.result.Setup})
+		prepare(check.Step{Setup: c.result.Setup})
 		t.resend(ctx, c.Call)
 	}
 	t.waits.Sleep(ctx, t.waits.Trace)

@@ -33,16 +33,16 @@ type tracer struct {
 	known     knownTraces
 }
 
-// patience says how long to wait for the stack trace of a response.
-type patience int
+// Patience says how long to wait for the stack trace of a response.
+type Patience int
 
 const (
 	// noPatience is for an ordinary response. lateTraces finds what comes after it.
-	noPatience patience = iota
-	// learnedPatience waits fully, unless an equal response had no stack trace.
-	learnedPatience
-	// fullPatience is for a case, and for the confirmation of a finding.
-	fullPatience
+	noPatience Patience = iota
+	// LearnedPatience waits fully, unless an equal response had no stack trace.
+	LearnedPatience
+	// FullPatience is for a case, and for the confirmation of a finding.
+	FullPatience
 )
 
 // isSuspicious reports whether the response to a call of a request may come from a crash.
@@ -54,7 +54,7 @@ func isSuspicious(r *check.Result, c *check.Call) bool {
 func isCertainCrash(c *check.Call) bool { return c.Crash != "" || c.Problem() != "" }
 
 // findAll sets Traces in some calls of a step. p is the patience for suspicious responses.
-func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p patience) {
+func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p Patience) {
 	var explained traces.List
 	var ordinary []*check.Call
 	for _, c := range calls {
@@ -63,7 +63,7 @@ func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Ca
 			continue
 		}
 		seen, pauses := t.await(ctx, c, output, p), 1
-		if p == fullPatience && !isCertainCrash(c) { // a failure depends on the stack trace
+		if p == FullPatience && !isCertainCrash(c) { // a failure depends on the stack trace
 			pauses = 3
 		}
 		t.listen(ctx, seen, pauses)
@@ -83,10 +83,10 @@ func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Ca
 
 // await returns the stack traces that the program has printed during a call or after it. They need
 // not belong to it.
-func (t *tracer) await(ctx context.Context, c *check.Call, output func() string, p patience) traces.List {
+func (t *tracer) await(ctx context.Context, c *check.Call, output func() string, p Patience) traces.List {
 	limit := t.waits.Trace
 	switch {
-	case p == fullPatience:
+	case p == FullPatience:
 	case c.Denies() && len(t.known.of(c)) > 0: // its stack trace must not fall into a later call
 	case p == noPatience:
 		limit = 0
@@ -134,7 +134,7 @@ func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
 }
 
 // attribute returns the stack traces of a call, if await has seen any.
-func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List, p patience) traces.List {
+func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List, p Patience) traces.List {
 	foreground := seen.Except(t.known.background())
 	// A known stack trace is enough, unless the same response often comes without one.
 	needsProof := c.HasServerError() || (c.Response.Allowed && !isCertainCrash(c))

@@ -36,7 +36,6 @@ const allowed, swallowed, deliberate, crashing = "allowed", "swallowed", "delibe
 
 func newSlowLogger(t *testing.T, delay time.Duration) *slowLogger {
 	p := &slowLogger{t: t, delay: delay}
-	p.late.prepare = func(context.Context, check.Step) {}
 	p.late.tracer = &tracer{
 		waits: DefaultWaits(), follow: p.output.Follow, pause: func() func() { return func() {} },
 		resend: func(_ context.Context, c *check.Call) *check.Call { return p.respond(c.Request.Name) },
@@ -66,7 +65,7 @@ func (p *slowLogger) startController(after, period time.Duration) {
 }
 
 // send makes a step, and returns its call and the time that it took.
-func (p *slowLogger) send(review string, wait patience) (*check.Call, time.Duration) {
+func (p *slowLogger) send(review string, wait Patience) (*check.Call, time.Duration) {
 	start, output := time.Now(), p.output.Follow()
 	r := &check.Result{Code: http.StatusOK, Calls: []*check.Call{p.respond(review)}}
 	p.late.tracer.findAll(p.t.Context(), r, r.Calls, output, wait)
@@ -91,10 +90,10 @@ func TestEachCallGetsItsOwnTrace(t *testing.T) {
 				[]string{crashing, crashing, crashing, swallowed})
 			var calls []*check.Call
 			for _, i := range random.Perm(len(reviews)) {
-				c, _ := p.send(reviews[i], learnedPatience)
+				c, _ := p.send(reviews[i], LearnedPatience)
 				calls = append(calls, c)
 			}
-			p.late.find(t.Context())
+			p.late.find(t.Context(), func(check.Step) {})
 			for i, c := range calls {
 				want := map[string]string{crashing: stackTrace(crashing), swallowed: stackTrace(swallowed)}
 				if got := c.Traces.String(); got != want[c.Request.Name] {
@@ -108,20 +107,20 @@ func TestEachCallGetsItsOwnTrace(t *testing.T) {
 func TestWaitForATrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, 80*time.Millisecond)
-		isLong := func(review string, wait patience) bool {
+		isLong := func(review string, wait Patience) bool {
 			_, took := p.send(review, wait)
 			return took >= DefaultWaits().Trace
 		}
-		if isLong(allowed, fullPatience) || !isLong(deliberate, learnedPatience) || isLong(deliberate, learnedPatience) {
+		if isLong(allowed, FullPatience) || !isLong(deliberate, LearnedPatience) || isLong(deliberate, LearnedPatience) {
 			t.Error("want a long wait only for the first denial")
 		}
-		if !isLong(deliberate, fullPatience) {
+		if !isLong(deliberate, FullPatience) {
 			t.Error("a confirmation does not wait fully")
 		}
-		p.send(crashing, learnedPatience)
+		p.send(crashing, LearnedPatience)
 		time.Sleep(time.Minute)
-		p.send(allowed, learnedPatience)
-		if !isLong(deliberate, learnedPatience) {
+		p.send(allowed, LearnedPatience)
+		if !isLong(deliberate, LearnedPatience) {
 			t.Error("a late stack trace does not restore the long wait")
 		}
 	})
@@ -131,7 +130,7 @@ func TestTraceInALongLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, noise := newSlowLogger(t, time.Millisecond), strings.Repeat("reconciled\n", 2000)
 		go wait.Until(func() { fmt.Fprint(&p.output, noise) }, 15*time.Millisecond, t.Context().Done())
-		if c, _ := p.send(crashing, learnedPatience); c.Traces.String() != stackTrace(crashing) {
+		if c, _ := p.send(crashing, LearnedPatience); c.Traces.String() != stackTrace(crashing) {
 			t.Errorf("got %.200q", c.Traces)
 		}
 	})

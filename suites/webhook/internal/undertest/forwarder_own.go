@@ -20,8 +20,8 @@ import (
 // It is safe for concurrent use.
 type ownRequests struct {
 	username string // of the program
-	expected *expectedDenials
-	tracer   *tracer // nil unless the program is a process
+	detector *Detector
+	waits    Waits
 
 	// These count the searches for stack traces, each of which delays a result.
 	searchesBegun, searchesEnded atomic.Int64
@@ -29,8 +29,13 @@ type ownRequests struct {
 	disturbances atomic.Int32
 
 	mu sync.Mutex
-	// failed has the crashes and the denials for the program's requests. It is nil unless a check wants them.
-	failed *[]*check.Result
+	// failed has the crashes and the denials for the program's requests, while a check wants them.
+	failed   []*check.Result
+	isWanted bool
+}
+
+func newOwnRequests(username string, detector *Detector, waits Waits) *ownRequests {
+	return &ownRequests{username: username, detector: detector, waits: waits}
 }
 
 // observe makes a call, and returns its result with an assessment. output returns what the
@@ -47,16 +52,14 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	case wasDisturbed || o.disturbances.Load() > 0:
 		r.Assessment = check.Disturbed
 	}
-	o.expected.setCrash(c)
-	if o.tracer != nil && r.Assessment == check.OwnRequest && isSuspicious(r, c) && o.expected.needsTrace(c) {
+	if o.detector.InspectOther(r) && r.Assessment == check.OwnRequest {
 		o.searchesBegun.Add(1)
 		defer o.searchesEnded.Add(1)
-		p := learnedPatience
+		p := LearnedPatience
 		if o.isCollecting() {
-			p = fullPatience
+			p = FullPatience
 		}
-		c.Traces = o.tracer.attribute(ctx, c, o.tracer.await(ctx, c, output, p), p)
-		o.expected.setCrash(c)
+		o.detector.InspectOwn(ctx, c, output, p)
 	}
 	r.Problem = cmp.Or(r.Problem, c.Crash)
 	switch {
@@ -91,19 +94,43 @@ func (o *ownRequests) add(r *check.Result) {
 	const maxFailed = 100
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.failed != nil && len(*o.failed) < maxFailed {
-		*o.failed = append(*o.failed, r)
+	if o.isWanted && len(o.failed) < maxFailed {
+		o.failed = append(o.failed, r)
 	}
 }
 
 func (o *ownRequests) isCollecting() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.failed != nil
+	return o.isWanted
 }
 
-func (o *ownRequests) collectIn(failed *[]*check.Result) {
+// take waits for the searches that have begun, and removes the failed requests so far.
+func (o *ownRequests) take(ctx context.Context) []*check.Result {
+	begun := o.searchesBegun.Load()
+	o.waits.Until(ctx, o.waits.Answer, func() bool { return o.searchesEnded.Load() >= begun })
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.failed = failed
+	failed := o.failed
+	o.failed = nil
+	return failed
+}
+
+func (o *ownRequests) setWanted(isWanted bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.failed, o.isWanted = nil, isWanted
+}
+
+// CollectOwn collects the program's requests that crash a webhook or are denied, until stop is
+// called. take returns those since its last call.
+func (s *Server) CollectOwn() (take func(context.Context) []*check.Result, stop func()) {
+	s.own.setWanted(true)
+	return s.own.take, func() { s.own.setWanted(false) }
+}
+
+// Disturb says that the program's own requests may fail because of a check, until end is called.
+func (s *Server) Disturb() (end func()) {
+	s.own.disturbances.Add(1)
+	return func() { s.own.disturbances.Add(-1) }
 }

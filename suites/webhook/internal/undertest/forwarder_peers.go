@@ -11,20 +11,27 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// peer returns where API servers reach the mutating webhook that comes first, or last. It records the
-// object, and makes the changes of the step once.
-func (f *forwarder) peer(isLast bool) clientConfig {
-	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
+// FirstPeer returns where API servers reach the mutating webhook that comes before those under test.
+// It sets Sent in the result of a step, and makes the changes in Before.
+func (s *Server) FirstPeer() clientConfig {
+	return s.peer(func(step *check.Result) (*Object, edit.Edits) { return &step.Sent, step.Before })
+}
+
+// LastPeer is like FirstPeer for the webhook that comes last, with Mutated and After.
+func (s *Server) LastPeer() clientConfig {
+	return s.peer(func(step *check.Result) (*Object, edit.Edits) { return &step.Mutated, step.After })
+}
+
+// peer serves a webhook that records the object in a field of a step, and makes some changes once.
+func (s *Server) peer(fieldsOf func(step *check.Result) (seen *Object, edits edit.Edits)) clientConfig {
+	return s.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
 	) {
 		var patch []Object
-		f.update(step, func() {
+		s.update(step, func() {
 			var object Object
 			_ = utiljson.Unmarshal(review.Request.Object.Raw, &object) // the API server has encoded it
-			seen, edits := &step.Sent, step.Before
-			if isLast {
-				seen, edits = &step.Mutated, step.After
-			}
+			seen, edits := fieldsOf(step)
 			if *seen == nil {
 				object = edits.Apply(object)
 				for _, e := range edits {
@@ -33,28 +40,28 @@ func (f *forwarder) peer(isLast bool) clientConfig {
 			}
 			*seen = edit.Without(object, "metadata", "managedFields")
 			if step.Verb == check.Create {
-				*seen = asInCluster(*seen)
+				*seen = check.AsInCluster(*seen)
 			}
 		})
 		allow(w, review, patch)
 	})
 }
 
-// relabeler returns where API servers reach a conversion webhook that changes only apiVersion.
-func (f *forwarder) relabeler() clientConfig {
-	return f.handle(func(w http.ResponseWriter, _ *http.Request, body []byte, _ *admissionv1.AdmissionReview,
+// Relabeler returns where API servers reach a conversion webhook that changes only apiVersion.
+func (s *Server) Relabeler() clientConfig {
+	return s.handle(func(w http.ResponseWriter, _ *http.Request, body []byte, _ *admissionv1.AdmissionReview,
 		_ *check.Result,
 	) {
 		relabel(w, body)
 	})
 }
 
-// redirectConversions returns where API servers reach a mutating webhook for CRDs; see heldConversions.
-func (f *forwarder) redirectConversions() clientConfig {
-	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
+// Mutator returns where API servers reach a webhook that allows each request with a patch, which may be nil.
+func (s *Server) Mutator(patchFor func(*admissionv1.AdmissionRequest) []Object) clientConfig {
+	return s.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		_ *check.Result,
 	) {
-		allow(w, review, f.conversions.patchFor(review.Request))
+		allow(w, review, patchFor(review.Request))
 	})
 }
 

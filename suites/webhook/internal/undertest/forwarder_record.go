@@ -29,3 +29,10 @@ func (d *record) take() []*check.Result {
 	d.results = nil
 	return results
 }
+
+// Record keeps a result for TakeRecord if it may have a wrong response. The server itself records the
+// calls that belong to no step.
+func (s *Server) Record(r *check.Result) { s.record.add(r) }
+
+// TakeRecord returns the results that were recorded since its last call.
+func (s *Server) TakeRecord() []*check.Result { return s.record.take() }

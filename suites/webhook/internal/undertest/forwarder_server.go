@@ -15,6 +15,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -24,18 +25,18 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
 
-// forwarder is the webhook server that the API server calls. It passes reviews on to the webhooks
+// Server is the webhook server that the API server calls. It passes reviews on to the webhooks
 // under test and records those of the current step. It also serves the two other webhooks of steps.
-type forwarder struct {
-	server      *deploy.Endpoint
-	mux         *http.ServeMux
-	caBundle    []byte
-	redactor    secrets.Redactor
-	calls       atomic.Int64 // of admission webhooks, in progress
-	pauses      atomic.Int32 // see pause
-	record      record
-	own         ownRequests
-	conversions heldConversions
+type Server struct {
+	server   *deploy.Endpoint
+	mux      *http.ServeMux
+	caBundle []byte
+	redactor secrets.Redactor
+	calls    atomic.Int64 // of admission webhooks, in progress
+	pauses   atomic.Int32 // see Pause
+	record   record
+	own      *ownRequests
+	detector *Detector
 	// endpoint is the server of the program, which a restart replaces.
 	endpoint atomic.Pointer[deploy.Endpoint]
 	// hasNotFound means that the program has answered a review with 404, and hasOther that it has used another code.
@@ -55,29 +56,45 @@ type route struct {
 	failsOpen   bool
 }
 
-func newForwarder(authority *certs.Authority, redactor secrets.Redactor) (f *forwarder, err error) {
-	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: redactor}
-	f.conversions.byCRD = map[string]*heldConversion{}
-	f.server, err = deploy.Serve(f.mux, authority, []string{forwarderService + "." + metav1.NamespaceSystem + ".svc"})
-	return f, err
+// StartForwarder starts a server on the loopback interface. Until Connect, the webhooks are not ready.
+func StartForwarder(p *Project, authority *certs.Authority) (*Server, error) {
+	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor()}
+	s.detector = NewDetector(p, Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
+	account := p.Manifests.WebhookAccount()
+	s.own = newOwnRequests(serviceaccount.MakeUsername(account.Namespace, account.Name), s.detector, p.Waits)
+	server, err := deploy.Serve(s.mux, authority, []string{ServiceName + "." + metav1.NamespaceSystem + ".svc"})
+	if err != nil {
+		return nil, err
+	}
+	s.server = server
+	return s, nil
 }
+
+// Stop stops the server.
+func (s *Server) Stop() error { return s.server.Stop() }
+
+// Address returns the host and the port of the server.
+func (s *Server) Address() string { return s.server.Address }
+
+// Detector returns the detector of crashes, which sends its reviews through this server.
+func (s *Server) Detector() *Detector { return s.detector }
 
 // handle serves reviews at a new URL, which other users of this machine cannot guess. The function
 // gets the review, and the result of the step if the review belongs to it.
-func (f *forwarder) handle(
+func (s *Server) handle(
 	serve func(http.ResponseWriter, *http.Request, []byte, *admissionv1.AdmissionReview, *check.Result),
 ) clientConfig {
 	path := "/" + strings.ToLower(rand.Text())
-	f.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+	s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 		body, err := manifest.ReadAll(r.Body, manifest.MaxBody)
 		var review admissionv1.AdmissionReview
 		if err != nil || utiljson.Unmarshal(body, &review) != nil || review.Request == nil {
 			http.Error(w, "want a review", http.StatusBadRequest)
 			return
 		}
-		f.mu.Lock()
-		step, user, sender := f.result, f.user, review.Request.UserInfo
-		f.mu.Unlock()
+		s.mu.Lock()
+		step, user, sender := s.result, s.user, review.Request.UserInfo
+		s.mu.Unlock()
 		lacks := func(group string) bool { return !slices.Contains(sender.Groups, group) }
 		if review.Kind != "ConversionReview" &&
 			(sender.Username != user.Username || slices.ContainsFunc(user.Groups, lacks)) {
@@ -85,44 +102,44 @@ func (f *forwarder) handle(
 		}
 		serve(w, r, body, &review, step)
 	})
-	url := "https://" + f.server.Address + path
-	return clientConfig{URL: &url, CABundle: f.caBundle}
+	url := "https://" + s.server.Address + path
+	return clientConfig{URL: &url, CABundle: s.caBundle}
 }
 
-// collect adds the calls for the requests of a user to a result, until stop is called.
-func (f *forwarder) collect(r *check.Result, user check.User) (stop func()) {
-	f.locked(func() { f.result, f.user = r, user })
-	return func() { f.locked(func() { f.result = nil }) }
+// Collect adds the calls for the requests of a user to a result, until stop is called.
+func (s *Server) Collect(r *check.Result, user check.User) (stop func()) {
+	s.locked(func() { s.result, s.user = r, user })
+	return func() { s.locked(func() { s.result = nil }) }
 }
 
-func (f *forwarder) locked(do func()) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (s *Server) locked(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	do()
 }
 
-// pause lets the forwarder allow the requests outside of steps without a call, until resume is called.
-func (f *forwarder) pause() (resume func()) {
-	f.pauses.Add(1)
-	return func() { f.pauses.Add(-1) }
+// Pause lets the forwarder allow the requests outside of steps without a call, until resume is called.
+func (s *Server) Pause() (resume func()) {
+	s.pauses.Add(1)
+	return func() { s.pauses.Add(-1) }
 }
 
 // update changes the result of a step, unless the step has ended.
-func (f *forwarder) update(step *check.Result, change func()) {
-	f.locked(func() {
-		if step != nil && step == f.result {
+func (s *Server) update(step *check.Result, change func()) {
+	s.locked(func() {
+		if step != nil && step == s.result {
 			change()
 		}
 	})
 }
 
-// forward returns where API servers reach a webhook under test.
-func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
-	return f.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
+// Forward returns where API servers reach a webhook under test.
+func (s *Server) Forward(h *manifests.Webhook) clientConfig {
+	return s.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
 	) {
 		isOff := step != nil && isAmong(step.Without, h, review.Request)
-		isPaused := step == nil && !h.IsConversion && f.pauses.Load() > 0
+		isPaused := step == nil && !h.IsConversion && s.pauses.Load() > 0
 		switch {
 		case isOff && h.IsConversion:
 			relabel(w, body)
@@ -132,21 +149,21 @@ func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
 			return
 		}
 		call := func() *check.Call {
-			c := f.call(r.Context(), h, body)
+			c := s.call(r.Context(), h, body)
 			c.Request = review.Request
 			return c
 		}
 		var c *check.Call
 		if step == nil {
-			result := f.own.observe(r.Context(), f.follow(), call)
+			result := s.own.observe(r.Context(), s.follow(), call)
 			c = result.Calls[0]
-			f.record.add(result)
+			s.record.add(result)
 		} else {
 			c = call().Without(step.WithoutOperations)
-			f.update(step, func() { step.Calls = append(step.Calls, c) })
+			s.update(step, func() { step.Calls = append(step.Calls, c) })
 		}
 		switch {
-		case c.Problem() != "" && step == nil && f.routeTo(h).failsOpen:
+		case c.Problem() != "" && step == nil && s.routeTo(h).failsOpen:
 			allow(w, review, nil)
 		case c.Err != nil:
 			http.Error(w, c.Err.Error(), http.StatusBadGateway)
@@ -159,21 +176,21 @@ func (f *forwarder) forward(h *manifests.Webhook) clientConfig {
 }
 
 // call sends a body to a webhook under test.
-func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte) *check.Call {
+func (s *Server) call(ctx context.Context, h *manifests.Webhook, body []byte) *check.Call {
 	if !h.IsConversion {
-		f.calls.Add(1)
-		defer f.calls.Add(-1)
+		s.calls.Add(1)
+		defer s.calls.Add(-1)
 	}
-	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
+	c := &check.Call{Webhook: h, Review: body, Redactor: s.redactor}
 	c.Err = check.ErrNotReady
-	if to := f.routeTo(h); to.client != nil {
+	if to := s.routeTo(h); to.client != nil {
 		c.Path = to.path
 		c.Answer = to.client.Do(ctx, to.path+to.query, body, to.limit)
 	}
 	if c.Code == http.StatusNotFound {
-		f.hasNotFound.Store(true)
+		s.hasNotFound.Store(true)
 	} else if c.Code != 0 {
-		f.hasOther.Store(true)
+		s.hasOther.Store(true)
 	}
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
@@ -182,35 +199,48 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, body []byte)
 	return c
 }
 
+// Post sends a body directly to the webhook of a call. It is for what no API server would send.
+func (s *Server) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
+	c := s.call(ctx, to.Webhook, body)
+	c.Request = to.Request
+	return c
+}
+
 // resend sends the review of a call again. It records a failure that the call itself did not have.
-func (f *forwarder) resend(ctx context.Context, first *check.Call) *check.Call {
-	c := f.call(ctx, first.Webhook, first.Review)
-	c.Request = first.Request
+func (s *Server) resend(ctx context.Context, first *check.Call) *check.Call {
+	c := s.Post(ctx, first, first.Review)
 	if c.Problem() != "" && first.Problem() == "" && c.HasConnected() && ctx.Err() == nil {
-		f.record.add(&check.Result{
+		s.record.add(&check.Result{
 			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps,
 		})
 	}
 	return c
 }
 
-// follow is like Program.Follow, but is safe for use during a restart.
-func (f *forwarder) follow() func() string {
-	output := cmp.Or(f.endpoint.Load(), &deploy.Endpoint{}).Follow()
-	return func() string { return f.redactor.Text(output()) }
+// follow returns a function that returns the program's output after this call. It is safe for use
+// during a restart.
+func (s *Server) follow() func() string {
+	output := cmp.Or(s.endpoint.Load(), &deploy.Endpoint{}).Follow()
+	return func() string { return s.redactor.Text(output()) }
 }
 
-// isCalling reports whether an admission webhook is working on a review.
-func (f *forwarder) isCalling() bool { return f.calls.Load() > 0 }
+// IsCalling reports whether an admission webhook is working on a review.
+func (s *Server) IsCalling() bool { return s.calls.Load() > 0 }
 
-func (f *forwarder) routeTo(h *manifests.Webhook) route {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.routes[h]
+func (s *Server) routeTo(h *manifests.Webhook) route {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.routes[h]
 }
 
-// connect replaces the clients of the webhooks under test.
-func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
+// Client returns the client for a webhook that Connect has got.
+func (s *Server) Client(h *manifests.Webhook) *deploy.Client { return s.routeTo(h).client }
+
+// HasOnlyNotFound reports whether the program has responded to some reviews, and to all with 404.
+func (s *Server) HasOnlyNotFound() bool { return s.hasNotFound.Load() && !s.hasOther.Load() }
+
+// Connect replaces the server of the program, and the clients of its webhooks.
+func (s *Server) Connect(endpoint *deploy.Endpoint, clients map[*manifests.Webhook]*deploy.Client) {
 	routes := map[*manifests.Webhook]route{}
 	for h, client := range clients {
 		routes[h] = route{
@@ -218,14 +248,15 @@ func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
 			limit: check.ResponseLimit(h), failsOpen: !h.FailsClosed(),
 		}
 	}
-	f.disconnect()
-	f.locked(func() { f.routes = routes })
+	s.Disconnect()
+	s.locked(func() { s.routes = routes })
+	s.endpoint.Store(endpoint)
 }
 
-// disconnect closes the idle connections, for which servers would wait before they end.
-func (f *forwarder) disconnect() {
-	f.locked(func() {
-		for _, to := range f.routes {
+// Disconnect closes the idle connections, for which servers would wait before they end.
+func (s *Server) Disconnect() {
+	s.locked(func() {
+		for _, to := range s.routes {
 			to.client.Close()
 		}
 	})
@@ -240,6 +271,6 @@ func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.Admiss
 
 type clientConfig = admissionregistrationv1.WebhookClientConfig
 
-// forwarderService is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because programs
+// ServiceName is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because programs
 // set their path only in a Service.
-const forwarderService = ownPrefix + "forwarder"
+const ServiceName = "gatehouse-check-forwarder"

@@ -17,56 +17,56 @@ import (
 
 // installManifests creates the objects of the manifests, as kubectl apply does. It postpones those that may need the
 // webhook or a CRD that its process creates.
-func (w *Webhook) installManifests(ctx context.Context) error {
-	if err := w.api.discover(ctx, nil); err != nil {
-		return err
+func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Object, _ error) {
+	if err := w.api.Discover(ctx, nil); err != nil {
+		return nil, err
 	}
-	if err := cmp.Or(w.api.addDefaults(ctx, metav1.NamespaceDefault), w.Registration.holdConversions(ctx)); err != nil {
-		return err
+	if err := cmp.Or(w.api.AddDefaults(ctx, metav1.NamespaceDefault), w.Registration.HoldConversions(ctx)); err != nil {
+		return nil, err
 	}
 	var rejected []error
 	objects := w.Manifests.Installed
 	for ; len(objects) > 0 && manifests.IsBasic(objects[0]); objects = objects[1:] {
 		if err := w.installManifest(ctx, objects[0]); err != nil {
-			rejected = append(rejected, w.api.rejection(w.Redactor, objects[0].Object, objects[0].Position, err))
+			rejected = append(rejected, w.api.Rejection(w.Redactor(), objects[0].Object, objects[0].Position, err))
 		}
 	}
 	if len(rejected) > 0 {
-		return errors.Join(rejected...)
+		return nil, errors.Join(rejected...)
 	}
-	w.Registration.stored.install(ctx)
-	if err := w.api.rediscover(ctx, w.Manifests.CRDs); err != nil {
-		return err
+	w.Registration.Install(ctx)
+	if err := w.api.Rediscover(ctx, w.Manifests.CRDs); err != nil {
+		return nil, err
 	}
 	for _, object := range objects {
 		if w.installManifest(ctx, object) != nil {
-			w.postponed = append(w.postponed, object)
+			postponed = append(postponed, object)
 		}
 	}
-	return w.api.waitUntilInEffect(ctx)
+	return postponed, w.api.WaitUntilInEffect(ctx)
 }
 
 func (w *Webhook) installManifest(ctx context.Context, o manifest.Object) error {
-	if !w.api.isInstallable(o.Object) {
+	if !w.api.IsInstallable(o.Object) {
 		return fmt.Errorf("it does not serve the kind %s of %s", o.GetKind(), o.GetAPIVersion())
 	}
-	return w.api.install(ctx, w.api.inNamespace(check.AsWritten(o.Object), w.Manifests.Namespace))
+	return w.api.Install(ctx, w.api.InNamespace(check.AsWritten(o.Object), w.Manifests.Namespace))
 }
 
 // installPostponed creates the rest of the manifests, now that the webhook runs. These requests
 // go through it.
-func (w *Webhook) installPostponed(ctx context.Context) error {
-	if err := w.api.rediscover(ctx, w.Manifests.CRDs); err != nil {
+func (w *Webhook) installPostponed(ctx context.Context, postponed []manifest.Object) error {
+	if err := w.api.Rediscover(ctx, w.Manifests.CRDs); err != nil {
 		return err
 	}
-	for _, o := range w.postponed {
-		if !w.api.isInstallable(o.Object) {
+	for _, o := range postponed {
+		if !w.api.IsInstallable(o.Object) {
 			w.Undefined = append(w.Undefined, o)
 			continue
 		}
-		if err := w.api.createAsUser(ctx, w.api.inNamespace(check.AsWritten(o.Object),
+		if err := w.api.CreateAsUser(ctx, w.api.InNamespace(check.AsWritten(o.Object),
 			w.Manifests.Namespace)); err != nil {
-			rejected, other := manifest.Extract[*manifest.InvalidError](w.api.rejection(w.Redactor, o.Object,
+			rejected, other := manifest.Extract[*manifest.InvalidError](w.api.Rejection(w.Redactor(), o.Object,
 				o.Position, err))
 			if other != nil {
 				return other

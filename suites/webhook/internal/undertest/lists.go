@@ -2,19 +2,14 @@ package undertest
 
 import (
 	"context"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 )
@@ -24,19 +19,19 @@ import (
 // Footprint says what the installation does to a cluster. It returns nil unless the manifests are installed, and the
 // API server still runs.
 func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
-	if w.Program.Proxy == nil {
+	if w.Program.Proxy() == nil {
 		return nil
 	}
 	return footprint.Describe(ctx, footprint.Run{
-		Manifests: w.Manifests, Answers: w.counts.reactions, Requests: w.Program.Proxy.Requests(),
-		Undefined: w.Undefined, Redactor: w.Redactor, Allows: w.api.allows,
+		Manifests: w.Manifests, Answers: w.counts.Reactions(), Requests: w.Program.Proxy().Requests(),
+		Undefined: w.Undefined, Redactor: w.Redactor(), Allows: w.api.Allows,
 	})
 }
 
 // Decisions counts the answers of each webhook that a request has reached.
 func (w *Webhook) Decisions() (all []reports.Decisions) {
 	for _, h := range w.Manifests.AllWebhooks() {
-		if d := w.counts.decisions[h]; w.Reached(h) {
+		if d := w.counts.Decisions(h); w.Reached(h) {
 			d.Webhook = h.Title()
 			all = append(all, d)
 		}
@@ -45,7 +40,7 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 }
 
 // Reached reports whether a request of a check has reached a webhook.
-func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.calls[h] > 0 }
+func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.Calls(h) > 0 }
 
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
@@ -63,7 +58,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 			gap.Reason, gap.Remedy = lack.Reason, lack.Remedy
 		}
 		list.Add(item, gap)
-		item.Requests = w.counts.samples[s]
+		item.Requests = w.counts.RequestsFor(s)
 		if item.Requests > 0 || slices.Contains(w.Sampler.invalid, s) {
 			list.Check(item)
 		}
@@ -76,7 +71,7 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 		t := reports.Test{Item: s.Item()}
 		if s.Source == "" {
 			t.State = reports.TestNotApplicable
-		} else if w.counts.samples[s] == 0 {
+		} else if w.counts.RequestsFor(s) == 0 {
 			t.State = reports.TestNotChecked
 		}
 		tests = append(tests, t)
@@ -88,11 +83,12 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 // decided a request. Unless only cases have run, it also lists the resources that their rules name. It
 // returns the resources that the API server does not serve.
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
-	registered, err := w.Registration.registeredWebhooks(ctx)
+	var history History
+	if w.Registration != nil {
+		history, err = w.Registration.History(ctx)
+	}
 	for _, h := range w.Manifests.AllWebhooks() {
-		item, id := check.WebhookItem(h), idOf(h)
-		rules := slices.Concat(h.Rules, registered[id])
-		delete(registered, id)
+		item := check.WebhookItem(h)
 		list.Add(item, reports.Gap{
 			Reason: "no request reaches the webhook",
 			Remedy: "Check the rules, selectors and match conditions. Add the CRDs to the manifests, " +
@@ -101,10 +97,10 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" { // an earlier webhook may have ended all requests
 			list.Add(item, reports.Gap{Reason: lack.Reason, Remedy: lack.Remedy})
 		}
-		if !w.serves(h) {
-			list.Add(item, w.notServed(h))
+		if !w.Serves(h) {
+			list.Add(item, w.NotServed(h))
 		}
-		item.Requests = w.counts.calls[h]
+		item.Requests = w.counts.Calls(h)
 		if gap := w.whyUnreliable(h); gap.Reason != "" {
 			list.Skip(item, gap)
 			continue
@@ -113,7 +109,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			continue
 		}
 		list.Check(item)
-		if d := w.counts.decisions[h]; d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.counts.hasAnswered(h) {
+		if d := w.counts.Decisions(h); d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.counts.HasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
 				Remedy: "Add a case in which it does one of these (--tests). If it is only a stub, accept the " +
@@ -121,19 +117,34 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			})
 		}
 		if w.hasVaried {
-			unserved = append(unserved, w.listResources(list, h, rules)...)
+			unserved = append(unserved, w.listResources(list, h, slices.Concat(h.Rules, history.Rules[h]))...)
 		}
 	}
-	w.listLateWebhooks(list, slices.SortedFunc(maps.Keys(registered), webhookID.compare))
-	w.listLateConversions(ctx, list)
+	listMissed(list, history)
 	return unserved, err
+}
+
+// listMissed adds a gap for each webhook that the check has never registered.
+func listMissed(list *reports.Checklist, history History) {
+	for _, h := range history.Missed {
+		list.Skip(check.WebhookItem(h), reports.Gap{
+			Reason: "the process has registered the webhook only for a while, or after the check",
+			Remedy: "Add its configuration to the manifests.",
+		})
+	}
+	for _, h := range history.MissedConversions {
+		list.Skip(check.WebhookItem(h), reports.Gap{
+			Reason: "the process has registered the conversion webhook, and Gatehouse does not connect to it",
+			Remedy: "Add the CRD with its conversion to the manifests.",
+		})
+	}
 }
 
 // whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or the zero value.
 func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 	key := "stored " + check.WebhookItem(h).String()
 	switch {
-	case !w.serves(h):
+	case !w.Serves(h):
 		return reports.Gap{}
 	case h.Origin == manifests.Deleted:
 		return reports.Gap{
@@ -141,50 +152,13 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 			Remedy: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
 				"the manifests.",
 		}
-	case w.Registration.isUnstable && len(h.Rewritten) > 0:
+	case w.keepsChanging && len(h.Rewritten) > 0:
 		return reports.Gap{
 			Key: key, Reason: "the program keeps changing the webhook while the checks run",
 			Remedy: "Turn that off with a flag of the program, or accept the gap in a baseline.",
 		}
 	}
 	return w.onlyNotFound()
-}
-
-// listLateWebhooks adds a gap for each webhook that the check has never registered.
-func (w *Webhook) listLateWebhooks(list *reports.Checklist, ids []webhookID) {
-	var late []*manifests.Webhook
-	for _, id := range ids {
-		late = append(late, &manifests.Webhook{
-			MutatingWebhook: entry{Name: id.name}, Configuration: id.configuration, Mutating: id.isMutating,
-			Position: manifest.Position{File: w.Config.Path},
-		})
-	}
-	for _, h := range late {
-		h.DistinguishFrom(slices.Concat(w.Manifests.Webhooks, late)...)
-		list.Skip(check.WebhookItem(h), reports.Gap{
-			Reason: "the process has registered the webhook only for a while, or after the check",
-			Remedy: "Add its configuration to the manifests.",
-		})
-	}
-}
-
-// listLateConversions adds a gap for each conversion webhook that only the process has registered.
-func (w *Webhook) listLateConversions(ctx context.Context, list *reports.Checklist) {
-	if w.Program.Endpoint == nil {
-		return
-	}
-	crds, _ := w.api.list(ctx, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions") // earlier lists report that
-	for _, crd := range crds {
-		versions, _ := edit.Get(crd, "spec", "versions").([]any)
-		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == edit.NameOf(crd) }
-		isConverted := len(versions) > 1 && edit.Get(crd, "spec", "conversion", "strategy") == "Webhook"
-		if isConverted && !slices.ContainsFunc(w.Manifests.Conversions, isKnown) {
-			list.Skip(check.WebhookItem(&manifests.Webhook{IsConversion: true, Configuration: edit.NameOf(crd)}), reports.Gap{
-				Reason: "the process has registered the conversion webhook, and Gatehouse does not connect to it",
-				Remedy: "Add the CRD with its conversion to the manifests.",
-			})
-		}
-	}
 }
 
 // kindResource is the kind of the item for a resource in the rules of a webhook.
@@ -195,16 +169,11 @@ func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, r
 		item := reports.Item{
 			Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position,
 		}
-		for called, n := range w.counts.resources[h] {
-			if (named.Group == "*" || named.Group == called.Group) &&
-				manifests.MatchesPattern(named.Resource, called.Resource) {
-				item.Requests += n
-			}
-		}
+		item.Requests = w.counts.CallsFor(h, named)
 		switch {
 		case item.Requests > 0:
 			list.Check(item)
-		case strings.Contains(named.String(), "*") || w.api.serves(named):
+		case strings.Contains(named.String(), "*") || w.api.Serves(named):
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
 				Remedy: "Add a case or a sample of this kind that the webhook selects.",
@@ -215,8 +184,6 @@ func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, r
 	}
 	return unserved
 }
-
-type rule = admissionregistrationv1.RuleWithOperations
 
 // resourcesIn returns each resource that some rules name once. The group and the name may be patterns.
 func resourcesIn(rules []rule) (resources []schema.GroupResource) {
@@ -234,4 +201,4 @@ func resourcesIn(rules []rule) (resources []schema.GroupResource) {
 
 // ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and that have got no
 // mount for the token.
-func (w *Webhook) ContainersWithoutToken() []string { return sets.List(w.counts.withoutToken) }
+func (w *Webhook) ContainersWithoutToken() []string { return w.counts.ContainersWithoutToken() }

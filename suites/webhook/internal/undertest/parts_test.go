@@ -2,7 +2,6 @@ package undertest
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -13,10 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
@@ -31,14 +28,13 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func startAPI(t *testing.T) *api {
+func startAPI(t *testing.T) *Client {
 	server, err := target.Open(t.Context(), target.Options{Name: target.FakeAPI})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Stop()) })
-	a, err := newAPI(server)
+	a, err := NewClient(server, check.Administrator(), DefaultWaits().Clock)
 	must(t, err)
-	a.user = check.Administrator()
-	must(t, a.discover(t.Context(), nil))
+	must(t, a.Discover(t.Context(), nil))
 	return a
 }
 
@@ -59,7 +55,7 @@ func byName(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(review)
 }
 
-func startProgram(t *testing.T) *Program {
+func start(t *testing.T) *Webhook {
 	objects, err := manifest.Parse("test.yaml", []byte(`
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -68,68 +64,55 @@ webhooks:
 - name: test.example.com
   clientConfig: {service: {name: test, namespace: test}}
   rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
-  admissionReviewVersions: [v1]`))
+  admissionReviewVersions: [v1]
+---
+{apiVersion: v1, kind: Secret, metadata: {name: test}, stringData: {password: `+password+`}}`))
 	must(t, err)
-	p := &Program{api: startAPI(t), options: &Options{Config: &config.File{}, Waits: DefaultWaits()}}
-	p.Effects = newEffects(p, func() bool { return false })
-	p.redactor = secrets.NewRedactor(Object{"kind": "Secret", "stringData": Object{"password": password}})
-	p.options.Handler = func(*rest.Config) (http.Handler, error) { return http.HandlerFunc(byName), nil }
-	p.options.Manifests, err = manifests.New(objects)
+	p := NewProject()
+	p.Config = &config.File{}
+	p.Handler = func(*rest.Config) (http.Handler, error) { return http.HandlerFunc(byName), nil }
+	p.Manifests, err = manifests.New(objects)
 	must(t, err)
-	p.authority, err = certs.NewAuthority("test")
-	must(t, err)
-	t.Cleanup(func() { must(t, p.stop()) })
-	must(t, p.start(t.Context(), Protection{}))
-	return p
-}
-
-func register(t *testing.T, p *Program) *Registration {
-	f, err := newForwarder(p.authority, p.redactor)
-	must(t, err)
-	r := newRegistration(p, f, false)
-	t.Cleanup(func() { must(t, errors.Join(r.stop(), f.server.Stop())) })
-	must(t, inOrder(t.Context(), r.watchRegistrations, r.activate))
-	return r
+	w := NewWebhook(p)
+	t.Cleanup(func() { must(t, w.Close()) })
+	must(t, w.Start(t.Context(), target.Options{Name: target.FakeAPI}))
+	return w
 }
 
 func TestProgram(t *testing.T) {
-	p := startProgram(t)
+	p := start(t).Program
 	output := p.Follow()
-	p.Endpoint.NewClient(t.Context(), "localhost", nil).Do(t.Context(), "/", []byte("no review"), time.Minute)
+	p.endpoint.NewClient(t.Context(), "localhost", nil).Do(t.Context(), "/", []byte("no review"), time.Minute)
 	if got := output(); !strings.Contains(got, "panic") || strings.Contains(got, password) {
 		t.Errorf("got the output %q, want a panic without the password", got)
 	}
 	for range maxRecoveries {
-		if !p.mayRecover() || p.lacksServer().Reason != "" {
+		if !p.MayRecover() || p.LacksServer().Reason != "" {
 			t.Fatal("the program is given up too early")
 		}
 	}
-	if p.mayRecover() || p.lacksServer().Key != "restart" {
+	if p.MayRecover() || p.LacksServer().Key != "restart" {
 		t.Error("the program is never given up")
 	}
 }
 
 func TestRegistration(t *testing.T) {
-	r := register(t, startProgram(t))
+	r := start(t).Registration
 	isAllowed := func(user check.User) bool {
 		const path = "/api/v1/namespaces/default/configmaps?dryRun=All"
-		return r.api.send(t.Context(), user, http.MethodPost, path, configMap("deny")).Succeeded()
+		return r.api.Send(t.Context(), NewRequest(user, http.MethodPost, path, configMap("deny"))).Succeeded()
 	}
-	if isAllowed(*check.Administrator()) || !isAllowed(setupUser()) {
+	if isAllowed(*check.Administrator()) || !isAllowed(SetupUser()) {
 		t.Error("want that the webhook gets the requests of cases, and not those of the setup")
 	}
-	r.forwarder.pause()
+	r.forwarder.Pause()
 	if !isAllowed(*check.Administrator()) {
 		t.Error("the forwarder is off, but calls the webhook")
 	}
 }
 
 func TestSender(t *testing.T) {
-	p := startProgram(t)
-	s := &sender{
-		waits: DefaultWaits(), redactor: p.redactor, api: p.api, storage: &storage{api: p.api}, program: p,
-		registration: register(t, p), counts: newCounts(), crashes: newCrashes(), expected: newExpectedDenials(nil),
-	}
+	s := start(t).sender
 	for _, name := range []string{"allow", "deny", "crash"} {
 		r := s.Send(t.Context(), check.Creation(configMap(name)))
 		if r.Allowed() != (name == "allow") || r.Denied() != (name == "deny") || (r.Broken != nil) != (name == "crash") {
@@ -143,7 +126,7 @@ func TestSender(t *testing.T) {
 }
 
 func TestStorage(t *testing.T) {
-	s := &storage{api: startAPI(t)}
+	s := &storage{api: startAPI(t), clock: DefaultWaits().Clock}
 	s.arrange(t.Context(), check.Step{Old: configMap("a"), Setup: []Object{configMap("b"), configMap("c")}})
 	s.arrange(t.Context(), check.Step{Old: configMap("d"), Setup: []Object{configMap("c")}})
 	for name, want := range map[string]bool{"a": false, "b": false, "c": true, "d": true} {
@@ -154,7 +137,7 @@ func TestStorage(t *testing.T) {
 }
 
 func TestCrashes(t *testing.T) {
-	c, step := newCrashes(), check.Creation(configMap("a"))
+	c, step := newExits(), check.Creation(configMap("a"))
 	for range 2 {
 		if c.confirmed(step) != nil {
 			t.Fatal("the crash is not confirmed yet")

@@ -76,7 +76,7 @@ func (e *Effects) beforeWrite(ctx context.Context, write apiproxy.Request) {
 	if !isPrompted || isRoutine || info.Name == "" || info.Subresource != "" {
 		return
 	}
-	before := e.program.api.prepare(ctx, http.MethodGet, write.Path, nil)
+	before := e.program.api.Do(ctx, http.MethodGet, write.Path, nil)
 	if before.Succeeded() || before.Code == http.StatusNotFound {
 		e.add(write.Path, change{before: before.Fields(), isDeletion: write.Method == http.MethodDelete})
 	}
@@ -108,8 +108,8 @@ func isSameObject(a, b Object) bool {
 	return edit.Get(a, "metadata", "uid") == edit.Get(b, "metadata", "uid")
 }
 
-// inspect keeps a request if it is the first dry run with some kind of write.
-func (e *Effects) inspect(r *check.Result) {
+// Inspect keeps a request if it is the first dry run with some kind of write.
+func (e *Effects) Inspect(r *check.Result) {
 	isDryRun := func(c *check.Call) bool { return c.Request != nil && c.Request.DryRun != nil && *c.Request.DryRun }
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -148,7 +148,7 @@ func (e *Effects) Undo(ctx context.Context) (redo func()) {
 
 	before, after := map[string]Object{}, map[string]Object{}
 	for path, c := range changes {
-		current := e.program.api.prepare(ctx, http.MethodGet, path, nil).Fields()
+		current := e.program.api.Do(ctx, http.MethodGet, path, nil).Fields()
 		if c.before == nil || c.isDeletion || isSameObject(c.before, current) { // or a step has removed it
 			before[path], after[path] = c.before, current
 		}
@@ -156,7 +156,7 @@ func (e *Effects) Undo(ctx context.Context) (redo func()) {
 	e.put(ctx, before)
 	return func() {
 		for path := range after {
-			current := e.program.api.prepare(ctx, http.MethodGet, path, nil).Fields()
+			current := e.program.api.Do(ctx, http.MethodGet, path, nil).Fields()
 			if before[path] != nil && current == nil {
 				delete(after, path)
 			}
@@ -171,18 +171,18 @@ func (e *Effects) Undo(ctx context.Context) (redo func()) {
 func (e *Effects) put(ctx context.Context, objects map[string]Object) {
 	api, lastWrite := e.program.api, e.program.lastCachedWrite()
 	for _, path := range slices.Sorted(maps.Keys(objects)) {
-		wanted, current := objects[path], api.prepare(ctx, http.MethodGet, path, nil).Fields()
+		wanted, current := objects[path], api.Do(ctx, http.MethodGet, path, nil).Fields()
 		switch group := (apiproxy.Request{Path: path}).GroupResource().Group; {
 		case group == admissionregistrationv1.GroupName, group == apiextensionsv1.GroupName: // the run needs them
 		case wanted != nil && current != nil:
-			api.prepare(ctx, http.MethodPatch, path, edit.MergePatch(check.AsWritten(current), check.AsWritten(wanted)))
+			api.Do(ctx, http.MethodPatch, path, edit.MergePatch(check.AsWritten(current), check.AsWritten(wanted)))
 		case wanted != nil:
-			api.create(ctx, check.AsWritten(wanted))
+			api.Create(ctx, check.AsWritten(wanted))
 		case api.ResourceOf(current) != nil:
-			_ = api.remove(ctx, current)
+			_ = api.Remove(ctx, current)
 		}
 	}
 	if e.program.lastCachedWrite().After(lastWrite) {
-		e.program.waitForCaches(ctx)
+		e.program.WaitForCaches(ctx)
 	}
 }

@@ -26,54 +26,54 @@ import (
 
 // startProcess starts the command, with what the workload in the manifests gives its container.
 func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
-	kubeconfig, err := p.Proxy.Kubeconfig()
+	kubeconfig, err := p.proxy.Kubeconfig()
 	if err != nil {
 		return nil, err
 	}
 	command := deploy.Command{
-		Run: *p.options.Config.Run, ConfigDir: p.options.Config.Dir, Kubeconfig: kubeconfig, APIServer: p.Proxy.Address(),
-		Authority: p.authority, ServerNames: p.options.Manifests.ServerNames(),
+		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig, APIServer: p.proxy.Address(),
+		Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
 	}
-	account := p.options.Manifests.WebhookAccount()
+	account := p.project.Manifests.WebhookAccount()
 	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
 	source.Data = func(ctx context.Context, kind, name string) (map[string][]byte, bool) {
-		return p.api.dataOf(ctx, kind, account.Namespace, name)
+		return p.api.DataOf(ctx, kind, account.Namespace, name)
 	}
 	command.Container.Mounts = []pod.Mount{pod.AccountMount(account.Namespace, source)}
-	if workload := p.options.Manifests.ServerWorkload(); workload != nil {
+	if workload := p.project.Manifests.ServerWorkload(); workload != nil {
 		if err := p.readContainer(ctx, workload, source); err != nil {
 			return nil, err
 		}
-		command.Container, command.OnStart = p.Container, func(words []string) { p.CommandLine = words }
+		command.Container, command.OnStart = p.info.Container, func(words []string) { p.info.CommandLine = words }
 	}
 	if command.Run.Image {
 		return p.startImage(ctx, command)
 	}
 	server, err := deploy.Start(ctx, command)
 	if _, hasRun := errors.AsType[*deploy.StartError](err); err != nil && !hasRun && ctx.Err() == nil {
-		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.options.Config.Path, "run"), err)}
+		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.project.Config.Path, "run"), err)}
 	}
 	return server, err
 }
 
 // startImage pulls the images of the container, and starts it.
 func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *deploy.Endpoint, err error) {
-	server := p.options.Manifests.ServerWorkload()
-	if err := deploy.CheckForImage(p.Container, command.Run); err != nil {
+	server := p.project.Manifests.ServerWorkload()
+	if err := deploy.CheckForImage(p.info.Container, command.Run); err != nil {
 		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", server.Object.Position, err)}
 	}
-	if p.Images, err = deploy.FindImages(ctx, p.Container, p.options.Progress); err != nil {
+	if p.info.Images, err = deploy.FindImages(ctx, p.info.Container, p.project.Progress); err != nil {
 		return nil, err
 	}
-	for _, w := range p.options.Manifests.Workloads {
+	for _, w := range p.project.Manifests.Workloads {
 		if w.Object != server.Object {
-			p.Container.Omitted = append(p.Container.Omitted, fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
+			p.info.Container.Omitted = append(p.info.Container.Omitted, fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
 		}
 	}
-	if !p.Images.Engine.LimitsMemory || !p.Images.Engine.LimitsProcesses {
-		p.Container.Omitted = append(p.Container.Omitted, "this engine cannot limit the memory or the processes")
+	if !p.info.Images.Engine.LimitsMemory || !p.info.Images.Engine.LimitsProcesses {
+		p.info.Container.Omitted = append(p.info.Container.Omitted, "this engine cannot limit the memory or the processes")
 	}
-	command.Images = p.Images
+	command.Images = p.info.Images
 	endpoint, err := deploy.Start(ctx, command)
 	if failed, hasRun := errors.AsType[*deploy.InitError](err); hasRun {
 		// It is not a StartError, because the rules about the start are for the server.
@@ -85,15 +85,15 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 // readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
 func (p *Program) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
 	own := p.createPod(ctx, workload)
-	index, ports := p.options.Manifests.ServerContainer(workload)
+	index, ports := p.project.Manifests.ServerContainer(workload)
 	container := &workload.Template.Spec.Containers[index]
 	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
 	isRequested := func(secret pod.MountedSecret) bool {
 		fills := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
-		return slices.ContainsFunc(p.options.Manifests.Certificates, fills)
+		return slices.ContainsFunc(p.project.Manifests.Certificates, fills)
 	}
 	read, secrets := pod.Read, pod.Secrets(own, container)
-	if p.options.Config.Run.Image {
+	if p.project.Config.Run.Image {
 		read = pod.ReadForImage
 		for _, first := range pod.Preparers(own, container) {
 			secrets = append(secrets, pod.Secrets(own, first)...)
@@ -103,7 +103,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 		data, exists := source.Data(ctx, pod.Secret, secret.Name)
 		isLeftToProcess := exists && p.MayChange(ctx, p.newSecret(secret.Name), "")
 		if secret.IsOptional { // its presence can change how the program works
-			isLeftToProcess = p.options.Manifests.MayWriteSecrets()
+			isLeftToProcess = p.project.Manifests.MayWriteSecrets()
 		}
 		if (len(data) == 0 && !isLeftToProcess) || (len(data[corev1.TLSCertKey]) == 0 && isRequested(secret)) {
 			p.ownSecrets = append(p.ownSecrets, secret)
@@ -112,10 +112,10 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	if err := p.writeOwnSecrets(ctx); err != nil {
 		return err
 	}
-	p.Container = *read(ctx, own, container, ports, source)
+	p.info.Container = *read(ctx, own, container, ports, source)
 	for _, secret := range p.ownSecrets {
 		if !isRequested(secret) {
-			p.Container.Omitted = append(p.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
+			p.info.Container.Omitted = append(p.info.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
 				secret.Name+"; the manifests do not fill it, so in a cluster another program must fill it")
 		}
 	}
@@ -127,15 +127,15 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
 	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
 	own.Name, own.Namespace = workload.Name, workload.Namespace
-	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.options.Manifests.WebhookAccount().Name
-	owner, err := p.api.Read(ctx, p.api.inNamespace(workload.Object.Object, workload.Namespace))
+	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.project.Manifests.WebhookAccount().Name
+	owner, err := p.api.Read(ctx, p.api.InNamespace(workload.Object.Object, workload.Namespace))
 	if err == nil && workload.Kind == "Deployment" {
 		spec := Object{"selector": edit.Get(owner, "spec", "selector"), "template": edit.Get(owner, "spec", "template")}
 		metadata := Object{
 			"name": own.Name + "-5d8f7c9b6", "namespace": own.Namespace, "ownerReferences": referencesTo(owner),
 		}
 		replicaSet := Object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": metadata, "spec": spec}
-		created := p.api.create(ctx, replicaSet)
+		created := p.api.Create(ctx, replicaSet)
 		owner, err = created.Fields(), created.Err()
 	}
 	if err != nil || workload.Kind == "Pod" {
@@ -148,7 +148,7 @@ func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *
 		Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
 	}
 	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(own) // no error for an API type
-	own.UID = (&unstructured.Unstructured{Object: p.api.create(ctx, object).Fields()}).GetUID()
+	own.UID = (&unstructured.Unstructured{Object: p.api.Create(ctx, object).Fields()}).GetUID()
 	return own
 }
 
@@ -160,7 +160,7 @@ func referencesTo(owner Object) []metav1.OwnerReference {
 
 // writeOwnSecrets writes a new certificate into the Secrets that cert-manager or a Job would fill.
 func (p *Program) writeOwnSecrets(ctx context.Context) error {
-	files, err := deploy.CertificateFiles(p.authority, p.options.Manifests.ServerNames())
+	files, err := deploy.CertificateFiles(p.authority, p.project.Manifests.ServerNames())
 	for _, own := range p.ownSecrets {
 		data := maps.Clone(files)
 		for _, key := range own.Keys {
@@ -168,8 +168,8 @@ func (p *Program) writeOwnSecrets(ctx context.Context) error {
 		}
 		secret := p.newSecret(own.Name)
 		secret["data"] = data
-		err = errors.Join(err, p.api.install(ctx, secret))
-		err = errors.Join(err, p.api.prepare(ctx, http.MethodPatch, p.api.PathOf(secret),
+		err = errors.Join(err, p.api.Install(ctx, secret))
+		err = errors.Join(err, p.api.Do(ctx, http.MethodPatch, p.api.PathOf(secret),
 			secret).Err())
 	}
 	return err
@@ -177,7 +177,7 @@ func (p *Program) writeOwnSecrets(ctx context.Context) error {
 
 // newSecret returns an empty Secret in the namespace of the program.
 func (p *Program) newSecret(name string) Object {
-	metadata := Object{"name": name, "namespace": p.options.Manifests.WebhookAccount().Namespace}
+	metadata := Object{"name": name, "namespace": p.project.Manifests.WebhookAccount().Namespace}
 	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 }
 
@@ -195,5 +195,5 @@ func certificateFile(key string) string {
 
 // RotateCertificate replaces the files of the certificate that Gatehouse has made.
 func (p *Program) RotateCertificate(ctx context.Context) error {
-	return errors.Join(p.Endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
+	return errors.Join(p.endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
 }

@@ -54,7 +54,7 @@ func indent(text string) string {
 func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 	const maxRefused, maxLast = 8, 5
 	e := &StartError{StartError: failed}
-	for _, request := range p.Proxy.Requests() {
+	for _, request := range p.proxy.Requests() {
 		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
 		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Refused, text) {
 			e.Refused = append(e.Refused, text)
@@ -85,16 +85,16 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 }
 
 func (p *Program) differencesFromPod() []string {
-	differences := slices.Clone(p.Container.Omitted)
-	if p.Images != nil {
+	differences := slices.Clone(p.info.Container.Omitted)
+	if p.info.Images != nil {
 		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
 	}
-	hasVolume := slices.ContainsFunc(p.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
-	if hasVolume && !p.options.Config.Run.ContainerPaths { // not every program names a missing file
+	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
+	if hasVolume && !p.project.Config.Run.ContainerPaths { // not every program names a missing file
 		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
 	}
-	if p.Container.Preparer != "" {
-		differences = append(differences, "if the init container "+p.Container.Preparer+" would make the "+
+	if p.info.Container.Preparer != "" {
+		differences = append(differences, "if the init container "+p.info.Container.Preparer+" would make the "+
 			"certificate, use ${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env")
 	}
 	return differences
@@ -102,14 +102,14 @@ func (p *Program) differencesFromPod() []string {
 
 // causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".
 func (p *Program) causeInSetup(output string) string {
-	if p.options.Config.Run.ContainerPaths || p.Images != nil {
+	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
 		return ""
 	}
 	const lastLines = 5 // earlier ones may be about what the program can do without
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
 	signs := []string{pod.AccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
-	for _, m := range p.Container.Mounts {
+	for _, m := range p.info.Container.Mounts {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
 	}
 	if slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(end, sign) }) {

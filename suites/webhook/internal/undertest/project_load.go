@@ -18,22 +18,22 @@ import (
 )
 
 // Load reads the manifests, the samples and the tables that Config names.
-func (o *Options) Load(stdin io.Reader) error {
-	objects, err := o.Sandbox.Read(stdin, o.Config.ResolveEach(o.Config.Manifests)...)
+func (p *Project) Load(stdin io.Reader) error {
+	objects, err := p.Sandbox.Read(stdin, p.Config.ResolveEach(p.Config.Manifests)...)
 	if err != nil {
-		return cmp.Or(o.misplacedTable(), err)
+		return cmp.Or(p.misplacedTable(), err)
 	}
 	var written []manifest.Object
-	for _, path := range o.Config.ResolveEach(o.Config.Samples) {
-		found, err := o.readSamples(path)
+	for _, path := range p.Config.ResolveEach(p.Config.Samples) {
+		found, err := p.readSamples(path)
 		if err != nil {
 			return err
 		}
 		written = append(written, found...)
 	}
-	if len(o.Config.Tests) > 0 {
-		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: o.Sandbox}
-		o.Tables, err = tables.Load(options, o.Config.ResolveEach(o.Config.Tests)...)
+	if len(p.Config.Tests) > 0 {
+		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: p.Sandbox}
+		p.Tables, err = tables.Load(options, p.Config.ResolveEach(p.Config.Tests)...)
 		if err != nil {
 			return err
 		}
@@ -41,7 +41,7 @@ func (o *Options) Load(stdin io.Reader) error {
 	moveToSources(objects)
 	moveToSources(written)
 	others := slices.Clone(written)
-	for _, table := range o.Tables.Tables {
+	for _, table := range p.Tables.Tables {
 		for _, m := range table.Manifests {
 			others = append(others, *m)
 		}
@@ -53,26 +53,26 @@ func (o *Options) Load(stdin io.Reader) error {
 	}
 	for _, object := range written {
 		if !object.IsCRD() {
-			o.Written = append(o.Written, &check.Sample{
+			p.Written = append(p.Written, &check.Sample{
 				Object: object.Object, Source: check.Admitted, Position: object.Position,
 			})
 		}
 	}
-	o.omitFromTables(objects)
-	o.Manifests, err = manifests.New(objects)
-	if err != nil || o.Config.Run == nil {
+	p.omitFromTables(objects)
+	p.Manifests, err = manifests.New(objects)
+	if err != nil || p.Config.Run == nil {
 		return err
 	}
-	return o.chooseServer(o.Config.Run)
+	return p.chooseServer(p.Config.Run)
 }
 
 // misplacedTable returns an error if one of the paths for manifests has a table.
-func (o *Options) misplacedTable() error {
-	for _, path := range o.Config.ResolveEach(o.Config.Manifests) {
-		if path == "-" || o.Sandbox.HasKustomization(path) {
+func (p *Project) misplacedTable() error {
+	for _, path := range p.Config.ResolveEach(p.Config.Manifests) {
+		if path == "-" || p.Sandbox.HasKustomization(path) {
 			continue
 		}
-		found, err := tables.Load(tables.Options{OnlyListed: true, Sandbox: o.Sandbox}, path)
+		found, err := tables.Load(tables.Options{OnlyListed: true, Sandbox: p.Sandbox}, path)
 		if err == nil && len(found.Cases) > 0 {
 			return fmt.Errorf("manifests: %s has a table: name tables in --tests, and what a cluster gets in "+
 				"--manifests", path)
@@ -91,18 +91,18 @@ func moveToSources(objects []manifest.Object) {
 }
 
 // chooseServer finds the container that the program stands for.
-func (o *Options) chooseServer(run *config.Run) error {
-	o.Manifests.ServerPort = run.Port
+func (p *Project) chooseServer(run *config.Run) error {
+	p.Manifests.ServerPort = run.Port
 	if !run.Image {
-		o.Manifests.Program = run.Command[0]
+		p.Manifests.Program = run.Command[0]
 	}
 	if run.Workload != "" {
-		if err := o.Manifests.ChooseServer(run.Workload); err != nil {
+		if err := p.Manifests.ChooseServer(run.Workload); err != nil {
 			return fmt.Errorf("workload: %w", err)
 		}
 	}
-	o.Manifests.KeepServer()
-	if run.Image && o.Manifests.ServerWorkload() == nil {
+	p.Manifests.KeepServer()
+	if run.Image && p.Manifests.ServerWorkload() == nil {
 		return errors.New("image: the manifests have no workload that the Service of a webhook selects: add both to " +
 			"--manifests, or name the workload with --workload")
 	}
@@ -110,23 +110,23 @@ func (o *Options) chooseServer(run *config.Run) error {
 }
 
 // readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.
-func (o *Options) readSamples(path string) ([]manifest.Object, error) {
-	found, err := o.Sandbox.Read(nil, path)
+func (p *Project) readSamples(path string) ([]manifest.Object, error) {
+	found, err := p.Sandbox.Read(nil, path)
 	if err == nil && len(found) == 0 {
 		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
 	}
-	if _, missing := o.Sandbox.Stat(path); missing != nil && err != nil {
+	if _, missing := p.Sandbox.Stat(path); missing != nil && err != nil {
 		return nil, err
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
-	if len(found) == 0 && len(invalid) > 0 && o.Sandbox.HasKustomization(path) {
+	if len(found) == 0 && len(invalid) > 0 && p.Sandbox.HasKustomization(path) {
 		invalid[0].Err = fmt.Errorf("%w; Gatehouse reads the samples from the files in its directory "+
 			"instead, without kustomize", invalid[0].Err)
-		o.Unreadable = append(o.Unreadable, invalid...)
+		p.Unreadable = append(p.Unreadable, invalid...)
 		var files []string
-		err = o.Sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
+		err = p.Sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
 		if err == nil {
-			found, err = o.Sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
+			found, err = p.Sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
 		}
 		invalid, err = manifest.Extract[*manifest.InvalidError](err)
 	}
@@ -134,7 +134,7 @@ func (o *Options) readSamples(path string) ([]manifest.Object, error) {
 	for _, file := range unreadable {
 		invalid = append(invalid, &manifest.InvalidError{Position: manifest.Position{File: file.Path}, Err: file.Err})
 	}
-	o.Unreadable = append(o.Unreadable, invalid...)
+	p.Unreadable = append(p.Unreadable, invalid...)
 	return found, err
 }
 
@@ -143,23 +143,26 @@ func hasID(objects []manifest.Object, id manifest.ID) bool {
 }
 
 // omitFromTables removes the manifests of tables that are installed anyway, and all policies and webhooks.
-func (o *Options) omitFromTables(installed []manifest.Object) {
+func (p *Project) omitFromTables(installed []manifest.Object) {
 	isOmitted := func(m *manifest.Object) bool { return m.IsAdmissionConfiguration() || hasID(installed, m.ID()) }
-	for _, table := range o.Tables.Tables {
+	for _, table := range p.Tables.Tables {
 		table.Manifests = slices.DeleteFunc(slices.Clone(table.Manifests), isOmitted)
 	}
-	for _, c := range o.Tables.Cases {
+	for _, c := range p.Tables.Cases {
 		c.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), isOmitted)
 	}
 }
 
 // objects returns all objects that the author has written.
-func (o *Options) objects() (objects []Object) {
-	for _, object := range o.Manifests.Installed {
+func (p *Project) objects() (objects []Object) {
+	for _, object := range p.Manifests.Installed {
 		objects = append(objects, object.Object)
 	}
-	for _, c := range o.Tables.Cases {
+	for _, c := range p.Tables.Cases {
 		objects = append(objects, runner.ObjectsOf(c)...)
 	}
-	return append(objects, objectsOf(o.Written)...)
+	for _, sample := range p.Written {
+		objects = append(objects, sample.Object)
+	}
+	return objects
 }

@@ -2,19 +2,22 @@ package undertest
 
 import (
 	"net/http"
+	"sync"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
-// Options describe a webhook.
-type Options struct {
+// Project is a webhook as the user describes it. Set its fields, or set Config and call Load, before
+// any other use.
+type Project struct {
 	Config *config.File
 	// Sandbox reads the files that Config names. It may be nil.
 	Sandbox   *source.Sandbox
@@ -30,7 +33,24 @@ type Options struct {
 	// Progress gets the lines that the engine prints while it pulls an image.
 	Progress func(line string)
 	Waits    Waits
+
+	redactor     secrets.Redactor
+	readsSecrets sync.Once
 }
+
+// NewProject returns a project with the default waits, and without tables.
+func NewProject() *Project {
+	return &Project{Tables: &tables.Loaded{}, Progress: func(string) {}, Waits: DefaultWaits()}
+}
+
+// Redactor returns the redactor for the Secrets that the author has written.
+func (p *Project) Redactor() secrets.Redactor {
+	p.readsSecrets.Do(func() { p.redactor = secrets.NewRedactor(p.objects()...) })
+	return p.redactor
+}
+
+// StartsProcess reports whether Gatehouse starts the program as a process.
+func (p *Project) StartsProcess() bool { return p.Config.Run != nil }
 
 // Object is a Kubernetes object as decoded JSON.
 type Object = check.Object

@@ -15,16 +15,16 @@ import (
 // privilegedGroup gives the configured user its permissions, if a binding for its name would also apply to others.
 const privilegedGroup = "gatehouse:all-permissions"
 
-// defaultUser returns the user of the requests that name none, and the subject that must get all permissions.
-func (o *Options) defaultUser() (*check.User, rbacv1.Subject) {
-	written := cmp.Or(o.Config.User, &config.User{Name: format.DefaultUser})
+// DefaultUser returns the user of the requests that name none, and the subject that must get all permissions.
+func (p *Project) DefaultUser() (*check.User, rbacv1.Subject) {
+	written := cmp.Or(p.Config.User, &config.User{Name: format.DefaultUser})
 	user := &check.User{Username: written.Name, UID: written.UID, Groups: written.Groups, Extra: written.Extra}
 	namespace, _, err := serviceaccount.SplitUsername(user.Username)
 	isAccount := err == nil // it can be that of the webhook, or of a controller in a check
 	if isAccount && len(user.Groups) == 0 {
 		user.Groups = serviceaccount.MakeGroupNames(namespace)
 	}
-	if isAccount || o.isLimited(user.Username) {
+	if isAccount || p.isLimited(user.Username) {
 		user.Groups = append(slices.Clone(user.Groups), privilegedGroup)
 		return user, rbacv1.Subject{Kind: rbacv1.GroupKind, Name: privilegedGroup}
 	}
@@ -32,8 +32,8 @@ func (o *Options) defaultUser() (*check.User, rbacv1.Subject) {
 }
 
 // isLimited reports whether a check or a case has a user with this name and only some permissions.
-func (o *Options) isLimited(name string) bool {
-	for _, c := range o.Tables.Cases {
+func (p *Project) isLimited(name string) bool {
+	for _, c := range p.Tables.Cases {
 		for _, step := range c.KnownSteps() {
 			if step.User != nil && step.User.Name == name && step.User.Allow != nil {
 				return true
@@ -43,9 +43,9 @@ func (o *Options) isLimited(name string) bool {
 	return name == check.PlainUser
 }
 
-// account returns the ServiceAccount of the program.
-func (o *Options) account() Object {
-	account := o.Manifests.WebhookAccount()
+// Account returns the ServiceAccount of the program.
+func (p *Project) Account() Object {
+	account := p.Manifests.WebhookAccount()
 	metadata := Object{"name": account.Name, "namespace": account.Namespace}
 	return Object{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}
 }

@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"path"
@@ -16,8 +17,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 )
 
-// counts has the calls of the webhooks under test.
-type counts struct {
+// Counts has the calls of the webhooks under test.
+type Counts struct {
 	calls, answers map[*manifests.Webhook]int
 	decisions      map[*manifests.Webhook]reports.Decisions
 	// reactions has the denials and the changes.
@@ -34,8 +35,9 @@ type counts struct {
 	withoutToken sets.Set[string]
 }
 
-func newCounts() *counts {
-	return &counts{
+// NewCounts returns counts of zero.
+func NewCounts() *Counts {
+	return &Counts{
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
@@ -43,7 +45,7 @@ func newCounts() *counts {
 	}
 }
 
-func (n *counts) countCalls(r *check.Result) {
+func (n *Counts) countCalls(r *check.Result) {
 	n.withoutToken.Insert(addedWithoutToken(r)...)
 	for _, c := range r.Calls {
 		n.calls[c.Webhook]++
@@ -61,7 +63,7 @@ func (n *counts) countCalls(r *check.Result) {
 }
 
 // addDecision counts a valid answer.
-func (n *counts) addDecision(c *check.Call, r *check.Result) {
+func (n *Counts) addDecision(c *check.Call, r *check.Result) {
 	d := n.decisions[c.Webhook]
 	switch {
 	case c.Webhook.IsConversion && r.Code < http.StatusInternalServerError:
@@ -79,8 +81,8 @@ func (n *counts) addDecision(c *check.Call, r *check.Result) {
 	n.decisions[c.Webhook] = d
 }
 
-// hasAnswered reports whether a webhook has given a valid answer.
-func (n *counts) hasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
+// HasAnswered reports whether a webhook has given a valid answer.
+func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
 
 // addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
 func addedWithoutToken(r *check.Result) []string {
@@ -96,3 +98,55 @@ func addedWithoutToken(r *check.Result) []string {
 	// A denied pod is only in the last call.
 	return append(workloads.AddedWithoutToken(sent, lastSeen), workloads.AddedWithoutToken(sent, r.Object)...)
 }
+
+// AddStep counts a step that was made.
+func (n *Counts) AddStep() { n.requests++ }
+
+// AddForCase counts a request of a case, and its calls.
+func (n *Counts) AddForCase(r *check.Result) {
+	n.requests++
+	n.countCalls(r)
+}
+
+// AddForInput counts the calls of a step that a check has evaluated for an input.
+func (n *Counts) AddForInput(r *check.Result, in check.Input) {
+	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
+		n.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
+	}
+	n.ofChecks += len(r.Calls)
+	n.countCalls(r)
+}
+
+// Requests returns the number of steps and of the requests of cases.
+func (n *Counts) Requests() int { return n.requests }
+
+// RequestsFor returns the number of requests for an unedited sample that have reached a webhook.
+func (n *Counts) RequestsFor(s *check.Sample) int { return n.samples[s] }
+
+// HasCallsForInputs reports whether a step of a check has reached a webhook.
+func (n *Counts) HasCallsForInputs() bool { return n.ofChecks > 0 }
+
+// Calls returns the number of calls of a webhook.
+func (n *Counts) Calls(h *manifests.Webhook) int { return n.calls[h] }
+
+// CallsFor returns the number of calls of a webhook for a resource in its webhook rules. The group
+// and the name may be patterns.
+func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum int) {
+	for called, count := range n.resources[h] {
+		isInGroup := named.Group == "*" || named.Group == called.Group
+		if isInGroup && manifests.MatchesPattern(named.Resource, called.Resource) {
+			sum += count
+		}
+	}
+	return sum
+}
+
+// Decisions counts the valid responses of a webhook.
+func (n *Counts) Decisions(h *manifests.Webhook) reports.Decisions { return n.decisions[h] }
+
+// Reactions returns the denials and the changes. The caller must not change them.
+func (n *Counts) Reactions() footprint.Answers { return n.reactions }
+
+// ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and
+// that got no mount for the token.
+func (n *Counts) ContainersWithoutToken() []string { return sets.List(n.withoutToken) }

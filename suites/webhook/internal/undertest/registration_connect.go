@@ -1,39 +1,36 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 )
 
-// connect makes the clients of the webhooks. A process that makes its own certificate gets some
+// Connect makes the clients of the webhooks. A process that makes its own certificate gets some
 // seconds to write the issuer into its configurations.
-func (r *Registration) connect(ctx context.Context) (err error) {
+func (m *Manager) Connect(ctx context.Context) (err error) {
 	var clients map[*manifests.Webhook]*deploy.Client
-	limit := r.options.Waits.Issuer
-	if r.program.Endpoint.HasExitedOnce { // it may have to wait for the lease of the first process
-		limit = max(limit, r.options.Config.Run.ReadyTimeout())
+	limit := m.project.Waits.Issuer
+	if m.program.Endpoint().HasExitedOnce { // it may have to wait for the lease of the first process
+		limit = max(limit, m.project.Config.Run.ReadyTimeout())
 	}
-	r.options.Waits.Until(ctx, limit, func() (isTrusted bool) {
+	m.project.Waits.Until(ctx, limit, func() (isTrusted bool) {
 		var caBundles map[*manifests.Webhook][]byte
-		if caBundles, err = r.stored.caBundles(ctx); err != nil {
+		if caBundles, err = m.stored.caBundles(ctx); err != nil {
 			return true
 		}
-		clients, isTrusted = r.newClients(ctx, caBundles)
-		return isTrusted || r.options.Config.URL != ""
+		clients, isTrusted = m.newClients(ctx, caBundles)
+		return isTrusted || m.project.Config.URL != ""
 	})
 	if err != nil {
 		return err
 	}
-	r.forwarder.connect(clients)
-	r.forwarder.endpoint.Store(r.program.Endpoint)
-	if r.program.Endpoint.RequiresClientCertificate(ctx) {
+	m.forwarder.Connect(m.program.Endpoint(), clients)
+	if m.program.Endpoint().RequiresClientCertificate(ctx) {
 		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
 			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
 	}
@@ -41,22 +38,22 @@ func (r *Registration) connect(ctx context.Context) (err error) {
 }
 
 // newClients returns a client for each webhook, and whether all of them know the issuer of the server.
-func (r *Registration) newClients(
+func (m *Manager) newClients(
 	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
 ) (map[*manifests.Webhook]*deploy.Client, bool) {
 	clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
 	type server struct{ address, name, caBundle string }
 	shared := map[server]*deploy.Client{} // so that webhooks share connections
-	for _, h := range r.options.Manifests.AllWebhooks() {
-		if !r.options.serves(h) {
+	for _, h := range m.project.Manifests.AllWebhooks() {
+		if !m.project.Serves(h) {
 			continue
 		}
-		endpoint := r.program.Endpoint.AtPort(ctx, r.options.Manifests.PortOf(h))
+		endpoint := m.program.Endpoint().AtPort(ctx, m.project.Manifests.PortOf(h))
 		identity := server{endpoint.Address, h.ServerName(), string(caBundles[h])}
 		if shared[identity] == nil {
 			client := endpoint.NewClient(ctx, h.ServerName(), caBundles[h])
 			// A webhook may register any name later.
-			if client.Certificate != nil && r.program.IsOwn(client.Certificate) {
+			if client.Certificate != nil && m.program.IsOwn(client.Certificate) {
 				client = endpoint.NewClient(ctx, "localhost", nil)
 			}
 			shared[identity] = client
@@ -70,34 +67,29 @@ func (r *Registration) newClients(
 	return clients, isTrusted
 }
 
-// Client returns the client with which the forwarder calls one of [Options.Served].
-func (r *Registration) Client(h *manifests.Webhook) *deploy.Client {
-	return r.forwarder.routeTo(h).client
-}
-
 // Restart stops the webhook's process and starts it again. The API server does not call the webhook
 // in the meantime.
-func (r *Registration) Restart(ctx context.Context) error {
-	defer r.forwarder.pause()()
-	return r.RestartAsInCluster(ctx)
+func (m *Manager) Restart(ctx context.Context) error {
+	defer m.forwarder.Pause()()
+	return m.RestartAsInCluster(ctx)
 }
 
 // RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
 // starting process.
-func (r *Registration) RestartAsInCluster(ctx context.Context) error {
-	defer r.Disturb()()
-	r.forwarder.disconnect()
-	if err := r.program.restart(ctx); err != nil {
+func (m *Manager) RestartAsInCluster(ctx context.Context) error {
+	defer m.forwarder.Disturb()()
+	m.forwarder.Disconnect()
+	if err := m.program.Restart(ctx); err != nil {
 		return err
 	}
-	r.api.err = cmp.Or(r.api.err, r.connect(ctx))
+	m.api.Fail(m.Connect(ctx))
 	return nil
 }
 
 // Recover starts the webhook's process again if it has ended, as Kubernetes does. It returns a sentence about
 // that end, or "" if the process still runs.
-func (r *Registration) Recover(ctx context.Context) (ending string) {
-	exit := r.program.Endpoint.Exit(ctx)
+func (m *Manager) Recover(ctx context.Context) (ending string) {
+	exit := m.program.Endpoint().Exit(ctx)
 	if exit == nil {
 		return ""
 	}
@@ -105,35 +97,18 @@ func (r *Registration) Recover(ctx context.Context) (ending string) {
 	if errors.Is(exit, container.ErrMemoryLimit) {
 		ending = "the webhook's process is " + exit.Error()
 	}
-	r.api.err = cmp.Or(r.api.err, r.program.lost())
-	if r.api.err == nil && r.program.mayRecover() {
-		_ = r.Restart(ctx) // later checks say that it has failed
+	m.api.Fail(m.program.Lost())
+	if m.api.Err() == nil && m.program.MayRecover() {
+		_ = m.Restart(ctx) // later checks say that it has failed
 	}
 	return ending
 }
 
-// stop ends the watches and the idle connections, for which the program would wait.
-func (r *Registration) stop() error {
-	if r.history != nil {
-		r.history.stop()
+// Stop ends the watches and the idle connections, for which the program would wait.
+func (m *Manager) Stop() error {
+	if m.history != nil {
+		m.history.stop()
 	}
-	r.forwarder.disconnect()
+	m.forwarder.Disconnect()
 	return nil
 }
-
-// Post sends a body directly to a webhook. It is for what no API server would send. It is safe for
-// concurrent use.
-func (r *Registration) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
-	c := r.forwarder.call(ctx, to.Webhook, body)
-	c.Request = to.Request
-	return c
-}
-
-// Disturb says that the program's own requests may fail because of a check, until end is called.
-func (r *Registration) Disturb() (end func()) {
-	r.forwarder.own.disturbances.Add(1)
-	return func() { r.forwarder.own.disturbances.Add(-1) }
-}
-
-// Pause lets the program's own requests skip its admission webhooks, until resume is called.
-func (r *Registration) Pause() (resume func()) { return r.forwarder.pause() }

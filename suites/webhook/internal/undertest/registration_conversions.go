@@ -37,7 +37,7 @@ func (c *heldConversions) hold(h *manifests.Webhook, forwarded clientConfig) {
 	address, _ := url.Parse(*forwarded.URL)             // the forwarder has made it
 	port, _ := strconv.ParseInt(address.Port(), 10, 32) // likewise
 	forwarded.URL, forwarded.Service = nil, &admissionregistrationv1.ServiceReference{
-		Namespace: metav1.NamespaceSystem, Name: forwarderService, Path: &address.Path, Port: new(int32(port)),
+		Namespace: metav1.NamespaceSystem, Name: ServiceName, Path: &address.Path, Port: new(int32(port)),
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,10 +82,10 @@ func meantBy(sent *clientConfig, held, earlier clientConfig) *clientConfig {
 	switch {
 	case service == nil:
 		return sent
-	case service.Name == forwarderService && earlier.Service == nil:
+	case service.Name == ServiceName && earlier.Service == nil:
 		sent.Service, sent.URL = nil, earlier.URL
 		return sent
-	case service.Name == forwarderService:
+	case service.Name == ServiceName:
 		service.Namespace, service.Name = earlier.Service.Namespace, earlier.Service.Name
 	}
 	before := ptr.Deref(earlier.Service, admissionregistrationv1.ServiceReference{})
@@ -111,23 +111,23 @@ func (c *heldConversions) written() (all []*manifests.Webhook) {
 	return all
 }
 
-// holdConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
+// HoldConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
 // Some operators keep writing their own issuer into their CRDs.
-func (r *Registration) holdConversions(ctx context.Context) error {
-	if len(r.options.Manifests.Conversions) == 0 {
+func (m *Manager) HoldConversions(ctx context.Context) error {
+	if len(m.project.Manifests.Conversions) == 0 {
 		return nil
 	}
-	for _, h := range r.options.Manifests.Conversions {
-		if r.options.serves(h) {
-			r.forwarder.conversions.hold(h, r.forwarder.forward(h))
+	for _, h := range m.project.Manifests.Conversions {
+		if m.project.Serves(h) {
+			m.conversions.hold(h, m.forwarder.Forward(h))
 			continue
 		}
-		r.forwarder.conversions.hold(h, r.forwarder.relabeler())
-		r.api.unconverted = append(r.api.unconverted, h.Configuration)
+		m.conversions.hold(h, m.forwarder.Relabeler())
+		m.api.IgnoreConversions(h.Configuration)
 	}
 	holder := entry{
 		Name:                    "conversions.gatehouse.example.com",
-		ClientConfig:            r.forwarder.redirectConversions(),
+		ClientConfig:            m.forwarder.Mutator(m.conversions.patchFor),
 		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
@@ -139,9 +139,9 @@ func (r *Registration) holdConversions(ctx context.Context) error {
 	}
 	service := Object{
 		"apiVersion": "v1", "kind": "Service",
-		"metadata": Object{"name": forwarderService, "namespace": metav1.NamespaceSystem},
+		"metadata": Object{"name": ServiceName, "namespace": metav1.NamespaceSystem},
 		"spec":     Object{"type": corev1.ServiceTypeExternalName, "externalName": "127.0.0.1"},
 	}
-	return errors.Join(r.objects.create(ctx, service),
-		r.objects.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder)), r.api.waitUntilInEffect(ctx))
+	return errors.Join(m.objects.create(ctx, service),
+		m.objects.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder)), m.api.WaitUntilInEffect(ctx))
 }

@@ -18,6 +18,10 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // webhookID identifies a webhook on the API server.
@@ -53,28 +57,28 @@ func configurationResources() []schema.GroupVersionResource {
 	}
 }
 
-// watchRegistrations records the webhooks on the API server until stop is called. A process may remove a
+// Watch records the webhooks on the API server until stop is called. A process may remove a
 // configuration again.
-func (r *Registration) watchRegistrations(ctx context.Context) error {
-	client, err := dynamic.NewForConfig(r.api.target.RESTConfig())
+func (m *Manager) Watch(ctx context.Context) error {
+	client, err := dynamic.NewForConfig(m.api.RESTConfig())
 	if err != nil {
 		return err
 	}
-	r.history = &history{client: client, objects: r.objects, rules: map[webhookID][]rule{}}
+	m.history = &history{client: client, objects: m.objects, rules: map[webhookID][]rule{}}
 	for _, resource := range configurationResources() {
 		watcher, err := client.Resource(resource).Watch(ctx, metav1.ListOptions{})
 		if err != nil {
 			return fmt.Errorf("watch %s: %w", resource.Resource, err)
 		}
-		r.history.reading.Go(func() {
+		m.history.reading.Go(func() {
 			defer utilruntime.HandleCrash()
 			for event := range watcher.ResultChan() {
 				if event.Type != watch.Error {
-					_ = r.history.add(event.Object) // the list at the end has the same error
+					_ = m.history.add(event.Object) // the list at the end has the same error
 				}
 			}
 		})
-		r.history.watchers = append(r.history.watchers, watcher)
+		m.history.watchers = append(m.history.watchers, watcher)
 	}
 	return nil
 }
@@ -102,8 +106,8 @@ func (r *history) add(object runtime.Object) error {
 }
 
 // registeredWebhooks returns the rules of all webhooks that the API server has had until now.
-func (r *Registration) registeredWebhooks(ctx context.Context) (map[webhookID][]rule, error) {
-	h := r.history
+func (m *Manager) registeredWebhooks(ctx context.Context) (map[webhookID][]rule, error) {
+	h := m.history
 	if h == nil {
 		return nil, nil
 	}
@@ -121,4 +125,51 @@ func (r *Registration) registeredWebhooks(ctx context.Context) (map[webhookID][]
 		return !h.objects.isOfProgram(newConfiguration(id.configuration, id.isMutating))
 	})
 	return maps.Clone(h.rules), errors.Join(errs...)
+}
+
+// History has all webhooks that the API server has had in a run, except those of the check.
+type History struct {
+	// Rules has the rules that each webhook in Manifests has had on the API server.
+	Rules map[*manifests.Webhook][]rule
+	// Missed are the admission webhooks that the check has never registered, because they were stored
+	// only for a while, or too late. MissedConversions are only in the stored CRDs.
+	Missed, MissedConversions []*manifests.Webhook
+}
+
+// History returns the webhooks until now. After an error, it returns those that are known.
+func (m *Manager) History(ctx context.Context) (History, error) {
+	registered, err := m.registeredWebhooks(ctx)
+	all := History{Rules: map[*manifests.Webhook][]rule{}, MissedConversions: m.missedConversions(ctx)}
+	for _, h := range m.project.Manifests.AllWebhooks() {
+		all.Rules[h] = registered[idOf(h)]
+		delete(registered, idOf(h))
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(registered), webhookID.compare) {
+		all.Missed = append(all.Missed, &manifests.Webhook{
+			MutatingWebhook: entry{Name: id.name}, Configuration: id.configuration, Mutating: id.isMutating,
+			Position: manifest.Position{File: m.project.Config.Path},
+		})
+	}
+	for _, h := range all.Missed {
+		h.DistinguishFrom(slices.Concat(m.project.Manifests.Webhooks, all.Missed)...)
+	}
+	return all, err
+}
+
+// missedConversions returns the conversion webhooks that only the process has registered.
+func (m *Manager) missedConversions(ctx context.Context) (missed []*manifests.Webhook) {
+	if m.program.Endpoint() == nil {
+		return nil
+	}
+	const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+	crds, _ := m.api.List(ctx, path) // the lists of the configurations have the same error
+	for _, crd := range crds {
+		versions, _ := edit.Get(crd, "spec", "versions").([]any)
+		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == edit.NameOf(crd) }
+		isConverted := len(versions) > 1 && edit.Get(crd, "spec", "conversion", "strategy") == "Webhook"
+		if isConverted && !slices.ContainsFunc(m.project.Manifests.Conversions, isKnown) {
+			missed = append(missed, &manifests.Webhook{IsConversion: true, Configuration: edit.NameOf(crd)})
+		}
+	}
+	return missed
 }

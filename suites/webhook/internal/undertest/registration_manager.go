@@ -1,42 +1,41 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// Registration lets the API server call a program through the forwarder. It manages two sets of webhook
+// Manager lets the API server call a program through the forwarder. It manages two sets of webhook
 // configurations. Those of the manifests exist for the webhook's process, which may change them, and get no
 // request. Those of the check are copies of what is stored there, and lead to the forwarder.
-type Registration struct {
-	// Unregistered says why the API server has rejected some webhooks, or is nil. A check reports that too.
-	Unregistered error
-
-	options   *Options
-	api       *api
-	program   *Program
-	forwarder *forwarder
-	history   *history
-	stored    *storedWebhooks
-	objects   *checkObjects
+type Manager struct {
+	project     *Project
+	api         *Client
+	program     *Program
+	forwarder   *Server
+	history     *history
+	stored      *storedWebhooks
+	objects     *checkObjects
+	conversions *heldConversions
 
 	registered []Object // the configurations of the check
 	// lasting are the webhooks that the program stores without the objects of a case or a step.
-	lasting snapshot
-	// isUnstable means that the program has changed its webhooks during both passes of the checks.
-	isUnstable bool
+	lasting Generation
+	// unregistered says why the API server has rejected some webhooks, or is nil.
+	unregistered error
 }
 
 type (
@@ -50,20 +49,34 @@ const (
 	probePrefix = "0-gatehouse-settle-"
 )
 
-func newRegistration(p *Program, f *forwarder, isIsolated bool) *Registration {
-	objects := &checkObjects{api: p.api, byPath: map[string]Object{}}
-	return &Registration{
-		options: p.options, api: p.api, program: p, forwarder: f, objects: objects,
+// NewManager returns a manager that has installed nothing yet. Call HoldConversions, Install, Watch
+// and Activate in this order, and Stop in any case.
+func NewManager(p *Project, api *Client, program *Program, forwarder *Server) *Manager {
+	objects := &checkObjects{api: api, byPath: map[string]Object{}}
+	conversions := &heldConversions{byCRD: map[string]*heldConversion{}}
+	return &Manager{
+		project: p, api: api, program: program, forwarder: forwarder, objects: objects, conversions: conversions,
 		stored: &storedWebhooks{
-			options: p.options, api: p.api, forwarder: f, objects: objects, isIsolated: isIsolated,
-			last: map[webhookID]entry{},
+			project: p, api: api, conversions: conversions, objects: objects, last: map[webhookID]entry{},
 		},
 	}
 }
 
+// Install creates the configurations of the manifests, turned off.
+func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
+
+// Unregistered returns why the API server has rejected some webhooks, or nil. A check reports that too.
+func (m *Manager) Unregistered() error { return m.unregistered }
+
+// AddOfCase says that a case has created an object, so that it is no configuration of the program.
+func (m *Manager) AddOfCase(object Object) { m.objects.addOfCase(object) }
+
+// Verify returns an error if anything has changed an object of the check, even if it has taken that back.
+func (m *Manager) Verify(ctx context.Context) error { return m.objects.verify(ctx) }
+
 // Protection returns the objects of the check, which the program must not change.
-func (r *Registration) Protection() Protection {
-	return Protection{Has: r.objects.has, OnWrite: r.objects.inspect}
+func (m *Manager) Protection() Protection {
+	return Protection{Has: m.objects.has, OnWrite: m.objects.inspect}
 }
 
 // forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API servers
@@ -89,95 +102,124 @@ func accepted(h *manifests.Webhook) entry {
 	return e
 }
 
-// activate registers the webhooks of the running program.
-func (r *Registration) activate(ctx context.Context) error {
-	r.program.WaitUntilIdle(ctx)
-	if _, err := r.stored.waitUntilComplete(ctx); err != nil {
+// Activate registers the webhooks of the running program.
+func (m *Manager) Activate(ctx context.Context) error {
+	m.program.WaitUntilIdle(ctx)
+	if _, err := m.stored.waitUntilComplete(ctx); err != nil {
 		return err
 	}
-	r.lasting = snapshotOf(r.options.Manifests)
-	return inOrder(ctx, r.adoptServices, r.connect, r.register, r.objects.verify)
+	m.lasting = m.Generation()
+	if err := m.connectAndRegister(ctx); err != nil {
+		return err
+	}
+	return m.Verify(ctx)
+}
+
+func (m *Manager) connectAndRegister(ctx context.Context) error {
+	m.adoptServices(ctx)
+	if err := m.Connect(ctx); err != nil {
+		return err
+	}
+	return m.register(ctx)
+}
+
+// Generation returns that of the webhooks as they were last read.
+func (m *Manager) Generation() Generation { return generationOf(m.project.Manifests) }
+
+// Refresh registers the stored webhooks again if the program has changed them. It does not wait.
+func (m *Manager) Refresh(ctx context.Context) error {
+	_, err := m.follow(ctx, m.stored.adopt)
+	return err
+}
+
+// AwaitComplete is like Refresh, but waits until the program has stopped writing. It reports whether
+// the program has added or changed a webhook.
+func (m *Manager) AwaitComplete(ctx context.Context) (isRewritten bool, _ error) {
+	found, err := m.follow(ctx, m.stored.waitUntilComplete)
+	return found == rewrite, err
 }
 
 // follow looks for a change of the stored webhooks. After one, it registers them again.
-func (r *Registration) follow(ctx context.Context, look func(context.Context) (drift, error)) (drift, error) {
-	if r.program.lacksServer().Reason != "" {
+func (m *Manager) follow(ctx context.Context, look func(context.Context) (drift, error)) (drift, error) {
+	if m.program.LacksServer().Reason != "" {
 		return noDrift, nil
 	}
 	found, err := look(ctx)
 	if found == noDrift || err != nil {
 		return noDrift, err
 	}
-	err = inOrder(ctx, r.objects.verify, r.adoptServices, r.connect, r.register)
-	return found, errors.Join(err, r.api.rediscover(ctx, r.options.Manifests.CRDs))
+	err = m.Verify(ctx)
+	if err == nil {
+		err = m.connectAndRegister(ctx)
+	}
+	return found, errors.Join(err, m.api.Rediscover(ctx, m.project.Manifests.CRDs))
 }
 
-// awaitLasting returns the webhooks that the program stores without the objects of a case or a step,
+// AwaitLasting returns the webhooks that the program stores without the objects of a case or a step,
 // which must be gone. If these objects can have caused a change, it waits for that to go too.
-func (r *Registration) awaitLasting(ctx context.Context) snapshot {
-	_, err := r.follow(ctx, func(ctx context.Context) (found drift, err error) {
-		r.options.Waits.Until(ctx, r.options.Waits.Rules, func() bool {
+func (m *Manager) AwaitLasting(ctx context.Context) Generation {
+	_, err := m.follow(ctx, func(ctx context.Context) (found drift, err error) {
+		m.project.Waits.Until(ctx, m.project.Waits.Rules, func() bool {
 			var latest drift
-			latest, err = r.stored.adopt(ctx)
+			latest, err = m.stored.adopt(ctx)
 			found = max(found, latest)
-			return err != nil || snapshotOf(r.options.Manifests) == r.lasting || !r.program.readsObjects()
+			return err != nil || m.Generation() == m.lasting || !m.program.ReadsObjects()
 		})
 		return found, err
 	})
-	r.api.err = cmp.Or(r.api.err, err)
-	r.lasting = snapshotOf(r.options.Manifests)
-	return r.lasting
+	m.api.Fail(err)
+	m.lasting = m.Generation()
+	return m.lasting
 }
 
 // adoptServices adds the Services of webhooks that the process has created itself.
-func (r *Registration) adoptServices(ctx context.Context) error {
-	for _, h := range r.options.Manifests.Webhooks {
+func (m *Manager) adoptServices(ctx context.Context) {
+	for _, h := range m.project.Manifests.Webhooks {
 		ref := h.ClientConfig.Service
-		if ref == nil || r.options.Manifests.Service(ref) != nil {
+		if ref == nil || m.project.Manifests.Service(ref) != nil {
 			continue
 		}
 		path := "/api/v1/namespaces/" + url.PathEscape(ref.Namespace) + "/services/" + url.PathEscape(ref.Name)
-		answer, service := r.api.prepare(ctx, http.MethodGet, path, nil), &corev1.Service{}
+		answer, service := m.api.Do(ctx, http.MethodGet, path, nil), &corev1.Service{}
 		if answer.Succeeded() && json.Unmarshal(answer.Body, service) == nil {
-			r.options.Manifests.Services = append(r.options.Manifests.Services, service)
+			m.project.Manifests.Services = append(m.project.Manifests.Services, service)
 		}
 	}
-	return nil
 }
 
 // register creates the configurations of the check. The webhooks get failurePolicy Fail and the
 // longest timeout, so that no fault is hidden.
-func (r *Registration) register(ctx context.Context) error {
+func (m *Manager) register(ctx context.Context) error {
 	create := func(name string, isMutating bool, webhook entry) error {
 		webhook.FailurePolicy, webhook.TimeoutSeconds = new(admissionregistrationv1.Fail), new(int32(30))
 		webhook.MatchConditions = append(webhook.MatchConditions, condition{
 			Name: "gatehouse-not-setup",
 			Expression: fmt.Sprintf("request.userInfo.username != %q && "+
-				"!(has(request.name) && request.name.startsWith(%q))", setupUser().Username, probePrefix),
+				"!(has(request.name) && request.name.startsWith(%q))", SetupUser().Username, probePrefix),
 		})
 		configuration := newConfiguration(ownPrefix+name, isMutating, webhook)
-		err := r.objects.create(ctx, configuration)
+		err := m.objects.create(ctx, configuration)
 		if err == nil {
-			r.registered = append(r.registered, configuration)
+			m.registered = append(m.registered, configuration)
 		}
 		return err
 	}
-	for _, earlier := range r.registered {
-		r.objects.delete(ctx, earlier)
+	for _, earlier := range m.registered {
+		m.objects.delete(ctx, earlier)
 	}
-	r.registered, r.Unregistered = nil, nil
-	for i, h := range r.options.Manifests.Webhooks { // API servers sort configurations by name
-		if !r.options.serves(h) || h.Origin == manifests.Deleted { // ListWebhooks says so
+	m.registered, m.unregistered = nil, nil
+	for i, h := range m.project.Manifests.Webhooks { // API servers sort configurations by name
+		if !m.project.Serves(h) || h.Origin == manifests.Deleted { // which is a gap
 			continue
 		}
 		webhook := accepted(h)
-		webhook.ClientConfig = r.forwarder.forward(h)
+		webhook.ClientConfig = m.forwarder.Forward(h)
 		if err := create(forwardedName(i), h.Mutating, webhook); err != nil {
-			r.Unregistered = errors.Join(r.Unregistered, fmt.Errorf("%s: the webhook %s: %w", h.Position, h, err))
+			m.unregistered = errors.Join(m.unregistered, fmt.Errorf("%s: the webhook %s: %w", h.Position, h, err))
 		}
 	}
 	peer := entry{
-		Name: "peer.gatehouse.example.com", ClientConfig: r.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},
+		Name: "peer.gatehouse.example.com", ClientConfig: m.forwarder.FirstPeer(), AdmissionReviewVersions: []string{"v1"},
 		SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
@@ -186,17 +228,17 @@ func (r *Registration) register(ctx context.Context) error {
 		}},
 	}
 	err := create("a", true, peer)
-	peer.ClientConfig = r.forwarder.peer(true)
+	peer.ClientConfig = m.forwarder.LastPeer()
 	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
-	defer r.forwarder.pause()()
-	return errors.Join(err, create("c", true, peer), r.api.waitUntilInEffect(ctx))
+	defer m.forwarder.Pause()()
+	return errors.Join(err, create("c", true, peer), m.api.WaitUntilInEffect(ctx))
 }
 
-// onlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
+// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
 // run, which may load what it serves. Otherwise, it returns the zero value.
-func (r *Registration) onlyNotFound() reports.Gap {
-	f, others := r.forwarder, r.program.Container.Others
-	if !f.hasNotFound.Load() || f.hasOther.Load() || len(others) == 0 {
+func (m *Manager) OnlyNotFound() reports.Gap {
+	others := m.program.Info().Container.Others
+	if !m.forwarder.HasOnlyNotFound() || len(others) == 0 {
 		return reports.Gap{}
 	}
 	return reports.Gap{
@@ -205,4 +247,20 @@ func (r *Registration) onlyNotFound() reports.Gap {
 			strings.Join(others, ", "),
 		Remedy: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
 	}
+}
+
+type rule = admissionregistrationv1.RuleWithOperations
+
+// WhySkipped returns why the API server has not called a webhook for the request with an audit id,
+// or "" if it does not record that.
+func (m *Manager) WhySkipped(h *manifests.Webhook, auditID string) string {
+	name := ownPrefix + forwardedName(slices.Index(m.project.Manifests.Webhooks, h))
+	for _, record := range m.api.Decisions(auditID) {
+		for _, step := range record.Steps {
+			if step.Configuration == name && step.Outcome == decision.Skipped {
+				return m.project.Redactor().Text(step.Reason)
+			}
+		}
+	}
+	return ""
 }

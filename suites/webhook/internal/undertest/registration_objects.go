@@ -23,7 +23,7 @@ import (
 // written them, or a program could choose which requests it gets. They are known by their paths, so no name hides a
 // configuration of the user. checkObjects is safe for concurrent use.
 type checkObjects struct {
-	api *api
+	api *Client
 
 	mu     sync.Mutex
 	byPath map[string]Object // as they were stored; nil while one does not exist
@@ -43,7 +43,7 @@ func (c *checkObjects) locked(do func()) {
 func (c *checkObjects) create(ctx context.Context, object Object) error {
 	path := c.api.PathOf(object)
 	c.locked(func() { c.byPath[path] = nil })
-	created := c.api.create(ctx, object)
+	created := c.api.Create(ctx, object)
 	c.locked(func() {
 		if created.Err() != nil {
 			delete(c.byPath, path)
@@ -90,8 +90,8 @@ func withDefaults(e entry) entry {
 
 // delete deletes an object of the check.
 func (c *checkObjects) delete(ctx context.Context, object Object) {
-	c.api.prepare(ctx, http.MethodDelete, c.api.PathOf(object), nil) // the next creation has the error
-	c.locked(func() { c.byPath[c.api.PathOf(object)] = nil })        // events for it may still come
+	c.api.Do(ctx, http.MethodDelete, c.api.PathOf(object), nil) // the next creation has the error
+	c.locked(func() { c.byPath[c.api.PathOf(object)] = nil })   // events for it may still come
 }
 
 // has reports whether a path is that of an object of the check.
@@ -138,7 +138,7 @@ func (c *checkObjects) verify(ctx context.Context) error {
 	c.locked(func() { stored, changed = maps.Clone(c.byPath), c.changed })
 	maps.DeleteFunc(stored, func(_ string, object Object) bool { return object == nil })
 	for _, path := range slices.Sorted(maps.Keys(stored)) {
-		answer := c.api.prepare(ctx, http.MethodGet, path, nil)
+		answer := c.api.Do(ctx, http.MethodGet, path, nil)
 		if answer.Code == 0 {
 			return answer.Err()
 		}

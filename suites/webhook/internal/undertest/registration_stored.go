@@ -28,12 +28,10 @@ import (
 
 // storedWebhooks follows what a program writes into its configurations and CRDs.
 type storedWebhooks struct {
-	options   *Options
-	api       *api
-	forwarder *forwarder
-	objects   *checkObjects
-	// isIsolated means that the API server skips all webhooks but those of the check.
-	isIsolated bool
+	project     *Project
+	api         *Client
+	conversions *heldConversions
+	objects     *checkObjects
 
 	// last has each webhook as Gatehouse last wrote or read it.
 	last map[webhookID]entry
@@ -52,10 +50,10 @@ const (
 
 func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
 
-// snapshot is equal for equal sets of webhooks, whatever their caBundles are.
-type snapshot [sha256.Size]byte
+// Generation is equal for equal sets of webhooks, whatever their caBundles are.
+type Generation [sha256.Size]byte
 
-func snapshotOf(set *manifests.Installation) snapshot {
+func generationOf(set *manifests.Installation) Generation {
 	var parts []any
 	for _, h := range set.AllWebhooks() {
 		if h.Origin != manifests.Deleted {
@@ -94,22 +92,22 @@ func webhooksIn(configuration Object, file string) ([]*manifests.Webhook, error)
 
 // install creates the configurations of the manifests, turned off.
 func (s *storedWebhooks) install(ctx context.Context) {
-	for _, written := range s.options.Manifests.Configurations {
+	for _, written := range s.project.Manifests.Configurations {
 		isMutating := written.GetKind() == "MutatingWebhookConfiguration"
 		var entries []entry
-		for _, h := range s.options.Manifests.Webhooks {
+		for _, h := range s.project.Manifests.Webhooks {
 			if h.Configuration == written.GetName() && h.Mutating == isMutating {
 				entries = append(entries, turnedOff(accepted(h)))
 			}
 		}
 		configuration := newConfiguration(written.GetName(), isMutating, entries...)
 		configuration["metadata"] = written.Object["metadata"]
-		stored, _ := webhooksIn(s.api.create(ctx, configuration).Fields(), "") // a check reports a rejection
+		stored, _ := webhooksIn(s.api.Create(ctx, configuration).Fields(), "") // a check reports a rejection
 		for _, h := range stored {
 			s.last[idOf(h)] = turnedOn(h.MutatingWebhook)
 		}
 	}
-	for _, h := range s.forwarder.conversions.written() {
+	for _, h := range s.conversions.written() {
 		s.last[idOf(h)] = h.MutatingWebhook
 	}
 }
@@ -118,7 +116,7 @@ func (s *storedWebhooks) install(ctx context.Context) {
 func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ error) {
 	for _, empty := range []Object{newConfiguration("", true), newConfiguration("", false)} {
 		resource := s.api.ResourceOf(empty)
-		objects, err := s.api.list(ctx, resource.CollectionPath(empty))
+		objects, err := s.api.List(ctx, resource.CollectionPath(empty))
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}
@@ -127,27 +125,27 @@ func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ 
 			if !s.objects.isOfProgram(object) {
 				continue
 			}
-			webhooks, err := webhooksIn(object, s.options.Config.Path)
+			webhooks, err := webhooksIn(object, s.project.Config.Path)
 			if err := cmp.Or(err, s.keepTurnedOff(ctx, resource.ObjectPath(object), webhooks)); err != nil {
 				return nil, err
 			}
 			all = append(all, webhooks...)
 		}
 	}
-	return append(all, s.forwarder.conversions.written()...), nil
+	return append(all, s.conversions.written()...), nil
 }
 
 // keepTurnedOff turns the webhooks of the configuration at a path off again if the API server would call them.
 func (s *storedWebhooks) keepTurnedOff(ctx context.Context, path string, webhooks []*manifests.Webhook) error {
 	isOn := func(h *manifests.Webhook) bool { return !slices.Contains(h.MatchConditions, never()) }
-	if s.isIsolated || !slices.ContainsFunc(webhooks, isOn) {
+	if s.api.IsIsolated() || !slices.ContainsFunc(webhooks, isOn) {
 		return nil
 	}
 	var entries []entry
 	for _, h := range webhooks {
 		entries = append(entries, turnedOff(h.MutatingWebhook))
 	}
-	return s.api.prepare(ctx, http.MethodPatch, path, Object{"webhooks": entries}).Err()
+	return s.api.Do(ctx, http.MethodPatch, path, Object{"webhooks": entries}).Err()
 }
 
 // adopt takes over each field that has changed since Gatehouse last wrote or read it. A new caBundle is no change.
@@ -157,7 +155,7 @@ func (s *storedWebhooks) adopt(ctx context.Context) (drift, error) {
 		return noDrift, err
 	}
 	found, unseen := noDrift, map[webhookID]*manifests.Webhook{}
-	for _, h := range s.options.Manifests.AllWebhooks() {
+	for _, h := range s.project.Manifests.AllWebhooks() {
 		unseen[idOf(h)] = h
 	}
 	for _, other := range stored {
@@ -166,7 +164,7 @@ func (s *storedWebhooks) adopt(ctx context.Context) (drift, error) {
 		if !isKnown {
 			h = other
 			h.MutatingWebhook = entry{Name: now.Name}
-			s.options.Manifests.AddWebhook(h)
+			s.project.Manifests.AddWebhook(h)
 		}
 		if !isKnown || h.Origin == manifests.Deleted || (len(h.Rules) == 0 && len(now.Rules) > 0) {
 			h.Origin, found = manifests.FromProgram, rewrite
@@ -183,7 +181,7 @@ func (s *storedWebhooks) adopt(ctx context.Context) (drift, error) {
 		}
 	}
 	if found != noDrift {
-		s.changedAt = s.options.Waits.Clock.Now()
+		s.changedAt = s.project.Waits.Clock.Now()
 	}
 	return found, nil
 }
@@ -215,9 +213,9 @@ func isIncomplete(h *manifests.Webhook) bool {
 // waitUntilComplete adopts until there is a webhook, the program has stopped writing, and it has had its time for
 // the incomplete ones. It does not wait if all are complete and unchanged.
 func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (found drift, err error) {
-	waits, limit := s.options.Waits, s.options.Waits.Quiet
-	if s.options.Config.Run != nil {
-		limit = s.options.Config.Run.ReadyTimeout()
+	waits, limit := s.project.Waits, s.project.Waits.Quiet
+	if s.project.Config.Run != nil {
+		limit = s.project.Config.Run.ReadyTimeout()
 	}
 	if s.changedAt.IsZero() {
 		s.changedAt = waits.Clock.Now()
@@ -228,10 +226,10 @@ func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (found drift, er
 		found = max(found, latest)
 		quiet := waits.Clock.Since(s.changedAt)
 		isWriting := found != noDrift && quiet <= waits.Quiet
-		mayWrite := slices.ContainsFunc(s.options.Served(), isIncomplete) && quiet <= waits.Rules
-		return err != nil || (len(s.options.Manifests.AllWebhooks()) > 0 && !isWriting && !mayWrite)
+		mayWrite := slices.ContainsFunc(s.project.Served(), isIncomplete) && quiet <= waits.Rules
+		return err != nil || (len(s.project.Manifests.AllWebhooks()) > 0 && !isWriting && !mayWrite)
 	})
-	if err := cmp.Or(err, ctx.Err()); err != nil || len(s.options.Manifests.AllWebhooks()) > 0 {
+	if err := cmp.Or(err, ctx.Err()); err != nil || len(s.project.Manifests.AllWebhooks()) > 0 {
 		return found, err
 	}
 	return found, &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has "+
@@ -250,13 +248,13 @@ func (s *storedWebhooks) caBundles(ctx context.Context) (map[*manifests.Webhook]
 	}
 	bundles := map[*manifests.Webhook][]byte{}
 	var all []byte // a process with its own certificate uses it for conversions too
-	for _, h := range s.options.Manifests.AllWebhooks() {
+	for _, h := range s.project.Manifests.AllWebhooks() {
 		bundles[h] = current[idOf(h)]
 		if !strings.Contains(string(bundles[h]), "BEGIN CERTIFICATE") {
 			bundles[h] = h.ClientConfig.CABundle
 		}
 		if namespace, name, isInjected := strings.Cut(h.Annotations[injectFromSecret], "/"); isInjected {
-			data, _ := s.api.dataOf(ctx, pod.Secret, url.PathEscape(namespace), name)
+			data, _ := s.api.DataOf(ctx, pod.Secret, url.PathEscape(namespace), name)
 			bundles[h] = slices.Concat(bundles[h], []byte("\n"), data["ca.crt"])
 		}
 		all = slices.Concat(all, []byte("\n"), bundles[h])

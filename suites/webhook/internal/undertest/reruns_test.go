@@ -14,12 +14,12 @@ import (
 )
 
 func TestOutdatedCases(t *testing.T) {
-	with := func(e entry) snapshot {
-		return snapshotOf(&manifests.Installation{Webhooks: []*manifests.Webhook{{MutatingWebhook: e}}})
+	with := func(e entry) Generation {
+		return generationOf(&manifests.Installation{Webhooks: []*manifests.Webhook{{MutatingWebhook: e}}})
 	}
 	plain, changed := with(entry{}), with(entry{Rules: []rule{{}}})
 	for name, test := range map[string]struct {
-		first, second, now snapshot
+		first, second, now Generation
 		want               int
 	}{
 		"a change after both":      {plain, plain, changed, 2},

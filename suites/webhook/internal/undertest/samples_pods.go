@@ -20,10 +20,10 @@ import (
 // pods returns the pods that controllers create for the workloads in the manifests and in
 // the samples. It returns nil if no webhook is for pods.
 func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*check.Sample) {
-	if !s.options.Matches(s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"}), "", "CREATE") {
+	if !s.project.Matches(s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"}), "", "CREATE") {
 		return nil
 	}
-	for _, own := range s.options.Manifests.Workloads {
+	for _, own := range s.project.Manifests.Workloads {
 		workload := edit.With(own.Object.Object, own.Namespace, "metadata", "namespace")
 		pod := s.podOf(ctx, workload)
 		if own.Kind == "Pod" {
@@ -94,7 +94,7 @@ func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 	if !s.createsPods(workload) {
 		return nil
 	}
-	s.storage.arrange(ctx, check.Step{})
+	s.sender.Clear(ctx)
 	pod := &check.Sample{Object: workload, Name: edit.NameOf(workload) + "-*"}
 	for s.createsPods(pod.Object) {
 		owner, err := s.api.Read(ctx, pod.Object)
@@ -121,7 +121,7 @@ func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 // It returns nil if the API server rejects the workload.
 func (s *Sampler) asStored(ctx context.Context, workload Object) Object {
 	path := s.api.ResourceOf(workload).CollectionPath(workload) + "?dryRun=All"
-	stored := s.api.prepare(ctx, http.MethodPost, path, check.AsWritten(workload)).Fields()
+	stored := s.api.Do(ctx, http.MethodPost, path, check.AsWritten(workload)).Fields()
 	if stored == nil {
 		return nil
 	}

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
@@ -20,16 +19,20 @@ import (
 
 // Sampler finds the samples of a webhook, each with the objects that it needs.
 type Sampler struct {
-	options  *Options
-	redactor secrets.Redactor
-	api      *api
-	storage  *storage
-	sender   *sender
+	project *Project
+	api     *Client
+	program *Program
+	sender  *Sender
 
 	samples    []*check.Sample   // the author's and the generated ones
 	namespaces map[string]Object // of the samples, by name
 	invalid    []*check.Sample   // a check reports that the API server rejects them
 	moved      []string          // see MovedNamespaces
+}
+
+// NewSampler returns a sampler for a running program.
+func NewSampler(p *Project, api *Client, program *Program, sender *Sender) *Sampler {
+	return &Sampler{project: p, api: api, program: program, sender: sender, namespaces: map[string]Object{}}
 }
 
 // MovedNamespaces returns the namespaces whose samples are in another one, which has the labels of their case.
@@ -38,20 +41,20 @@ func (s *Sampler) MovedNamespaces() []string { return sets.List(sets.New(s.moved
 // prepareSamples collects the author's samples, those of the cases and generated ones. It creates the namespaces
 // and the permissions that they need.
 func (s *Sampler) prepareSamples(ctx context.Context) error {
-	s.storage.arrange(ctx, check.Step{})
+	s.sender.Clear(ctx)
 	shared, err := s.placeWritten(ctx)
 	if err != nil {
 		return err
 	}
-	written := slices.DeleteFunc(slices.Clone(s.options.Written), func(sample *check.Sample) bool {
+	written := slices.DeleteFunc(slices.Clone(s.project.Written), func(sample *check.Sample) bool {
 		return sample.Source == ""
 	})
 	for _, sample := range written {
 		sample.Setup = shared
 	}
 	groups := [][]*check.Sample{written}
-	reserved := slices.AppendSeq([]string{metav1.NamespaceSystem, s.options.Manifests.Namespace}, maps.Keys(s.namespaces))
-	for _, set := range samples.Groups(s.options.Tables.Tables, reserved) {
+	reserved := slices.AppendSeq([]string{metav1.NamespaceSystem, s.project.Manifests.Namespace}, maps.Keys(s.namespaces))
+	for _, set := range samples.Groups(s.project.Tables.Tables, reserved) {
 		s.moved = append(s.moved, set.Moved...)
 		groups = append(groups, s.seedsOf(ctx, set))
 	}
@@ -96,7 +99,7 @@ func (s *Sampler) chooseSeeds(ctx context.Context, groups [][]*check.Sample) {
 
 // mayReach reports whether a webhook has got a created object, or waits for other requests about it.
 func (s *Sampler) mayReach(created *check.Result) bool {
-	return created.HasReached() || !s.options.Matches(s.api.ResourceOf(created.Body), "", "CREATE")
+	return created.HasReached() || !s.project.Matches(s.api.ResourceOf(created.Body), "", "CREATE")
 }
 
 // moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
@@ -105,7 +108,7 @@ func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 		if sample.Source != check.FromSchema || edit.Get(sample.Object, "metadata", "namespace") != check.Namespace {
 			continue
 		}
-		moved := edit.With(sample.Object, s.options.Manifests.Namespace, "metadata", "namespace")
+		moved := edit.With(sample.Object, s.project.Manifests.Namespace, "metadata", "namespace")
 		if s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() &&
 			s.sender.Send(ctx, sample.Complete(check.Creation(moved)).InMode(check.DryRun)).Allowed() {
 			sample.Object = moved
@@ -115,13 +118,13 @@ func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 
 // generatedSamples returns a sample of each kind that a webhook needs and that has none.
 func (s *Sampler) generatedSamples(written []*check.Sample) (generated []*check.Sample) {
-	for _, plain := range plainSamples(s.options) {
+	for _, plain := range plainSamples(s.project) {
 		r := s.api.ResourceOf(plain.Object)
 		if r == nil {
 			continue
 		}
-		for _, h := range s.options.Manifests.AllWebhooks() {
-			selection := selection{h}
+		for _, h := range s.project.Manifests.AllWebhooks() {
+			selection := Selection{Webhook: h}
 			isNeeded := selection.Names(r) || r.IsConvertedBy(h)
 			if isNeeded && !s.hasSampleFor(selection, r, slices.Concat(written, generated)) {
 				generated = append(generated, s.selectedForm(selection, plain))
@@ -133,8 +136,8 @@ func (s *Sampler) generatedSamples(written []*check.Sample) (generated []*check.
 
 // hasSampleFor reports whether a sample of a resource has the namespace and the labels that a selection
 // asks for. Only samples that get variations count.
-func (s *Sampler) hasSampleFor(selection selection, r *check.Resource, samples []*check.Sample) bool {
-	namespace, labels := selection.namespace(), sets.KeySet(selection.labels(r))
+func (s *Sampler) hasSampleFor(selection Selection, r *check.Resource, samples []*check.Sample) bool {
+	namespace, labels := selection.Namespace(), sets.KeySet(selection.Labels(r))
 	return slices.ContainsFunc(samples, func(sample *check.Sample) bool {
 		if !sample.IsVaried() || s.api.ResourceOf(sample.Object) != r {
 			return false
@@ -146,11 +149,11 @@ func (s *Sampler) hasSampleFor(selection selection, r *check.Resource, samples [
 }
 
 // selectedForm returns a plain sample with a name, and with the namespace and the labels of a selection.
-func (s *Sampler) selectedForm(selection selection, plain *check.Sample) *check.Sample {
+func (s *Sampler) selectedForm(selection Selection, plain *check.Sample) *check.Sample {
 	r := s.api.ResourceOf(plain.Object)
 	object := edit.With(plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
-	object = s.api.inNamespace(object, selection.namespace())
-	for key, value := range selection.labels(r) {
+	object = s.api.InNamespace(object, selection.Namespace())
+	for key, value := range selection.Labels(r) {
 		object = edit.With(object, value, "metadata", "labels", key)
 	}
 	return &check.Sample{Object: object, Source: plain.Source}
@@ -178,17 +181,17 @@ func (s *Sampler) authorizeUsers(ctx context.Context) error {
 	const role = "gatehouse-samples"
 	granted := Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
 		"metadata": Object{"name": role}, "rules": rules}
-	binding := newBinding(role, subjects...)
+	binding := NewBinding(role, subjects...)
 	return errors.Join(
-		s.api.install(ctx, granted),
-		s.api.prepare(ctx, http.MethodPatch, s.api.PathOf(granted), granted).Err(),
-		s.api.install(ctx, binding),
-		s.api.prepare(ctx, http.MethodPatch, s.api.PathOf(binding), binding).Err(),
-		s.api.waitUntilInEffect(ctx))
+		s.api.Install(ctx, granted),
+		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(granted), granted).Err(),
+		s.api.Install(ctx, binding),
+		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(binding), binding).Err(),
+		s.api.WaitUntilInEffect(ctx))
 }
 
 // plainSamples returns an object of each common built-in kind, and of each version of each CRD.
-func plainSamples(o *Options) (samples []*check.Sample) {
+func plainSamples(o *Project) (samples []*check.Sample) {
 	for _, object := range generate.Builtin() {
 		samples = append(samples, &check.Sample{Object: object.Object, Source: check.Builtin})
 	}

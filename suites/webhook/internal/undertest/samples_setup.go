@@ -26,37 +26,37 @@ func (s *Sampler) isNamed(object Object) bool {
 	if r == nil {
 		return false
 	}
-	return s.options.Names(r) || slices.ContainsFunc(s.options.Manifests.Conversions, r.IsConvertedBy) ||
-		(workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.options.Matches(pods, "", "CREATE"))
+	return s.project.Names(r) || slices.ContainsFunc(s.project.Manifests.Conversions, r.IsConvertedBy) ||
+		(workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.project.Matches(pods, "", "CREATE"))
 }
 
 // placeWritten gives the author's samples their namespaces. It returns those that are only setup.
 func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
 	home := "" // of the first sample that names none
-	for _, sample := range s.options.Written {
+	for _, sample := range s.project.Written {
 		sample.Source, sample.Rejection = "", nil
 		if !s.isNamed(sample.Object) {
 			continue
 		}
 		r := s.api.ResourceOf(sample.Object)
 		if r.IsNamespaced && edit.Get(sample.Object, "metadata", "namespace") == nil {
-			home = cmp.Or(home, s.options.namespaceFor(r))
+			home = cmp.Or(home, s.project.NamespaceFor(r))
 		}
-		sample.Source, sample.Object = check.Admitted, s.api.inNamespace(sample.Object, s.options.namespaceFor(r))
+		sample.Source, sample.Object = check.Admitted, s.api.InNamespace(sample.Object, s.project.NamespaceFor(r))
 	}
 	var onlySetup []*check.Sample
-	for _, sample := range s.options.Written {
+	for _, sample := range s.project.Written {
 		if s.api.ResourceOf(sample.Object) == nil {
 			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct that, or add its "+
 				"CustomResourceDefinition to the manifests", sample.Object["kind"], sample.Object["apiVersion"]))
 			continue
 		}
-		sample.Object = s.api.inNamespace(sample.Object, cmp.Or(home, check.Namespace))
-		if err := s.api.decode(ctx, sample.Object); err != nil {
+		sample.Object = s.api.InNamespace(sample.Object, cmp.Or(home, check.Namespace))
+		if err := s.api.Decode(ctx, sample.Object); err != nil {
 			s.reject(sample, err)
 			continue
 		}
-		s.installNamespace(ctx, sample.Object, objectsOf(s.options.Written))
+		s.installNamespace(ctx, sample.Object, objectsOf(s.project.Written))
 		if sample.Source == "" {
 			onlySetup = append(onlySetup, sample)
 		}
@@ -73,16 +73,16 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 		shared = extended
 		return true
 	})
-	return shared, s.api.err
+	return shared, s.api.Err()
 }
 
 // reject takes a sample out of the run, because the API server has not accepted it.
 func (s *Sampler) reject(sample *check.Sample, err error) {
-	err = s.api.rejection(s.redactor, sample.Object, sample.Position, err)
+	err = s.api.Rejection(s.project.Redactor(), sample.Object, sample.Position, err)
 	if invalid, isInvalid := errors.AsType[*manifest.InvalidError](err); isInvalid {
 		sample.Source, sample.Rejection = "", invalid.Err
 	} else {
-		s.api.err = cmp.Or(s.api.err, err)
+		s.api.Fail(err)
 	}
 }
 
@@ -106,14 +106,14 @@ func (s *Sampler) installNamespace(ctx context.Context, object Object, known []O
 	if name == "" || s.namespaces[name] != nil {
 		return
 	}
-	namespace := s.options.NewNamespace(name)
+	namespace := s.project.NewNamespace(name)
 	if i := slices.IndexFunc(known, edit.IsSameAs(namespace)); i >= 0 {
 		namespace = known[i]
 	}
 	s.namespaces[name] = namespace
 	// After an error, the API server rejects the object, and a check reports that.
-	_ = s.api.install(ctx, namespace)
-	s.api.err = cmp.Or(s.api.err, s.api.addDefaults(ctx, name)) // the server or the program may have created it
+	_ = s.api.Install(ctx, namespace)
+	s.api.Fail(s.api.AddDefaults(ctx, name)) // the server or the program may have created it
 }
 
 // addToSetup creates an object. It adds it to a setup, from which steps can remove it, unless it contains
@@ -124,21 +124,21 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 		return edit.Get(sample.Object, "metadata", "namespace") == edit.NameOf(object)
 	}
 	switch {
-	case s.api.defaults[path] != nil: // the object replaces it
+	case s.api.IsDefault(path): // the object replaces it
 	case edit.NameOf(object) == "":
-		return setup, s.api.install(ctx, object)
-	case s.api.prepare(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
-		return setup, s.api.prepare(ctx, http.MethodPatch, path, object).Err()
-	case object["kind"] == "Namespace" && slices.ContainsFunc(s.options.Written, isInside):
-		return setup, s.api.install(ctx, object)
+		return setup, s.api.Install(ctx, object)
+	case s.api.Do(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
+		return setup, s.api.Do(ctx, http.MethodPatch, path, object).Err()
+	case object["kind"] == "Namespace" && slices.ContainsFunc(s.project.Written, isInside):
+		return setup, s.api.Install(ctx, object)
 	}
 	setup = append(slices.Clone(setup), object)
-	return setup, s.storage.replaceSetup(ctx, setup)
+	return setup, s.sender.ReplaceSetup(ctx, setup)
 }
 
 // AsSample returns an object of a setup as the author has written it.
 func (s *Sampler) AsSample(object Object) Object {
-	for _, sample := range s.options.Written {
+	for _, sample := range s.project.Written {
 		if edit.IsSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {
 			return sample.Object
 		}
@@ -149,7 +149,7 @@ func (s *Sampler) AsSample(object Object) Object {
 // seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
 func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*check.Sample) {
 	place := func(object Object) Object {
-		object = s.api.inNamespace(object, edit.NameOf(set.Namespace))
+		object = s.api.InNamespace(object, edit.NameOf(set.Namespace))
 		plain := edit.NewNamespace(edit.NamespaceOf(object), nil)
 		s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, plain}))
 		return object
@@ -167,9 +167,9 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 	for _, object := range set.Objects {
 		switch {
 		case s.api.ResourceOf(object) == nil: // the case reports it
-		case s.options.Manifests.Has(object), edit.IsSameAs(s.options.account())(place(object)): // steps would remove it
+		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(place(object)): // steps would remove it
 		case object["kind"] == "Namespace":
-			_ = s.api.install(ctx, object) // the case reports an error
+			_ = s.api.Install(ctx, object) // the case reports an error
 		default:
 			setup = append(setup, s.mutated(ctx, place(object), setup))
 		}
@@ -183,7 +183,7 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 // labelNamespace adds the labels and the annotations of a Namespace to the stored one, if a sample is in it.
 func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
 	name := edit.NameOf(labeled)
-	answer := s.api.prepare(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
+	answer := s.api.Do(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
 	if answer.Err() != nil { // it has no sample, or the case reports the error
 		return
 	}
@@ -194,7 +194,7 @@ func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
 
 // mutated returns an object as it is stored if only the mutating webhooks get it.
 func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Object {
-	if !s.options.Names(s.api.ResourceOf(object)) && edit.NameOf(object) != "" {
+	if !s.project.Names(s.api.ResourceOf(object)) && edit.NameOf(object) != "" {
 		return object
 	}
 	step := check.Creation(object).Named("create-setup", "CREATE of an object in the setup of a case")
@@ -242,12 +242,12 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 
 // tryWithoutLaterSetup sets EarlyRejection if a sample needs a later one that is only setup.
 func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *check.Sample) {
-	later := objectsOf(s.options.Written[slices.Index(s.options.Written, sample)+1:])
+	later := objectsOf(s.project.Written[slices.Index(s.project.Written, sample)+1:])
 	step := sample.Creation().InMode(check.DryRun).Named("create-without-setup", "CREATE without the later samples")
 	step.Setup = slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
 		return slices.ContainsFunc(later, edit.IsSameAs(object))
 	})
-	if len(step.Setup) == len(sample.Setup) || !s.sender.program.Proxy.IsUsed() {
+	if len(step.Setup) == len(sample.Setup) || !s.program.Proxy().IsUsed() {
 		return
 	}
 	if r := s.sendPrepared(ctx, step); r.Denied() {
@@ -267,7 +267,7 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 		return step
 	}
 	r := s.sender.Send(ctx, with(sample.Setup))
-	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.sender.program.Proxy.IsUsed()
+	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.program.Proxy().IsUsed()
 	if r.Defect != 0 || (r.Allowed() && !mayReadEarlier) {
 		return r
 	}
@@ -308,7 +308,7 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 
 // sendPrepared makes a step when the caches of the webhook can have its setup, and have lost other objects.
 func (s *Sampler) sendPrepared(ctx context.Context, step check.Step) *check.Result {
-	s.sender.prepare(ctx, step)
+	s.sender.Prepare(ctx, step)
 	return s.sender.Send(ctx, step)
 }
 

@@ -8,17 +8,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// crashes remembers which steps end the webhook's process, because each restart takes seconds.
-type crashes struct {
+// exits remembers which steps end the webhook's process, because each restart takes seconds.
+type exits struct {
 	results map[string][]*check.Result
 	// survived has the steps that have reached the process and have not ended it.
 	survived sets.Set[string]
 }
 
-func newCrashes() crashes { return crashes{map[string][]*check.Result{}, sets.New[string]()} }
+func newExits() exits { return exits{map[string][]*check.Result{}, sets.New[string]()} }
 
 // confirmed returns the earlier result of a step that has ended the process twice, or nil.
-func (c crashes) confirmed(step check.Step) *check.Result {
+func (c exits) confirmed(step check.Step) *check.Result {
 	earlier := c.results[c.key(step)]
 	if len(earlier) < 2 {
 		return nil
@@ -28,7 +28,7 @@ func (c crashes) confirmed(step check.Step) *check.Result {
 	return &r
 }
 
-func (c crashes) add(r *check.Result) {
+func (c exits) add(r *check.Result) {
 	if key := c.key(r.Step); r.Defect == check.EndsProcess {
 		c.results[key] = append(c.results[key], r)
 	} else if r.HasReached() {
@@ -38,7 +38,7 @@ func (c crashes) add(r *check.Result) {
 
 // key returns what is the same for the steps for which one crash stands. Details such as the user count
 // only if the process has survived the same objects.
-func (c crashes) key(step check.Step) string {
+func (c exits) key(step check.Step) string {
 	parts := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Without}
 	key, _ := json.Marshal(parts) // plain data
 	if c.survived.Has(string(key)) {

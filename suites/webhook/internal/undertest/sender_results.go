@@ -16,20 +16,19 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // fill adds a request and its answer to a result.
-func (s *sender) fill(r *check.Result, request string, answer *client.Response) {
+func (s *Sender) fill(r *check.Result, request string, answer *client.Response) {
 	r.Request, r.Code, r.Object = request, answer.Code, answer.Fields()
-	r.Warnings = s.redactor.Texts(answer.Warnings)
+	r.Warnings = s.project.Redactor().Texts(answer.Warnings)
 	isOwnTimeout := answer.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
 	if answer.Code == 0 || isOwnTimeout {
-		s.api.err = answer.Err()
+		s.api.Fail(answer.Err())
 	}
-	status := s.redactor.Status(answer.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
+	status := s.project.Redactor().Status(answer.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
 	if r.Patcher() != nil { // the API server may quote what a webhook has written
-		status.Message = s.redactor.Text(status.Message)
+		status.Message = s.project.Redactor().Text(status.Message)
 	}
 	r.RawMessage, r.Message = answer.Status().Message, status.Message
 	if status.Details != nil {
@@ -53,28 +52,9 @@ func sortValidating(calls []*check.Call) {
 	}
 }
 
-// findCrashes sets Crash and Traces in the calls of a request. output returns what the program has
-// printed since it began.
-func (s *sender) findCrashes(ctx context.Context, r *check.Result, output func() string, p patience) {
-	for _, c := range r.Calls {
-		s.expected.notice(c)
-		s.expected.setCrash(c)
-		if c.Err != nil && !s.program.isProcess() { // the server of a Handler logs only its panics, and does so at once
-			c.Traces = traces.Find(output())
-		}
-	}
-	if !s.program.isProcess() {
-		return
-	}
-	s.tracer.findAll(ctx, r, s.expected.needingTraces(r), output, p)
-	for _, c := range r.Calls {
-		s.expected.setCrash(c)
-	}
-}
-
 // classify finds the call that ended the request. It lets the API server decide which answers are
 // valid: its error names the webhook.
-func (s *sender) classify(r *check.Result) {
+func (s *Sender) classify(r *check.Result) {
 	for _, c := range slices.Backward(r.Calls) {
 		if c.Webhook.IsConversion {
 			continue
@@ -119,11 +99,11 @@ func looksValid(c *check.Call) bool {
 		hasPatch == (c.Response.PatchType != nil) && (c.Webhook.Mutating || !hasPatch)
 }
 
-func (s *sender) defectOf(broken *check.Call) check.Defect {
+func (s *Sender) defectOf(broken *check.Call) check.Defect {
 	switch {
 	case broken.IsUntrusted():
 		return check.Untrusted
-	case broken.Code == http.StatusNotFound && !s.counts.hasAnswered(broken.Webhook):
+	case broken.Code == http.StatusNotFound && !s.counts.HasAnswered(broken.Webhook):
 		return check.NotServed
 	case broken.HasHung():
 		return check.Hangs
@@ -133,32 +113,31 @@ func (s *sender) defectOf(broken *check.Call) check.Defect {
 
 // findCulprit returns the call that has ended the process. Other validating webhooks get no answer either if they
 // are called at the same time, so it sends their reviews one by one.
-func (s *sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
+func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
 	for _, c := range unanswered {
-		if c != r.Broken && s.registration.Post(ctx, c, c.Review).Err != nil && s.registration.Recover(ctx) != "" {
+		if c != r.Broken && s.forwarder.Post(ctx, c, c.Review).Err != nil && s.registration.Recover(ctx) != "" {
 			return c
 		}
 	}
 	return r.Broken
 }
 
-// findLateTraces implements check.UnderTest.LateTraces.
-func (s *sender) findLateTraces(ctx context.Context) (results []*check.Result) {
-	for _, c := range s.late.find(ctx) {
-		r := *c.result
+// LateTraces waits for the output of the program. It returns and records a new result for each
+// earlier step whose stack trace came too late for the first one.
+func (s *Sender) LateTraces(ctx context.Context) []*check.Result {
+	results := s.detector.FindLate(ctx, func(step check.Step) { s.arrangeFor(ctx, step) })
+	for _, r := range results {
 		r.Assessment = ""
-		s.expected.setCrash(c.Call)
-		s.classify(&r)
-		s.registration.forwarder.record.add(&r)
-		results = append(results, &r)
+		s.classify(r)
+		s.forwarder.Record(r)
 	}
 	return results
 }
 
 // findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields exist, so a field must
 // also be absent in what the API server has made of the object.
-func (s *sender) findDropped(r *check.Result) {
+func (s *Sender) findDropped(r *check.Result) {
 	result := r.Object
 	if result == nil {
 		result = r.Mutated
@@ -181,7 +160,7 @@ func (s *sender) findDropped(r *check.Result) {
 }
 
 // hasField is like edit.HasField, but knows the metadata, which the schemas in CRDs leave out.
-func (s *sender) hasField(shape *edit.Schema, field edit.Path) bool {
+func (s *Sender) hasField(shape *edit.Schema, field edit.Path) bool {
 	if field[0] == "metadata" {
 		shape = s.api.SchemaOf(Object{"apiVersion": "v1", "kind": "ConfigMap"})
 	}

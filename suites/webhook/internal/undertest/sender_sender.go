@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -13,53 +14,66 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// sender makes steps, and records the calls of the webhooks.
-type sender struct {
-	waits        Waits
-	redactor     secrets.Redactor
-	api          *api
-	storage      *storage
+// Sender makes steps, and records the calls of the webhooks.
+type Sender struct {
+	project      *Project
+	api          *Client
 	program      *Program
-	registration *Registration
-	counts       *counts
+	forwarder    *Server
+	detector     *Detector
+	registration *Manager
+	counts       *Counts
 
-	crashes    crashes
-	expected   *expectedDenials
-	tracer     *tracer
-	late       *lateTraces
+	storage    *storage
+	exits      exits
 	reconnects int
+	// finalizes has the results of AddsFinalizer.
+	finalizes map[schema.GroupResource]bool
+}
+
+// NewSender returns a sender that has stored nothing, and makes dry runs by default.
+func NewSender(
+	p *Project, api *Client, program *Program, forwarder *Server, registration *Manager, counts *Counts,
+) *Sender {
+	s := &Sender{
+		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
+		registration: registration, counts: counts, exits: newExits(), finalizes: map[schema.GroupResource]bool{},
+	}
+	s.storage = &storage{api: api, clock: p.Waits.Clock, deleteAsUser: s.DeleteAsUser, uids: map[string]string{}}
+	return s
 }
 
 // Send makes a step, unless it is known to end the process.
-func (s *sender) Send(ctx context.Context, step check.Step) *check.Result {
-	if known := s.crashes.confirmed(step); known != nil {
+func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
+	if known := s.exits.confirmed(step); known != nil {
 		return known
 	}
 	r := s.sendOnce(ctx, step)
 	r = s.repeatWithNewIssuer(ctx, r)
 	r = s.repeatWhileCachesFill(ctx, r)
-	s.crashes.add(r)
+	s.exits.add(r)
 	return r
 }
 
 // repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its caBundle.
-func (s *sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
+func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
 	const maxReconnects = 3
-	if !slices.ContainsFunc(r.Calls, (*check.Call).IsUntrusted) || !s.program.isProcess() || s.reconnects == maxReconnects {
+	if !slices.ContainsFunc(r.Calls, (*check.Call).IsUntrusted) || !s.project.StartsProcess() || s.reconnects == maxReconnects {
 		return r
 	}
 	s.reconnects++
-	s.api.err = cmp.Or(s.api.err, s.registration.connect(ctx))
+	s.api.Fail(s.registration.Connect(ctx))
 	second := s.sendOnce(ctx, r.Step)
 	if !slices.ContainsFunc(second.Calls, (*check.Call).IsUntrusted) && second.HasReached() {
 		r.Assessment = check.NewIssuer
@@ -68,9 +82,9 @@ func (s *sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 }
 
 // repeatWhileCachesFill makes a denied step again as long as the webhook may not have seen its setup.
-func (s *sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *check.Result {
-	for pause := s.waits.Reaction; r.Denied() && s.mayLackSetup(r.Step) && ctx.Err() == nil; pause *= 2 {
-		s.waits.Sleep(ctx, pause)
+func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *check.Result {
+	for pause := s.project.Waits.Reaction; r.Denied() && s.mayLackSetup(r.Step) && ctx.Err() == nil; pause *= 2 {
+		s.project.Waits.Sleep(ctx, pause)
 		r = s.sendOnce(ctx, r.Step)
 	}
 	if r.Allowed() && r.HasReached() && r.Without == 0 {
@@ -80,16 +94,16 @@ func (s *sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *ch
 }
 
 // mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may lack it.
-func (s *sender) mayLackSetup(step check.Step) bool {
-	return !step.IsEarly && len(step.Setup) > 0 && s.program.Proxy.IsUsed() &&
-		time.Since(s.storage.setUpAt) < s.waits.Caches
+func (s *Sender) mayLackSetup(step check.Step) bool {
+	return !step.IsEarly && len(step.Setup) > 0 && s.program.Proxy().IsUsed() &&
+		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
 }
 
-func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
+func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	r := &check.Result{Step: step}
 	switch {
-	case s.program.restartError != nil && step.Without != check.AllWebhooks:
-		r.Gap = s.program.lacksServer()
+	case s.program.RestartError() != nil && step.Without != check.AllWebhooks:
+		r.Gap = s.program.LacksServer()
 	case !s.canSend(step):
 	case step.IsDirect:
 		return s.convertDirectly(ctx, step)
@@ -104,55 +118,65 @@ func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 }
 
 // arrangeFor is like arrange, but lets the informers of the webhook see the changes.
-func (s *sender) arrangeFor(ctx context.Context, step check.Step) bool {
+func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	waits := !s.storage.hasSetup(step) || (step.AwaitsInformers && !s.storage.isArranged(step))
 	isArranged := s.storage.arrange(ctx, step)
-	if waits && s.program.Proxy.IsUsed() {
-		s.waits.Sleep(ctx, s.waits.Reaction)
+	if waits && s.program.Proxy().IsUsed() {
+		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
 	}
 	return isArranged
 }
 
-// prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
-func (s *sender) prepare(ctx context.Context, step check.Step) {
+// Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+func (s *Sender) Prepare(ctx context.Context, step check.Step) {
 	s.storage.arrange(ctx, step)
-	s.program.waitForCaches(ctx)
+	s.program.WaitForCaches(ctx)
+}
+
+// Clear removes the objects of earlier steps from the API server.
+func (s *Sender) Clear(ctx context.Context) { s.storage.arrange(ctx, check.Step{}) }
+
+// Setup returns the objects that exist for the last step. The caller must not change them.
+func (s *Sender) Setup() []Object { return s.storage.state.setup }
+
+// ReplaceSetup replaces these objects. It returns the errors of the API server for those that it rejects.
+func (s *Sender) ReplaceSetup(ctx context.Context, setup []Object) error {
+	return s.storage.replaceSetup(ctx, setup)
 }
 
 // exchange sends a request, fills in its result, and adds that to the record.
-func (s *sender) exchange(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
-	p := learnedPatience
+func (s *Sender) exchange(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+	p := LearnedPatience
 	if r.AwaitsInformers {
-		p = fullPatience
+		p = FullPatience
 	}
 	output := s.program.Follow()
 	response := s.roundTrip(ctx, r, request, p)
-	s.registration.forwarder.record.add(r)
-	if s.program.isProcess() {
-		s.late.add(r, s.expected.needingTraces(r), output)
-	}
+	s.forwarder.Record(r)
+	s.detector.Watch(r, output)
 	return response
 }
 
-// exchangeForCase is like exchange, but leaves the result to a case, which fails for a wrong answer.
-func (s *sender) exchangeForCase(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
-	return s.roundTrip(ctx, r, request, fullPatience)
+// SendForCase sends a request of a case, and fills in its result. It does not record that, because
+// the case fails for a wrong response.
+func (s *Sender) SendForCase(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+	return s.roundTrip(ctx, r, request, FullPatience)
 }
 
-func (s *sender) roundTrip(ctx context.Context, r *check.Result, request *client.Request, p patience) *client.Response {
-	output, requests := s.program.Follow(), s.program.Proxy.Follow()
-	stop := s.registration.forwarder.collect(r, *request.User)
-	answer := s.api.client.Send(ctx, request)
+func (s *Sender) roundTrip(ctx context.Context, r *check.Result, request *client.Request, p Patience) *client.Response {
+	output, requests := s.program.Follow(), s.program.Proxy().Follow()
+	stop := s.forwarder.Collect(r, *request.User)
+	answer := s.api.Send(ctx, request)
 	stop()
 	r.APIRequests = requests()
 	sortValidating(r.Calls)
 	s.fill(r, request.Line(), answer)
-	s.findCrashes(ctx, r, output, p)
+	s.detector.InspectStep(ctx, r, output, p)
 	s.classify(r)
 	s.findDropped(r)
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
-		s.waits.Sleep(ctx, s.waits.Reaction)
+		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
 	}
 	if hasNoAnswer {
 		if ending := s.registration.Recover(ctx); ending != "" && r.Broken != nil {
@@ -163,12 +187,12 @@ func (s *sender) roundTrip(ctx context.Context, r *check.Result, request *client
 	if r.Defect == check.EndsProcess {
 		r.Broken = s.findCulprit(ctx, r)
 	}
-	s.program.Effects.inspect(r)
+	s.program.Effects().Inspect(r)
 	return answer
 }
 
 // convert stores the old object of a step, and reads it in another version.
-func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
+func (s *Sender) convert(ctx context.Context, step check.Step) *check.Result {
 	r, object := &check.Result{Step: step}, step.Old
 	if !s.arrangeFor(ctx, check.Step{Setup: step.Setup}) {
 		return r
@@ -176,12 +200,12 @@ func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
 	from := s.api.ResourceOf(object)
 	to := new(*from)
 	to.Version = r.Version
-	defer s.program.Proxy.HoldEvents()()
+	defer s.program.Proxy().HoldEvents()()
 	s.storage.state.object, s.storage.state.isChanged = object, true
 	defer s.storage.removeObject(ctx)
-	defer s.program.Proxy.HoldWrites(from.Resource)() // so that controllers do not change the object
+	defer s.program.Proxy().HoldWrites(from.Resource)() // so that controllers do not change the object
 	send := func(method, path string, body any) *client.Response {
-		return s.exchange(ctx, r, newRequest(setupUser(), method, path, body))
+		return s.exchange(ctx, r, NewRequest(SetupUser(), method, path, body))
 	}
 	written := send(http.MethodPost, from.CollectionPath(object), object) // a conversion can already fail here
 	if written.Err() == nil && from.Has("status") && object["status"] != nil {
@@ -200,8 +224,8 @@ func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
 }
 
 // convertDirectly sends the old object of a step to its conversion webhook.
-func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Result {
-	resource, all := s.api.ResourceOf(step.Old), s.program.options.Manifests.Conversions
+func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Result {
+	resource, all := s.api.ResourceOf(step.Old), s.project.Manifests.Conversions
 	h := all[slices.IndexFunc(all, resource.IsConvertedBy)]
 	request := Object{
 		"uid": uuid.NewUUID(), "desiredAPIVersion": resource.Group + "/" + step.Version, "objects": []any{step.Old},
@@ -209,7 +233,7 @@ func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	version := apiextensionsv1.GroupName + "/" + resource.CRD.Spec.Conversion.Webhook.ConversionReviewVersions[0]
 	// Plain data can always be encoded.
 	review, _ := json.Marshal(Object{"apiVersion": version, "kind": "ConversionReview", "request": request})
-	c := s.registration.Post(ctx, &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{}}, review)
+	c := s.forwarder.Post(ctx, &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{}}, review)
 
 	var answer Object
 	_ = utiljson.Unmarshal(c.Body, &answer) // another answer has no object
@@ -223,28 +247,28 @@ func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	if c.Err != nil {
 		r.Problem = cmp.Or(s.registration.Recover(ctx), r.Problem)
 	}
-	s.registration.forwarder.record.add(r)
+	s.forwarder.Record(r)
 	return r
 }
 
-// deleteAsUser deletes an object with a request that webhooks get, so that they can undo their side effects.
-func (s *sender) deleteAsUser(ctx context.Context, object Object) {
+// DeleteAsUser deletes an object with a request that webhooks get, so that they can undo their side effects.
+func (s *Sender) DeleteAsUser(ctx context.Context, object Object) {
 	r := &check.Result{Step: check.Step{
 		ID: "delete-real", Title: "DELETE that is not a dry run", Verb: check.Delete, Mode: check.Real,
 		Old: check.AsWritten(object), Setup: s.storage.state.setup, User: s.storage.state.user,
 	}}
 	path := s.api.PathOf(object)
-	s.exchange(ctx, r, newRequest(*cmp.Or(r.User, s.api.user), http.MethodDelete, path, deleteNow()))
+	s.exchange(ctx, r, NewRequest(*cmp.Or(r.User, s.api.User()), http.MethodDelete, path, DeleteNow()))
 }
 
 // makeRequest sends the request of a step, and notes what it has stored. The API server must
 // have the state that the step needs.
-func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
+func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	step := r.Step
-	s.counts.requests++
+	s.counts.AddStep()
 	object, body := step.Old, step.Body
 	if step.Verb == check.Create {
-		object, body = body, asInCluster(body)
+		object, body = body, check.AsInCluster(body)
 	}
 	resource := s.api.ResourceOf(object)
 	method, path := http.MethodPost, resource.ObjectPath(object)
@@ -252,8 +276,7 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 	query, _ := url.ParseQuery(options) // the checks write it
 	switch step.Verb {
 	case check.Create:
-		s.api.removeDefault(ctx, path)
-		defer s.api.restoreDefault(ctx, path)
+		defer s.api.RemoveDefault(ctx, path)()
 		path = resource.CollectionPath(object)
 	case check.Patch:
 		method = http.MethodPatch
@@ -262,9 +285,9 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 	case check.Apply:
 		method, query = http.MethodPatch, url.Values{"fieldManager": {"kubectl"}, "force": {"true"}}
 	case check.Delete:
-		method, body = http.MethodDelete, deleteNow()
+		method, body = http.MethodDelete, DeleteNow()
 	case check.DeleteCollection:
-		method, path, body = http.MethodDelete, resource.CollectionPath(object), deleteNow()
+		method, path, body = http.MethodDelete, resource.CollectionPath(object), DeleteNow()
 		query.Set("fieldSelector", "metadata.name="+edit.NameOf(object))
 	}
 	isDryRun := body != nil && (step.Mode == check.DryRun || (step.Mode == check.Auto && !s.storage.needsRealWrites))
@@ -275,7 +298,7 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 		query.Set("dryRun", metav1.DryRunAll)
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
-	answer := s.exchange(ctx, r, newRequest(*cmp.Or(step.User, s.api.user), method, path, s.storage.withRealUIDs(body)))
+	answer := s.exchange(ctx, r, NewRequest(*cmp.Or(step.User, s.api.User()), method, path, s.storage.withRealUIDs(body)))
 	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
 		*object = s.storage.withWrittenUIDs(*object)
 	}
@@ -290,6 +313,34 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 }
 
 // canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to try.
-func (s *sender) canSend(step check.Step) bool {
-	return s.api.err == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
+func (s *Sender) canSend(step check.Step) bool {
+	return s.api.Err() == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
+}
+
+// ChooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
+// samples get the same result both ways.
+func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
+	s.storage.needsRealWrites = slices.ContainsFunc(s.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
+		slices.ContainsFunc(samples, func(sample *check.Sample) bool {
+			dry := s.Send(ctx, sample.Creation().InMode(check.DryRun))
+			if dry.Defect == check.Hangs {
+				return false
+			}
+			stored := s.Send(ctx, sample.Creation().InMode(check.Real))
+			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
+		})
+}
+
+// AddsFinalizer stores the old object of a step, and waits for a controller. It does so once for each kind.
+func (s *Sender) AddsFinalizer(ctx context.Context, step check.Step) bool {
+	kind := s.api.ResourceOf(step.Old).GroupResource()
+	hasNew := func() bool {
+		stored, err := s.api.Read(ctx, step.Old)
+		finalizers := edit.Path{"metadata", "finalizers"}
+		return err == nil && !reflect.DeepEqual(finalizers.Get(stored), finalizers.Get(s.storage.state.stored))
+	}
+	if _, isKnown := s.finalizes[kind]; !isKnown && s.program.Proxy().IsUsed() && s.storage.arrange(ctx, step) {
+		s.finalizes[kind] = s.project.Waits.Until(ctx, s.project.Waits.Caches, hasNew)
+	}
+	return s.finalizes[kind]
 }

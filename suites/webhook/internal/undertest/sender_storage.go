@@ -1,7 +1,6 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -11,16 +10,17 @@ import (
 
 	"github.com/google/uuid"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // storage gives the API server the objects that a step needs, and removes those of earlier steps.
 type storage struct {
-	api *api
+	api   *Client
+	clock clock.PassiveClock
 	// deleteAsUser deletes an object with a request that webhooks get.
 	deleteAsUser    func(context.Context, Object)
 	needsRealWrites bool
@@ -41,14 +41,6 @@ type state struct {
 	isChanged  bool // by a real request, so object is only good for its name
 	// gap says why a valid object could not be stored.
 	gap reports.Gap
-}
-
-// asInCluster returns an object as webhooks get it in a cluster.
-func asInCluster(object Object) Object {
-	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
-		return workloads.WithToken(object, nil)
-	}
-	return object
 }
 
 // hasSetup reports whether the API server has the setup of a step.
@@ -73,12 +65,12 @@ func (s *storage) arrange(ctx context.Context, step check.Step) bool {
 	if step.Old != nil && isArranged {
 		isArranged = s.store(ctx, step.Old, step.IsDeleting)
 	}
-	return isArranged && s.api.err == nil
+	return isArranged && s.api.Err() == nil
 }
 
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (s *storage) store(ctx context.Context, object Object, isDeleting bool) bool {
-	answer := s.api.create(ctx, s.withRealUIDs(asInCluster(object)))
+	answer := s.api.Create(ctx, s.withRealUIDs(check.AsInCluster(object)))
 	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		s.state.gap = reports.Gap{
 			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
@@ -94,7 +86,7 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 	}
 	s.state.stored = answer.Fields()
 	if answer.Err() == nil && isDeleting {
-		answer = s.api.prepare(ctx, http.MethodDelete, s.api.PathOf(object), deleteNow())
+		answer = s.api.Do(ctx, http.MethodDelete, s.api.PathOf(object), DeleteNow())
 	}
 	s.state.object, s.state.isDeleting, s.state.isChanged = object, isDeleting, answer.Err() != nil
 	return answer.Err() == nil
@@ -106,7 +98,7 @@ func (s *storage) removeObject(ctx context.Context) {
 		if s.needsRealWrites && !s.state.isDeleting { // the webhook may have to undo its side effects
 			s.deleteAsUser(ctx, object)
 		}
-		s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
+		s.api.Fail(s.api.Remove(ctx, object))
 	}
 	s.state = state{setup: s.state.setup}
 }
@@ -119,7 +111,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	for _, object := range slices.Backward(s.state.setup) {
 		if !contains(setup, object) {
 			delete(s.uids, edit.UIDOf(object))
-			s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
+			s.api.Fail(s.api.Remove(ctx, object))
 		}
 	}
 	var errs []error
@@ -128,7 +120,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 		var err error
 		if !contains(s.state.setup, object) {
 			err = s.install(ctx, object)
-			s.setUpAt = time.Now()
+			s.setUpAt = s.clock.Now()
 		}
 		if err == nil {
 			installed = append(installed, object)
@@ -141,7 +133,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 
 // install creates an object of the setup, and remembers its uid if others can refer to it.
 func (s *storage) install(ctx context.Context, object Object) error {
-	err := s.api.install(ctx, s.withRealUIDs(object))
+	err := s.api.Install(ctx, s.withRealUIDs(object))
 	if err != nil || uuid.Validate(edit.UIDOf(object)) != nil {
 		return err
 	}

@@ -10,8 +10,6 @@ import (
 	"errors"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -19,91 +17,78 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // Webhook is a webhook under test behind an API server. Call [NewWebhook] and Start. Checks that need
 // only the manifests also work without Start. The exported fields stay valid after Close.
 type Webhook struct {
-	Options
+	*Project
 
+	// Program and Cases have zero values before Start. Forwarder and Registration are nil.
 	Program      *Program
-	Registration *Registration
-	Sampler      *Sampler
+	Forwarder    *Server
+	Registration *Manager
 	Cases        *Runner
-	// Redactor knows the Secrets that the author has written.
-	Redactor secrets.Redactor
+	Sampler      *Sampler
 	// Target describes the API server.
 	Target reports.TargetInfo
-	// Rejected are the objects in the manifests that the API server rejects, although the webhook can run without
-	// them. Undefined are those of kinds that it does not serve.
+	// Rejected are the objects in the manifests that the API server rejects, although the webhook can
+	// run without them. Undefined are those of kinds that it does not serve.
 	Rejected  []*manifest.InvalidError
 	Undefined []manifest.Object
 
-	api      *api
-	storage  *storage
-	sender   *sender
-	counts   *counts
+	api      *Client
+	sender   *Sender
+	counts   *Counts
 	cleanups []func() error
-	// postponed are the objects that the API server has not accepted without the webhook.
-	postponed []manifest.Object
-	// finalizes has the results of addsFinalizer.
-	finalizes map[schema.GroupResource]bool
-	hasVaried bool // Check has run with variations
+	// hasVaried means that Check has run with variations.
+	hasVaried bool
+	// keepsChanging means that the program has changed its webhooks during both passes of the checks.
+	keepsChanging bool
 }
 
-// NewWebhook returns a webhook with the default waits. Set its other options before Start.
-func NewWebhook() *Webhook {
-	return &Webhook{
-		Options: Options{Tables: &tables.Loaded{}, Progress: func(string) {}, Waits: DefaultWaits()},
-		Program: &Program{}, Registration: &Registration{}, Sampler: &Sampler{}, Cases: &Runner{}, api: &api{},
-		counts: newCounts(), finalizes: map[schema.GroupResource]bool{},
-	}
+// NewWebhook returns the webhook of a project, which must be complete before Start.
+func NewWebhook(p *Project) *Webhook {
+	return &Webhook{Project: p, Program: &Program{}, Cases: &Runner{}, Sampler: &Sampler{}, api: &Client{}, counts: NewCounts()}
 }
 
-// Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
-// not become ready is no error; see Program.StartError. Call Close in any case.
+// Start starts an API server, installs the manifests, starts the webhook and registers it. A process
+// that does not become ready is no error; see Program.Info. Call Close in any case.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
-	w.Redactor = secrets.NewRedactor(w.objects()...)
 	if err := w.open(ctx, options); err != nil {
 		return err
 	}
-	w.cleanups = append(w.cleanups, w.Program.stop, w.Registration.stop)
-	if err := inOrder(ctx, w.installManifests, w.Registration.watchRegistrations); err != nil {
+	w.cleanups = append(w.cleanups, w.Program.Stop, w.Registration.Stop)
+	postponed, err := w.installManifests(ctx)
+	if err != nil {
 		return err
 	}
-	if err := w.Program.start(ctx, w.Registration.Protection()); err != nil || w.Program.StartError != nil {
+	if err := w.Registration.Watch(ctx); err != nil {
 		return err
 	}
-	return inOrder(ctx, w.Registration.activate, w.installPostponed)
-}
-
-// inOrder calls functions until one returns an error.
-func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return err
-		}
+	if err := w.Program.Start(ctx, w.Registration.Protection()); err != nil || w.Program.Info().StartError != nil {
+		return err
 	}
-	return nil
+	if err := w.Registration.Activate(ctx); err != nil {
+		return err
+	}
+	return w.installPostponed(ctx, postponed)
 }
 
-// open starts the forwarder and the API server. If it can, it lets that call only the forwarder, so that the
-// process can write its own webhook configurations without any effect.
+// open starts the forwarder and the API server, and makes the other parts. If it can, it lets the API
+// server call only the forwarder, so that the process can write its own webhook configurations without
+// any effect.
 func (w *Webhook) open(ctx context.Context, options target.Options) error {
 	authority, err := certs.NewAuthority("gatehouse-webhook-check")
 	if err != nil {
 		return err
 	}
-	forwarder, err := newForwarder(authority, w.Redactor)
-	if err != nil {
+	if w.Forwarder, err = StartForwarder(w.Project, authority); err != nil {
 		return err
 	}
-	w.cleanups = append(w.cleanups, forwarder.server.Stop)
+	w.cleanups = append(w.cleanups, w.Forwarder.Stop)
 	var scripted *webhookserver.Pool
 	if options.Needs.Has(format.NeedHooks) {
 		if scripted, err = webhookserver.NewPool("127.0.0.1"); err != nil {
@@ -115,53 +100,36 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 		}
 	}
 	options.Isolated = options.Name == target.FakeAPI
-	options.Reachable = append(options.Reachable, forwarder.server.Address)
+	options.Reachable = append(options.Reachable, w.Forwarder.Address())
 	opened, err := target.Open(ctx, options)
 	if err != nil {
 		return err
 	}
 	w.Target, w.cleanups = opened.Info(), append(w.cleanups, opened.Stop)
-	if w.api, err = newAPI(opened); err != nil {
-		return err
-	}
-	w.assemble(authority, forwarder)
-	r, err := runner.New(unobserved{opened, w.api.writes}, scripted)
+	return w.assemble(ctx, opened, authority, scripted)
+}
+
+// assemble makes the parts that need the API server. Each gets only those before it.
+func (w *Webhook) assemble(
+	ctx context.Context, server target.Target, authority *certs.Authority, scripted *webhookserver.Pool,
+) error {
+	user, subject := w.DefaultUser()
+	api, err := NewClient(server, user, w.Waits.Clock)
 	if err != nil {
 		return err
 	}
-	user, subject := w.defaultUser()
-	w.api.user = user
-	w.Cases = &Runner{
-		options: &w.Options, redactor: w.Redactor, api: w.api, program: w.Program, registration: w.Registration,
-		sender: w.sender, counts: w.counts, tables: &runner.UserTables{Runner: r, User: user},
+	caseRunner, err := runner.New(api.Unobserved(), scripted)
+	if err != nil {
+		return err
 	}
-	return w.Cases.tables.GrantAll(ctx, subject)
-}
-
-// assemble makes the parts of the webhook.
-func (w *Webhook) assemble(authority *certs.Authority, forwarder *forwarder) {
-	account := w.Manifests.WebhookAccount()
-	forwarder.own.username = serviceaccount.MakeUsername(account.Namespace, account.Name)
-	forwarder.own.expected = newExpectedDenials(w.Tables.Cases)
-	w.storage = &storage{api: w.api, uids: map[string]string{}}
-	w.Program = &Program{options: &w.Options, redactor: w.Redactor, api: w.api, authority: authority}
-	w.Program.Effects = newEffects(w.Program, forwarder.isCalling)
-	w.Registration = newRegistration(w.Program, forwarder, w.Target.Name == target.FakeAPI)
-	tracer := &tracer{waits: w.Waits, follow: forwarder.follow, resend: forwarder.resend, pause: forwarder.pause}
-	if w.Program.isProcess() {
-		forwarder.own.tracer = tracer
-	}
-	prepare := func(ctx context.Context, step check.Step) { w.sender.arrangeFor(ctx, step) }
-	w.sender = &sender{
-		waits: w.Waits, redactor: w.Redactor, api: w.api, storage: w.storage, program: w.Program,
-		registration: w.Registration, counts: w.counts, crashes: newCrashes(),
-		expected: forwarder.own.expected, tracer: tracer, late: &lateTraces{tracer: tracer, prepare: prepare},
-	}
-	w.storage.deleteAsUser = w.sender.deleteAsUser
-	w.Sampler = &Sampler{
-		options: &w.Options, redactor: w.Redactor, api: w.api, storage: w.storage, sender: w.sender,
-		namespaces: map[string]Object{},
-	}
+	tables := &runner.UserTables{Runner: caseRunner, User: user}
+	w.api = api
+	w.Program = NewProgram(w.Project, api, authority, w.Forwarder.IsCalling)
+	w.Registration = NewManager(w.Project, api, w.Program, w.Forwarder)
+	w.sender = NewSender(w.Project, api, w.Program, w.Forwarder, w.Registration, w.counts)
+	w.Sampler = NewSampler(w.Project, api, w.Program, w.sender)
+	w.Cases = NewRunner(w.Project, api, w.Program, w.Forwarder, w.Registration, w.sender, w.counts, tables)
+	return tables.GrantAll(ctx, subject)
 }
 
 // Close stops all that Start has started.
@@ -175,4 +143,4 @@ func (w *Webhook) Close() error {
 }
 
 // RESTConfig returns the client configuration of an administrator.
-func (w *Webhook) RESTConfig() *rest.Config { return w.api.target.RESTConfig() }
+func (w *Webhook) RESTConfig() *rest.Config { return w.api.RESTConfig() }
