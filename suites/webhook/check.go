@@ -21,6 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // Check runs the cases of a webhook, checks its rules, and returns the report. It returns an error if the
@@ -142,7 +143,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 // addSampleFindings adds the samples that are left out, and those that come too early.
 func (j *job) addSampleFindings(result *reports.Result) {
 	driver.AddInvalid(result, j.webhook.Unreadable...)
-	for _, s := range j.webhook.Written {
+	for _, s := range j.webhook.Samples().Written {
 		key := filepath.ToSlash(s.Position.File) + " " + s.String()
 		f := reports.Finding{Key: key, Item: s.Item(), Position: s.Position}
 		switch {
@@ -219,7 +220,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
 	}
-	if moved := j.webhook.Sampler.MovedNamespaces(); len(moved) > 0 {
+	if moved := j.webhook.Samples().Moved; len(moved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "namespace",
 			Message: fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
@@ -346,8 +347,8 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 			list.Check(item)
 		}
 	}
-	for _, s := range j.webhook.Written {
-		if s.Source == "" { // it is only setup
+	for _, s := range j.webhook.Samples().Written {
+		if s.Role != undertest.Usable {
 			item := s.Item()
 			item.Kind = reports.KindObject
 			list.Check(item)

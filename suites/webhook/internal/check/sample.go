@@ -30,10 +30,6 @@ type Sample struct {
 	Setup []Object
 	// Workload is the sample whose controller creates a WorkloadPod.
 	Workload *Sample
-	// Rejection says why the API server does not accept the object, so that the run leaves it out.
-	Rejection error
-	// EarlyRejection says why the object was rejected until a later sample existed, or is "".
-	EarlyRejection string
 
 	// isShrunk means that the object lacks fields that its source has.
 	isShrunk bool

@@ -65,20 +65,20 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 
 // survivesStorage stores each object that the author has written, also if no webhook gets it, and reads it again.
 func survivesStorage(p *pass) check.Outcome {
-	isRejected := func(s *check.Sample) bool { return s.Rejection != nil } // which is a failure of its own
-	samples := slices.DeleteFunc(slices.Clone(p.webhook.Written), isRejected)
+	isRejected := func(s undertest.Written) bool { return s.Role == undertest.Rejected } // which is a failure of its own
+	written := slices.DeleteFunc(slices.Clone(p.webhook.Samples().Written), isRejected)
 	for _, s := range p.Samples {
 		if s.IsFromCase && s.Source != check.Denied {
-			samples = append(samples, s)
+			written = append(written, undertest.Written{Sample: s, Role: undertest.Usable})
 		}
 	}
-	return check.Each(samples, func(s *check.Sample) check.Outcome {
+	return check.Each(written, func(s undertest.Written) check.Outcome {
 		resource := p.ResourceOf(s.Object)
 		if resource.CRD == nil || resource.HasConversionWebhook() || resource.DefinedVersion().Storage {
 			return check.NotApplicable("the sample needs no conversion, or its CRD has a conversion webhook")
 		}
 		admitted := s.Object
-		if s.Source != "" { // it may need its defaults
+		if s.Role == undertest.Usable { // it may need its defaults
 			admitted = p.Do(s.Creation()).Stored()
 		}
 		read := p.Convert(admitted, resource.Version)

@@ -79,7 +79,7 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	for _, invalid := range w.Unreadable {
 		s.table.Remarks = append(s.table.Remarks, "left out "+invalid.Error())
 	}
-	for _, sample := range w.Written {
+	for _, sample := range w.Samples().Written {
 		if sample.Rejection != nil {
 			s.table.Remarks = append(s.table.Remarks, fmt.Sprintf("left out %s: %v", sample.Position, sample.Rejection))
 		}

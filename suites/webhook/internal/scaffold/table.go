@@ -57,15 +57,16 @@ func (t *Table) wouldCopySecret(o object) bool {
 
 // fileOf returns how the table can name the file of a sample, or "" if no file has the object as it is.
 func (t *Table) fileOf(o object) string {
-	i := slices.IndexFunc(t.webhook.Written, func(s *check.Sample) bool { return reflect.DeepEqual(s.Object, o) })
-	if i < 0 || t.webhook.Written[i].Position.IsGenerated() {
+	written := t.webhook.Samples().Written
+	i := slices.IndexFunc(written, func(s undertest.Written) bool { return reflect.DeepEqual(s.Object, o) })
+	if i < 0 || written[i].Position.IsGenerated() {
 		return ""
 	}
 	if namespaceOf(o) == check.Namespace {
 		o = edit.Without(o, "metadata", "namespace")
 	}
 	// A kustomization may have changed the object.
-	inFile, _ := t.webhook.Sandbox.Read(nil, t.webhook.Written[i].Position.File)
+	inFile, _ := t.webhook.Sandbox.Read(nil, written[i].Position.File)
 	for _, m := range inFile {
 		if reflect.DeepEqual(m.Object, o) {
 			return casetext.ReferenceTo(t.dir, m, inFile)
@@ -96,7 +97,7 @@ func (t *Table) caseOf(r request, expect any) string {
 	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
 		for _, path := range edit.Leaves(o) { // any field can refer to a namespace
 			name, _ := path.Get(o).(string)
-			namespace := edit.Without(t.webhook.Sampler.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
+			namespace := edit.Without(t.webhook.Samples().Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
 			// Tables add these themselves.
 			isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"])
 			if !known.Has(name) && !isPlain {
@@ -106,7 +107,7 @@ func (t *Table) caseOf(r request, expect any) string {
 		}
 	}
 	for _, o := range r.Setup {
-		c.Setup = append(c.Setup, t.webhook.Sampler.AsSample(o))
+		c.Setup = append(c.Setup, t.webhook.Samples().AsSample(o))
 	}
 	return c.Case(r.name, r.Step, expect)
 }
@@ -165,9 +166,9 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 
 // HasAllSamples reports whether the result of Text has a case for each sample.
 func (t *Table) HasAllSamples() bool {
-	return !slices.ContainsFunc(t.webhook.Written, func(s *check.Sample) bool {
+	return !slices.ContainsFunc(t.webhook.Samples().Written, func(s undertest.Written) bool {
 		isSame := func(o object) bool { return reflect.DeepEqual(o, s.Object) }
-		return s.Source != "" && !slices.ContainsFunc(t.sent, isSame)
+		return s.Role == undertest.Usable && !slices.ContainsFunc(t.sent, isSame)
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Check is like check.Run, with the samples of the webhook.
+// Check is like check.Run, with the samples of the webhook. Those of o.Given must be in Written.
 func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
 	sendsInputs := w.Program.Endpoint() != nil && o.NeedsInputs()
 	summaries, statistics, err := w.checkAsStored(ctx, o, sendsInputs)
@@ -96,14 +96,20 @@ func withoutNotFound(summaries []check.Summary, gap reports.Gap) []check.Summary
 
 func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Summary, []string, error) {
 	if w.Program.Endpoint() != nil && len(o.Checks) > 0 {
-		if err := w.Sampler.prepareSamples(ctx); err != nil {
+		prepared, err := w.sampler.Prepare(ctx)
+		w.samples = &prepared
+		if err != nil {
 			return nil, nil, err
+		}
+		o.Given = slices.Clone(o.Given)
+		for i, in := range o.Given { // the set has copies of the author's samples
+			o.Given[i].Sample = prepared.Written[slices.Index(w.Written, in.Sample)].Sample
 		}
 	}
 	if sendsInputs {
-		w.sender.ChooseWrites(ctx, w.Sampler.samples)
+		w.sender.ChooseWrites(ctx, w.Samples().Usable)
 	}
-	o.Samples, o.Redactor, w.hasVaried = w.Sampler.samples, w.Redactor(), o.Inputs > 0
+	o.Samples, o.Redactor, w.hasVaried = w.Samples().Usable, w.Redactor(), o.Inputs > 0
 	summaries, statistics, err := check.Run(ctx, w, o)
 	shown := map[*check.Result]*check.Result{} // many findings can have the same request
 	for _, summary := range summaries {
@@ -118,6 +124,14 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 		}
 	}
 	return summaries, statistics, err
+}
+
+// Samples returns the samples of the last Check, or else the author's as they were read.
+func (w *Webhook) Samples() Set {
+	if w.samples == nil {
+		return Unprepared(w.Project)
+	}
+	return *w.samples
 }
 
 // Surroundings returns what checks know about the webhook.

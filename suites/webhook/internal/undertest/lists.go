@@ -44,8 +44,8 @@ func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.Calls(h) 
 
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
-	for _, s := range w.Written {
-		if s.Source == "" {
+	for _, s := range w.Samples().Written {
+		if s.Role != Usable {
 			continue
 		}
 		item := s.Item()
@@ -58,8 +58,8 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 			gap.Reason, gap.Remedy = lack.Reason, lack.Remedy
 		}
 		list.Add(item, gap)
-		item.Requests = w.counts.RequestsFor(s)
-		if item.Requests > 0 || slices.Contains(w.Sampler.invalid, s) {
+		item.Requests = w.counts.RequestsFor(s.Sample)
+		if item.Requests > 0 || s.IsInvalid {
 			list.Check(item)
 		}
 	}
@@ -67,11 +67,11 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 
 // SampleTests returns a test for each of the author's samples.
 func (w *Webhook) SampleTests() (tests []reports.Test) {
-	for _, s := range w.Written {
+	for _, s := range w.Samples().Written {
 		t := reports.Test{Item: s.Item()}
-		if s.Source == "" {
+		if s.Role != Usable {
 			t.State = reports.TestNotApplicable
-		} else if w.counts.RequestsFor(s) == 0 {
+		} else if w.counts.RequestsFor(s.Sample) == 0 {
 			t.State = reports.TestNotChecked
 		}
 		tests = append(tests, t)

@@ -22,7 +22,7 @@ type Project struct {
 	// Sandbox reads the files that Config names. It may be nil.
 	Sandbox   *source.Sandbox
 	Manifests *manifests.Installation
-	// Written are the author's samples. Check removes the source of those that are only setup.
+	// Written are the author's samples, as their files have them.
 	Written []*check.Sample
 	// Unreadable are the mistakes in the files of the samples.
 	Unreadable []*manifest.InvalidError

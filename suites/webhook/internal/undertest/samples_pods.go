@@ -62,7 +62,7 @@ func (s *Sampler) resolvePods(ctx context.Context, written []*check.Sample) {
 		}
 		return all
 	})
-	for _, pod := range s.samples {
+	for _, pod := range s.usable {
 		if slices.Contains(written, pod.Workload) {
 			isInSetup := func(object Object) bool { return slices.ContainsFunc(pod.Setup, edit.IsSameAs(object)) }
 			pod.Setup = s.findSetup(ctx, pod, slices.DeleteFunc(slices.Clone(stored()), isInSetup)).Setup
@@ -72,10 +72,10 @@ func (s *Sampler) resolvePods(ctx context.Context, written []*check.Sample) {
 
 // stopVaryingBarePods leaves the variations to the pods of workloads if a generated pod, which has no owner, is denied.
 func (s *Sampler) stopVaryingBarePods(ctx context.Context) {
-	if !slices.ContainsFunc(s.samples, func(sample *check.Sample) bool { return sample.Source == check.WorkloadPod }) {
+	if !slices.ContainsFunc(s.usable, func(sample *check.Sample) bool { return sample.Source == check.WorkloadPod }) {
 		return
 	}
-	for _, sample := range s.samples {
+	for _, sample := range s.usable {
 		isBare := sample.Source == check.Builtin && sample.Object["kind"] == "Pod"
 		if isBare && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() {
 			sample.Source = check.Similar

@@ -24,46 +24,64 @@ type Sampler struct {
 	program *Program
 	sender  *Sender
 
-	samples    []*check.Sample   // the author's and the generated ones
-	namespaces map[string]Object // of the samples, by name
-	invalid    []*check.Sample   // a check reports that the API server rejects them
-	moved      []string          // see MovedNamespaces
+	// written has copies of the author's samples.
+	written    []*Written
+	usable     []*check.Sample
+	namespaces namespaces
+	moved      sets.Set[string]
 }
 
 // NewSampler returns a sampler for a running program.
 func NewSampler(p *Project, api *Client, program *Program, sender *Sender) *Sampler {
-	return &Sampler{project: p, api: api, program: program, sender: sender, namespaces: map[string]Object{}}
+	s := &Sampler{
+		project: p, api: api, program: program, sender: sender, namespaces: namespaces{}, moved: sets.New[string](),
+	}
+	for _, sample := range p.Written {
+		s.written = append(s.written, &Written{Sample: new(*sample)})
+	}
+	return s
 }
 
-// MovedNamespaces returns the namespaces whose samples are in another one, which has the labels of their case.
-func (s *Sampler) MovedNamespaces() []string { return sets.List(sets.New(s.moved...)) }
+// Prepare collects the author's samples, those of the cases and generated ones. It creates the
+// namespaces and the permissions that they need. After an error of the environment, the set is
+// incomplete.
+//
+// Call it again if the webhooks have changed. The author's samples then keep their namespaces and
+// their identity, so that the requests of both passes count for them.
+func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
+	err := s.collect(ctx)
+	set := Set{Usable: s.usable, Moved: sets.List(s.moved), namespaces: maps.Clone(s.namespaces)}
+	for _, sample := range s.written {
+		set.Written = append(set.Written, *sample)
+	}
+	return set, err
+}
 
-// prepareSamples collects the author's samples, those of the cases and generated ones. It creates the namespaces
-// and the permissions that they need.
-func (s *Sampler) prepareSamples(ctx context.Context) error {
+func (s *Sampler) collect(ctx context.Context) error {
 	s.sender.Clear(ctx)
 	shared, err := s.placeWritten(ctx)
 	if err != nil {
 		return err
 	}
-	written := slices.DeleteFunc(slices.Clone(s.project.Written), func(sample *check.Sample) bool {
-		return sample.Source == ""
-	})
-	for _, sample := range written {
-		sample.Setup = shared
+	var written []*check.Sample
+	for _, sample := range s.written {
+		if sample.Role == Usable {
+			sample.Setup = shared
+			written = append(written, sample.Sample)
+		}
 	}
 	groups := [][]*check.Sample{written}
 	reserved := slices.AppendSeq([]string{metav1.NamespaceSystem, s.project.Manifests.Namespace}, maps.Keys(s.namespaces))
 	for _, set := range samples.Groups(s.project.Tables.Tables, reserved) {
-		s.moved = append(s.moved, set.Moved...)
+		s.moved.Insert(set.Moved...)
 		groups = append(groups, s.seedsOf(ctx, set))
 	}
-	s.samples = slices.Concat(groups...)
+	s.usable = slices.Concat(groups...)
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
 	}
 	s.chooseSeeds(ctx, groups)
-	for _, sample := range slices.Concat(s.generatedSamples(s.samples), s.pods(ctx, s.samples)) {
+	for _, sample := range slices.Concat(s.generatedSamples(s.usable), s.pods(ctx, s.usable)) {
 		var known []Object
 		if sample.Source == check.OwnPod {
 			known = []Object{edit.NewNamespace(edit.NamespaceOf(sample.Object), nil)}
@@ -72,7 +90,7 @@ func (s *Sampler) prepareSamples(ctx context.Context) error {
 		if sample.Workload == nil {
 			sample.Setup = slices.Concat(shared, sample.Setup)
 		}
-		s.samples = append(s.samples, sample)
+		s.usable = append(s.usable, sample)
 	}
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
@@ -104,7 +122,7 @@ func (s *Sampler) mayReach(created *check.Result) bool {
 
 // moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
 func (s *Sampler) moveDeniedSamples(ctx context.Context) {
-	for _, sample := range s.samples {
+	for _, sample := range s.usable {
 		if sample.Source != check.FromSchema || edit.Get(sample.Object, "metadata", "namespace") != check.Namespace {
 			continue
 		}
@@ -164,7 +182,7 @@ func (s *Sampler) selectedForm(selection Selection, plain *check.Sample) *check.
 func (s *Sampler) authorizeUsers(ctx context.Context) error {
 	var rules []any
 	subjects := []Object{{"kind": "User", "name": check.PlainUser}, {"kind": "Group", "name": check.ControllerGroup}}
-	for _, sample := range s.samples {
+	for _, sample := range s.usable {
 		if sample.User != nil {
 			subjects = append(subjects, Object{"kind": "User", "name": sample.User.Username})
 		}

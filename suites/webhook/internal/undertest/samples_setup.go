@@ -33,8 +33,8 @@ func (s *Sampler) isNamed(object Object) bool {
 // placeWritten gives the author's samples their namespaces. It returns those that are only setup.
 func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
 	home := "" // of the first sample that names none
-	for _, sample := range s.project.Written {
-		sample.Source, sample.Rejection = "", nil
+	for _, sample := range s.written {
+		sample.Role, sample.Rejection = OnlySetup, nil
 		if !s.isNamed(sample.Object) {
 			continue
 		}
@@ -42,10 +42,10 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 		if r.IsNamespaced && edit.Get(sample.Object, "metadata", "namespace") == nil {
 			home = cmp.Or(home, s.project.NamespaceFor(r))
 		}
-		sample.Source, sample.Object = check.Admitted, s.api.InNamespace(sample.Object, s.project.NamespaceFor(r))
+		sample.Role, sample.Object = Usable, s.api.InNamespace(sample.Object, s.project.NamespaceFor(r))
 	}
-	var onlySetup []*check.Sample
-	for _, sample := range s.project.Written {
+	var onlySetup []*Written
+	for _, sample := range s.written {
 		if s.api.ResourceOf(sample.Object) == nil {
 			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct that, or add its "+
 				"CustomResourceDefinition to the manifests", sample.Object["kind"], sample.Object["apiVersion"]))
@@ -56,12 +56,12 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 			s.reject(sample, err)
 			continue
 		}
-		s.installNamespace(ctx, sample.Object, objectsOf(s.project.Written))
-		if sample.Source == "" {
+		s.installNamespace(ctx, sample.Object, objectsOf(s.written))
+		if sample.Role == OnlySetup {
 			onlySetup = append(onlySetup, sample)
 		}
 	}
-	repeatWhileAnySucceeds(onlySetup, func(sample *check.Sample) bool {
+	repeatWhileAnySucceeds(onlySetup, func(sample *Written) bool {
 		extended, err := s.addToSetup(ctx, shared, sample.Object)
 		if err != nil {
 			s.reject(sample, err)
@@ -77,17 +77,17 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 }
 
 // reject takes a sample out of the run, because the API server has not accepted it.
-func (s *Sampler) reject(sample *check.Sample, err error) {
+func (s *Sampler) reject(sample *Written, err error) {
 	err = s.api.Rejection(s.project.Redactor(), sample.Object, sample.Position, err)
 	if invalid, isInvalid := errors.AsType[*manifest.InvalidError](err); isInvalid {
-		sample.Source, sample.Rejection = "", invalid.Err
+		sample.Role, sample.Rejection = Rejected, invalid.Err
 	} else {
 		s.api.Fail(err)
 	}
 }
 
 // repeatWhileAnySucceeds tries each sample. It tries one again if others have succeeded since it failed.
-func repeatWhileAnySucceeds(samples []*check.Sample, try func(*check.Sample) bool) {
+func repeatWhileAnySucceeds[S any](samples []S, try func(S) bool) {
 	queue := slices.Clone(samples)
 	for failures := 0; failures < len(queue); queue = queue[1:] {
 		if try(queue[0]) {
@@ -120,7 +120,7 @@ func (s *Sampler) installNamespace(ctx context.Context, object Object, known []O
 // other objects or belongs to the manifests.
 func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object) ([]Object, error) {
 	path := s.api.PathOf(object)
-	isInside := func(sample *check.Sample) bool {
+	isInside := func(sample *Written) bool {
 		return edit.Get(sample.Object, "metadata", "namespace") == edit.NameOf(object)
 	}
 	switch {
@@ -129,21 +129,11 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 		return setup, s.api.Install(ctx, object)
 	case s.api.Do(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
 		return setup, s.api.Do(ctx, http.MethodPatch, path, object).Err()
-	case object["kind"] == "Namespace" && slices.ContainsFunc(s.project.Written, isInside):
+	case object["kind"] == "Namespace" && slices.ContainsFunc(s.written, isInside):
 		return setup, s.api.Install(ctx, object)
 	}
 	setup = append(slices.Clone(setup), object)
 	return setup, s.sender.ReplaceSetup(ctx, setup)
-}
-
-// AsSample returns an object of a setup as the author has written it.
-func (s *Sampler) AsSample(object Object) Object {
-	for _, sample := range s.project.Written {
-		if edit.IsSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {
-			return sample.Object
-		}
-	}
-	return object
 }
 
 // seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
@@ -188,7 +178,7 @@ func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
 		return
 	}
 	for _, path := range edit.Leaves(labeled) {
-		s.namespaces[name] = edit.With(s.Namespace(name), path.Get(labeled), path...)
+		s.namespaces[name] = edit.With(s.namespaces.get(name), path.Get(labeled), path...)
 	}
 }
 
@@ -218,8 +208,8 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 			results[sample] = cmp.Or(first, r)
 			return sample.IsFromCase || r.MayBeWrong() // no order excuses a crash
 		}
-		if first != nil {
-			sample.EarlyRejection = cmp.Or(first.Reason(), deniedWithoutMessage)
+		if written := s.writtenOf(sample); written != nil && first != nil {
+			written.EarlyRejection = cmp.Or(first.Reason(), deniedWithoutMessage)
 		}
 		if !r.IsConflict && r.Stored() != nil {
 			earlier = append(others, r.Stored())
@@ -230,19 +220,29 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 	for _, sample := range wanted {
 		r := results[sample]
 		sample.Setup = r.Setup
-		if r.Rejected() && r.Code == http.StatusUnprocessableEntity {
-			s.invalid = append(s.invalid, sample)
-		}
-		if r.Allowed() && r.HasReached() && !sample.IsFromCase && sample.EarlyRejection == "" {
-			s.tryWithoutLaterSetup(ctx, sample)
+		written := s.writtenOf(sample)
+		switch {
+		case written == nil:
+		case r.Rejected() && r.Code == http.StatusUnprocessableEntity:
+			written.IsInvalid = true
+		case r.Allowed() && r.HasReached() && written.EarlyRejection == "":
+			s.tryWithoutLaterSetup(ctx, written)
 		}
 	}
 	return results
 }
 
+// writtenOf returns the entry of a sample of the author, or nil for another sample.
+func (s *Sampler) writtenOf(sample *check.Sample) *Written {
+	if i := slices.IndexFunc(s.written, func(w *Written) bool { return w.Sample == sample }); i >= 0 {
+		return s.written[i]
+	}
+	return nil
+}
+
 // tryWithoutLaterSetup sets EarlyRejection if a sample needs a later one that is only setup.
-func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *check.Sample) {
-	later := objectsOf(s.project.Written[slices.Index(s.project.Written, sample)+1:])
+func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *Written) {
+	later := objectsOf(s.written[slices.Index(s.written, sample)+1:])
 	step := sample.Creation().InMode(check.DryRun).Named("create-without-setup", "CREATE without the later samples")
 	step.Setup = slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
 		return slices.ContainsFunc(later, edit.IsSameAs(object))
@@ -328,18 +328,9 @@ func traits(r *check.Result) (all []string) {
 	return all
 }
 
-// Namespace returns the namespace with a name.
-func (s *Sampler) Namespace(name string) Object {
-	if known := s.namespaces[name]; known != nil {
-		return known
-	}
-	return edit.NewNamespace(name, nil)
-}
-
-// objectsOf returns the objects of samples.
-func objectsOf(samples []*check.Sample) (objects []Object) {
-	for _, s := range samples {
-		objects = append(objects, s.Object)
+func objectsOf(written []*Written) (objects []Object) {
+	for _, sample := range written {
+		objects = append(objects, sample.Object)
 	}
 	return objects
 }

@@ -31,7 +31,6 @@ type Webhook struct {
 	Forwarder    *Server
 	Registration *Manager
 	Cases        *Runner
-	Sampler      *Sampler
 	// Target describes the API server.
 	Target reports.TargetInfo
 	// Rejected are the objects in the manifests that the API server rejects, although the webhook can
@@ -41,8 +40,11 @@ type Webhook struct {
 
 	api      *Client
 	sender   *Sender
+	sampler  *Sampler
 	counts   *Counts
 	cleanups []func() error
+	// samples is nil until Check has prepared them.
+	samples *Set
 	// hasVaried means that Check has run with variations.
 	hasVaried bool
 	// keepsChanging means that the program has changed its webhooks during both passes of the checks.
@@ -51,7 +53,7 @@ type Webhook struct {
 
 // NewWebhook returns the webhook of a project, which must be complete before Start.
 func NewWebhook(p *Project) *Webhook {
-	return &Webhook{Project: p, Program: &Program{}, Cases: &Runner{}, Sampler: &Sampler{}, api: &Client{}, counts: NewCounts()}
+	return &Webhook{Project: p, Program: &Program{}, Cases: &Runner{}, api: &Client{}, counts: NewCounts()}
 }
 
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process
@@ -127,7 +129,7 @@ func (w *Webhook) assemble(
 	w.Program = NewProgram(w.Project, api, authority, w.Forwarder.IsCalling)
 	w.Registration = NewManager(w.Project, api, w.Program, w.Forwarder)
 	w.sender = NewSender(w.Project, api, w.Program, w.Forwarder, w.Registration, w.counts)
-	w.Sampler = NewSampler(w.Project, api, w.Program, w.sender)
+	w.sampler = NewSampler(w.Project, api, w.Program, w.sender)
 	w.Cases = NewRunner(w.Project, api, w.Program, w.Forwarder, w.Registration, w.sender, w.counts, tables)
 	return tables.GrantAll(ctx, subject)
 }
