@@ -64,6 +64,17 @@ func mayImport(path, imported string) bool {
 	if path == "reports" || path == "fixtures/model" { // programs that read reports import only these
 		return !below(imported, "fakeapi") && !below(imported, "fixtures") && !below(imported, "suites")
 	}
+	// Each part of the webhook check imports only those before it.
+	order := []string{
+		"check", "project", "crash", "apiclient", "program", "forwarder", "registration", "reach", "sender",
+		"samples", "cases", "undertest",
+	}
+	indexOf := func(path string) int {
+		return slices.IndexFunc(order, func(part string) bool { return path == webhook+part })
+	}
+	if indexOf(path) >= 0 && indexOf(imported) > indexOf(path) {
+		return false
+	}
 	for dir, forbidden := range map[string][]string{
 		"fakeapi":            {"fixtures", "reports", "suites", "sigs.k8s.io/kustomize", "os/exec"},
 		"fixtures":           {"reports", "suites"},
@@ -81,8 +92,8 @@ func mayImport(path, imported string) bool {
 		shared + "lint":        {shared + "cases"},
 		shared + "cases":       {shared + "lint"},
 		webhook + "deploy":     {shared + "cases", webhook + "check"},
-		webhook + "check":      {webhook + "properties", webhook + "undertest"},
-		webhook + "properties": {webhook + "undertest"},
+		webhook + "check":      {webhook + "properties"},
+		webhook + "properties": {webhook + "project", webhook + "undertest"},
 	} {
 		if below(path, dir) && slices.ContainsFunc(forbidden, func(root string) bool { return below(imported, root) }) {
 			return false

@@ -11,15 +11,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // This file puts the author's cases into the result.
 
 // withOutput returns a case whose transcript shows what the webhook printed when it crashed.
-func withOutput(result undertest.CaseResult) reports.Case {
+func withOutput(result cases.Result) reports.Case {
 	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
 		output := traces.WithOwnFrames(cmp.Or(last.Broken.Traces.String(), last.Output))
 		output = shorten(strings.TrimRight(output, "\n"))

@@ -20,8 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // Check runs the cases of a webhook, checks its rules, and returns the report. It returns an error if the
@@ -160,7 +160,7 @@ func (j *job) addSampleFindings(result *reports.Result) {
 // addProgramFindings adds what the program has done outside of reviews.
 func (j *job) addProgramFindings(result *reports.Result) {
 	test := reports.Test{Rule: tracesRule().ID}
-	if j.webhook.Requests() == 0 {
+	if j.webhook.Counts.Requests() == 0 {
 		test.State = reports.TestNotApplicable
 	}
 	result.Tests = append(result.Tests, test)
@@ -212,7 +212,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Change:  "Nothing, if a script or a program replaces it in a cluster.",
 		})
 	}
-	if added := j.webhook.ContainersWithoutToken(); len(added) > 0 {
+	if added := j.webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "token-mount",
 			Message: "unlike in a cluster, these added containers got no token mount: " +
@@ -315,8 +315,8 @@ func (j *job) describe(result *reports.Result) {
 			result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))
 		}
 	}
-	if j.webhook.Requests() > 0 {
-		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests(), "request"))
+	if j.webhook.Counts.Requests() > 0 {
+		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Counts.Requests(), "request"))
 	}
 }
 
@@ -348,7 +348,7 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 		}
 	}
 	for _, s := range j.webhook.Samples().Written {
-		if s.Role != undertest.Usable {
+		if s.Role != samples.Usable {
 			item := s.Item()
 			item.Kind = reports.KindObject
 			list.Check(item)

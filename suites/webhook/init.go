@@ -17,11 +17,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/scaffold"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // The files that Init writes by default.
@@ -126,13 +126,13 @@ func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text
 	}
 	defer func() { err = errors.Join(err, os.Remove(draft)) }()
 	i.Tests = []string{draft}
-	runCases := func(j *job) (results []undertest.CaseResult) {
+	runCases := func(j *job) (results []cases.Result) {
 		for _, c := range j.cases {
 			results = append(results, j.webhook.Cases.Run(ctx, c))
 		}
 		return results
 	}
-	var first []undertest.CaseResult
+	var first []cases.Result
 	err = i.run(ctx, func(j *job) error {
 		first = runCases(j)
 		j.webhook.Waits.Sleep(ctx, time.Second) // so that times differ

@@ -26,6 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
@@ -33,7 +34,7 @@ import (
 // The defaults of Options.
 const (
 	DefaultInputs       = 100
-	DefaultRotationWait = undertest.DefaultRotation
+	DefaultRotationWait = project.DefaultRotation
 )
 
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and one of Image,
@@ -119,7 +120,7 @@ type job struct {
 }
 
 func newJob(o Options) *job {
-	j := &job{Options: o, webhook: undertest.NewWebhook(undertest.NewProject()), confirmed: map[string]*check.Call{}}
+	j := &job{Options: o, webhook: undertest.NewWebhook(project.New()), confirmed: map[string]*check.Call{}}
 	j.load = sync.OnceValue(j.read)
 	return j
 }

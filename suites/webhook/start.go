@@ -30,7 +30,7 @@ func Start(ctx context.Context, o Options) (*Instance, error) {
 	if err != nil {
 		return nil, errors.Join(err, j.stop())
 	}
-	s := &Instance{config: j.webhook.RESTConfig(), stop: sync.OnceValue(j.stop)}
+	s := &Instance{config: j.webhook.API.RESTConfig(), stop: sync.OnceValue(j.stop)}
 	context.AfterFunc(ctx, func() { _ = s.stop() }) // Stop returns the error
 	return s, nil
 }

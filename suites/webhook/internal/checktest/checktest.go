@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +20,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -29,6 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -207,7 +206,7 @@ func (f Fault) edit(t testing.TB, sample object) edit.Edit {
 // RunChecks runs checks on a new API server and a new webhook.
 func (f Fault) RunChecks(t testing.TB, o Options) []check.Summary {
 	t.Helper()
-	env, isFixed := undertest.NewWebhook(undertest.NewProject()), o.IsFixed
+	env, isFixed := undertest.NewWebhook(project.New()), o.IsFixed
 	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, isFixed)
 	env.Waits.Rotation, env.Waits.Caches = time.Second, 300*time.Millisecond
 	if isFixed {
@@ -227,15 +226,7 @@ func (f Fault) RunChecks(t testing.TB, o Options) []check.Summary {
 		options.Given = f.given(t, edited)
 	}
 	if f.Denied != "" || f.Cases != "" {
-		path := filepath.Join(t.TempDir(), "test.yaml")
-		cases := cmp.Or(f.Cases, "{name: denied, expect: denied, create: "+f.Denied+"}")
-		err := os.WriteFile(path, []byte("cases: ["+cases+"]"), 0o600)
-		if err == nil {
-			env.Tables, err = tables.Load(tables.Options{}, path)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		env.Tables = Tables(t, cmp.Or(f.Cases, "{name: denied, expect: denied, create: "+f.Denied+"}"))
 	}
 	var controller sync.WaitGroup
 	defer controller.Wait()

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -65,20 +66,20 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 
 // survivesStorage stores each object that the author has written, also if no webhook gets it, and reads it again.
 func survivesStorage(p *pass) check.Outcome {
-	isRejected := func(s undertest.Written) bool { return s.Role == undertest.Rejected } // which is a failure of its own
+	isRejected := func(s samples.Written) bool { return s.Role == samples.Rejected } // which is a failure of its own
 	written := slices.DeleteFunc(slices.Clone(p.webhook.Samples().Written), isRejected)
 	for _, s := range p.Samples {
 		if s.IsFromCase && s.Source != check.Denied {
-			written = append(written, undertest.Written{Sample: s, Role: undertest.Usable})
+			written = append(written, samples.Written{Sample: s, Role: samples.Usable})
 		}
 	}
-	return check.Each(written, func(s undertest.Written) check.Outcome {
+	return check.Each(written, func(s samples.Written) check.Outcome {
 		resource := p.ResourceOf(s.Object)
 		if resource.CRD == nil || resource.HasConversionWebhook() || resource.DefinedVersion().Storage {
 			return check.NotApplicable("the sample needs no conversion, or its CRD has a conversion webhook")
 		}
 		admitted := s.Object
-		if s.Role == undertest.Usable { // it may need its defaults
+		if s.Role == samples.Usable { // it may need its defaults
 			admitted = p.Do(s.Creation()).Stored()
 		}
 		read := p.Convert(admitted, resource.Version)

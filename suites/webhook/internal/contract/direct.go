@@ -113,7 +113,7 @@ func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome)
 		i := slices.IndexFunc(typical, func(r *check.Result) bool { return r.Called(h) })
 		switch {
 		case i >= 0:
-			p.webhook.Prepare(p.Context(), typical[i].Step)
+			p.webhook.Sender.Prepare(p.Context(), typical[i].Step)
 			return evaluate(typical[i]).For(h.Title())
 		case p.webhook.Reached(h):
 			return withoutTypicalCall(p).For(h.Title())

@@ -45,7 +45,7 @@ func linted(p *pass, rule string) check.Outcome {
 
 func accepted(p *pass) check.Outcome {
 	return check.Each(p.webhook.Manifests.Configurations, func(configuration manifest.Object) check.Outcome {
-		err := p.webhook.Validate(p.Context(), configuration.Object)
+		err := p.webhook.API.Validate(p.Context(), configuration.Object)
 		if err == nil {
 			return check.Passed()
 		}

@@ -229,7 +229,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 		return withoutTypicalCall(p)
 	}
 	ctx, c := p.Context(), typical[0].Calls[0]
-	w.Prepare(ctx, typical[0].Step)
+	w.Sender.Prepare(ctx, typical[0].Step)
 	client := w.Forwarder.Client(c.Webhook)
 	client.Close()
 	connection, err := client.Server.DialTLS(ctx, client.TLS)

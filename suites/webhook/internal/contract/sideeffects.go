@@ -14,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
@@ -91,7 +92,7 @@ func dryRunsWriteNothing(p *pass) check.Outcome {
 		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // it has no step
 		if !isOfCase && search.found[kindOf(s.Write)] == nil {
 			effects.Undo(p.Context())
-			p.webhook.Prepare(p.Context(), s.Step) // a controller shows its own writes now
+			p.webhook.Sender.Prepare(p.Context(), s.Step) // a controller shows its own writes now
 			outcome = check.Join(outcome, search.confirm(p.Repeat(s.Step)))
 		}
 	}
@@ -259,7 +260,7 @@ func withoutBlame(r *check.Result) *check.Result {
 }
 
 // noteUnconfirmed returns a note for a write during a dry run, unless it is reported.
-func (s writeSearch) noteUnconfirmed(suspect undertest.Suspect) check.Outcome {
+func (s writeSearch) noteUnconfirmed(suspect program.Suspect) check.Outcome {
 	kind := kindOf(suspect.Write)
 	if s.found[kind] != nil {
 		return check.Join()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 func sideEffectFaults() []Fault {
@@ -107,7 +107,7 @@ func sideEffectFaults() []Fault {
 			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },
 			Serve: func(s *Server) {
 				go func() { // ends with the process
-					for range time.Tick(2 * undertest.DefaultWaits().Idle) {
+					for range time.Tick(2 * project.DefaultWaits().Idle) {
 						s.WriteIf(s.IsFixed)
 					}
 				}()

@@ -19,8 +19,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -58,7 +60,7 @@ func (t *Table) wouldCopySecret(o object) bool {
 // fileOf returns how the table can name the file of a sample, or "" if no file has the object as it is.
 func (t *Table) fileOf(o object) string {
 	written := t.webhook.Samples().Written
-	i := slices.IndexFunc(written, func(s undertest.Written) bool { return reflect.DeepEqual(s.Object, o) })
+	i := slices.IndexFunc(written, func(s samples.Written) bool { return reflect.DeepEqual(s.Object, o) })
 	if i < 0 || written[i].Position.IsGenerated() {
 		return ""
 	}
@@ -133,7 +135,7 @@ func (t *Table) Draft() string {
 
 // Text returns the table, or "" if it has no case. first and second are the results of the cases in Draft,
 // from two runs. server is that of the second run.
-func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, second []undertest.CaseResult) string {
+func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, second []cases.Result) string {
 	var list casetext.List
 	remark := func(r request, text string) {
 		list.Comment("%s %s", r.name, text)
@@ -166,9 +168,9 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 
 // HasAllSamples reports whether the result of Text has a case for each sample.
 func (t *Table) HasAllSamples() bool {
-	return !slices.ContainsFunc(t.webhook.Samples().Written, func(s undertest.Written) bool {
+	return !slices.ContainsFunc(t.webhook.Samples().Written, func(s samples.Written) bool {
 		isSame := func(o object) bool { return reflect.DeepEqual(o, s.Object) }
-		return s.Role == undertest.Usable && !slices.ContainsFunc(t.sent, isSame)
+		return s.Role == samples.Usable && !slices.ContainsFunc(t.sent, isSame)
 	})
 }
 
@@ -181,7 +183,7 @@ type answer struct {
 	problem string
 }
 
-func answerOf(c undertest.CaseResult) answer {
+func answerOf(c cases.Result) answer {
 	a := answer{Result: *c.Last()}
 	if (!a.Denied() && a.Code/100 != 2) || c.Outcome == reports.Error {
 		a.problem = cmp.Or(c.Finding().Message, c.Reason)

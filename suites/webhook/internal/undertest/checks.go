@@ -10,7 +10,9 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
 // Check is like check.Run, with the samples of the webhook. Those of o.Given must be in Written.
@@ -107,7 +109,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 		}
 	}
 	if sendsInputs {
-		w.sender.ChooseWrites(ctx, w.Samples().Usable)
+		w.Sender.ChooseWrites(ctx, w.Samples().Usable)
 	}
 	o.Samples, o.Redactor, w.hasVaried = w.Samples().Usable, w.Redactor(), o.Inputs > 0
 	summaries, statistics, err := check.Run(ctx, w, o)
@@ -118,7 +120,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 				continue
 			}
 			if shown[f.Result] == nil {
-				shown[f.Result] = w.sender.WithoutDefaults(ctx, *f.Result, f.Input)
+				shown[f.Result] = w.Sender.WithoutDefaults(ctx, *f.Result, f.Input)
 			}
 			summary.Findings[i].Result = shown[f.Result]
 		}
@@ -127,9 +129,9 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 }
 
 // Samples returns the samples of the last Check, or else the author's as they were read.
-func (w *Webhook) Samples() Set {
+func (w *Webhook) Samples() samples.Set {
 	if w.samples == nil {
-		return Unprepared(w.Project)
+		return samples.Unprepared(w.Project)
 	}
 	return *w.samples
 }
@@ -139,9 +141,9 @@ func (w *Webhook) Surroundings() check.Surroundings {
 	account := w.Manifests.WebhookAccount()
 	return check.Surroundings{
 		Webhooks:   w.Manifests.AllWebhooks(),
-		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.sender.AddsFinalizer,
+		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.Sender.AddsFinalizer,
 		Managers: w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
-		User: w.api.User(),
+		User: w.API.User(),
 	}
 }
 
@@ -154,7 +156,7 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 		return w.Program.LacksServer()
 	}
 	all := w.Manifests.Webhooks
-	if w.counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.counts.HasAnswered) {
+	if w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
 		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Remedy: check.CorrectFirst}
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
@@ -167,14 +169,14 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 }
 
 // ResourceOf implements check.UnderTest.
-func (w *Webhook) ResourceOf(object Object) *check.Resource { return w.api.ResourceOf(object) }
+func (w *Webhook) ResourceOf(object Object) *check.Resource { return w.API.ResourceOf(object) }
 
 // SchemaOf implements check.UnderTest.
-func (w *Webhook) SchemaOf(object Object) *edit.Schema { return w.api.SchemaOf(object) }
+func (w *Webhook) SchemaOf(object Object) *edit.Schema { return w.API.SchemaOf(object) }
 
 // Send implements check.UnderTest.
 func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
-	return w.sender.Send(ctx, step)
+	return w.Sender.Send(ctx, step)
 }
 
 // TakeRecord implements check.UnderTest.
@@ -190,22 +192,11 @@ func (w *Webhook) LateTraces(ctx context.Context) []*check.Result {
 	if w.Program.LacksServer().Reason != "" {
 		return nil
 	}
-	return w.sender.LateTraces(ctx)
+	return w.Sender.LateTraces(ctx)
 }
-
-// Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
-func (w *Webhook) Prepare(ctx context.Context, step check.Step) { w.sender.Prepare(ctx, step) }
 
 // Err implements check.UnderTest.
-func (w *Webhook) Err() error { return cmp.Or(w.api.Err(), w.Program.Lost()) }
-
-// Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
-func (w *Webhook) Validate(ctx context.Context, object Object) error {
-	return w.api.Validate(ctx, object)
-}
-
-// Requests returns the number of steps that were made.
-func (w *Webhook) Requests() int { return w.counts.Requests() }
+func (w *Webhook) Err() error { return cmp.Or(w.API.Err(), w.Program.Lost()) }
 
 // Reconcile lets the controllers of the program work on the object that create has stored, and then on its
 // deletion. It returns their requests for this object that crashed a webhook, or were denied before the deletion.
@@ -220,9 +211,9 @@ func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []
 	w.Waits.Sleep(ctx, w.Waits.Caches)
 	w.Program.WaitUntilIdle(ctx)
 	before := take(ctx)
-	w.api.Do(ctx, http.MethodDelete, w.api.PathOf(object), DeleteNow())
+	w.API.Do(ctx, http.MethodDelete, w.API.PathOf(object), apiclient.DeleteNow())
 	w.Waits.Until(ctx, w.Waits.Idle, func() bool {
-		_, err := w.api.Read(ctx, object)
+		_, err := w.API.Read(ctx, object)
 		return err != nil
 	})
 	after := take(ctx)
@@ -243,7 +234,7 @@ func (w *Webhook) BackgroundTrace() string {
 }
 
 // Count implements check.UnderTest.
-func (w *Webhook) Count(r *check.Result, in check.Input) { w.counts.AddForInput(r, in) }
+func (w *Webhook) Count(r *check.Result, in check.Input) { w.Counts.AddForInput(r, in) }
 
 // onlyNotFound is like Registration.OnlyNotFound, but also works before Start.
 func (w *Webhook) onlyNotFound() reports.Gap {

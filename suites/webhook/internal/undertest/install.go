@@ -18,24 +18,24 @@ import (
 // installManifests creates the objects of the manifests, as kubectl apply does. It postpones those that may need the
 // webhook or a CRD that its process creates.
 func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Object, _ error) {
-	if err := w.api.Discover(ctx, nil); err != nil {
+	if err := w.API.Discover(ctx, nil); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(w.api.AddDefaults(ctx, metav1.NamespaceDefault), w.Registration.HoldConversions(ctx)); err != nil {
+	if err := cmp.Or(w.API.AddDefaults(ctx, metav1.NamespaceDefault), w.Registration.HoldConversions(ctx)); err != nil {
 		return nil, err
 	}
 	var rejected []error
 	objects := w.Manifests.Installed
 	for ; len(objects) > 0 && manifests.IsBasic(objects[0]); objects = objects[1:] {
 		if err := w.installManifest(ctx, objects[0]); err != nil {
-			rejected = append(rejected, w.api.Rejection(w.Redactor(), objects[0].Object, objects[0].Position, err))
+			rejected = append(rejected, w.API.Rejection(w.Redactor(), objects[0].Object, objects[0].Position, err))
 		}
 	}
 	if len(rejected) > 0 {
 		return nil, errors.Join(rejected...)
 	}
 	w.Registration.Install(ctx)
-	if err := w.api.Rediscover(ctx, w.Manifests.CRDs); err != nil {
+	if err := w.API.Rediscover(ctx, w.Manifests.CRDs); err != nil {
 		return nil, err
 	}
 	for _, object := range objects {
@@ -43,30 +43,30 @@ func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Ob
 			postponed = append(postponed, object)
 		}
 	}
-	return postponed, w.api.WaitUntilInEffect(ctx)
+	return postponed, w.API.WaitUntilInEffect(ctx)
 }
 
 func (w *Webhook) installManifest(ctx context.Context, o manifest.Object) error {
-	if !w.api.IsInstallable(o.Object) {
+	if !w.API.IsInstallable(o.Object) {
 		return fmt.Errorf("it does not serve the kind %s of %s", o.GetKind(), o.GetAPIVersion())
 	}
-	return w.api.Install(ctx, w.api.InNamespace(check.AsWritten(o.Object), w.Manifests.Namespace))
+	return w.API.Install(ctx, w.API.InNamespace(check.AsWritten(o.Object), w.Manifests.Namespace))
 }
 
 // installPostponed creates the rest of the manifests, now that the webhook runs. These requests
 // go through it.
 func (w *Webhook) installPostponed(ctx context.Context, postponed []manifest.Object) error {
-	if err := w.api.Rediscover(ctx, w.Manifests.CRDs); err != nil {
+	if err := w.API.Rediscover(ctx, w.Manifests.CRDs); err != nil {
 		return err
 	}
 	for _, o := range postponed {
-		if !w.api.IsInstallable(o.Object) {
+		if !w.API.IsInstallable(o.Object) {
 			w.Undefined = append(w.Undefined, o)
 			continue
 		}
-		if err := w.api.CreateAsUser(ctx, w.api.InNamespace(check.AsWritten(o.Object),
+		if err := w.API.CreateAsUser(ctx, w.API.InNamespace(check.AsWritten(o.Object),
 			w.Manifests.Namespace)); err != nil {
-			rejected, other := manifest.Extract[*manifest.InvalidError](w.api.Rejection(w.Redactor(), o.Object,
+			rejected, other := manifest.Extract[*manifest.InvalidError](w.API.Rejection(w.Redactor(), o.Object,
 				o.Position, err))
 			if other != nil {
 				return other

@@ -6,12 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
@@ -23,15 +26,15 @@ func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 		return nil
 	}
 	return footprint.Describe(ctx, footprint.Run{
-		Manifests: w.Manifests, Answers: w.counts.Reactions(), Requests: w.Program.Proxy().Requests(),
-		Undefined: w.Undefined, Redactor: w.Redactor(), Allows: w.api.Allows,
+		Manifests: w.Manifests, Answers: w.Counts.Reactions(), Requests: w.Program.Proxy().Requests(),
+		Undefined: w.Undefined, Redactor: w.Redactor(), Allows: w.API.Allows,
 	})
 }
 
 // Decisions counts the answers of each webhook that a request has reached.
 func (w *Webhook) Decisions() (all []reports.Decisions) {
 	for _, h := range w.Manifests.AllWebhooks() {
-		if d := w.counts.Decisions(h); w.Reached(h) {
+		if d := w.Counts.Decisions(h); w.Reached(h) {
 			d.Webhook = h.Title()
 			all = append(all, d)
 		}
@@ -40,12 +43,12 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 }
 
 // Reached reports whether a request of a check has reached a webhook.
-func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.Calls(h) > 0 }
+func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.Counts.Calls(h) > 0 }
 
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
 	for _, s := range w.Samples().Written {
-		if s.Role != Usable {
+		if s.Role != samples.Usable {
 			continue
 		}
 		item := s.Item()
@@ -58,7 +61,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 			gap.Reason, gap.Remedy = lack.Reason, lack.Remedy
 		}
 		list.Add(item, gap)
-		item.Requests = w.counts.RequestsFor(s.Sample)
+		item.Requests = w.Counts.RequestsFor(s.Sample)
 		if item.Requests > 0 || s.IsInvalid {
 			list.Check(item)
 		}
@@ -69,9 +72,9 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 func (w *Webhook) SampleTests() (tests []reports.Test) {
 	for _, s := range w.Samples().Written {
 		t := reports.Test{Item: s.Item()}
-		if s.Role != Usable {
+		if s.Role != samples.Usable {
 			t.State = reports.TestNotApplicable
-		} else if w.counts.RequestsFor(s.Sample) == 0 {
+		} else if w.Counts.RequestsFor(s.Sample) == 0 {
 			t.State = reports.TestNotChecked
 		}
 		tests = append(tests, t)
@@ -83,7 +86,7 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 // decided a request. Unless only cases have run, it also lists the resources that their rules name. It
 // returns the resources that the API server does not serve.
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
-	var history History
+	var history registration.History
 	if w.Registration != nil {
 		history, err = w.Registration.History(ctx)
 	}
@@ -100,7 +103,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		if !w.Serves(h) {
 			list.Add(item, w.NotServed(h))
 		}
-		item.Requests = w.counts.Calls(h)
+		item.Requests = w.Counts.Calls(h)
 		if gap := w.whyUnreliable(h); gap.Reason != "" {
 			list.Skip(item, gap)
 			continue
@@ -109,7 +112,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			continue
 		}
 		list.Check(item)
-		if d := w.counts.Decisions(h); d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.counts.HasAnswered(h) {
+		if d := w.Counts.Decisions(h); d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.Counts.HasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
 				Remedy: "Add a case in which it does one of these (--tests). If it is only a stub, accept the " +
@@ -125,7 +128,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 }
 
 // listMissed adds a gap for each webhook that the check has never registered.
-func listMissed(list *reports.Checklist, history History) {
+func listMissed(list *reports.Checklist, history registration.History) {
 	for _, h := range history.Missed {
 		list.Skip(check.WebhookItem(h), reports.Gap{
 			Reason: "the process has registered the webhook only for a while, or after the check",
@@ -164,16 +167,16 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 // kindResource is the kind of the item for a resource in the rules of a webhook.
 const kindResource reports.ItemKind = "resource"
 
-func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, rules []rule) (unserved []reports.Item) {
+func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, rules []admissionregistrationv1.RuleWithOperations) (unserved []reports.Item) {
 	for _, named := range resourcesIn(rules) {
 		item := reports.Item{
 			Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position,
 		}
-		item.Requests = w.counts.CallsFor(h, named)
+		item.Requests = w.Counts.CallsFor(h, named)
 		switch {
 		case item.Requests > 0:
 			list.Check(item)
-		case strings.Contains(named.String(), "*") || w.api.Serves(named):
+		case strings.Contains(named.String(), "*") || w.API.Serves(named):
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
 				Remedy: "Add a case or a sample of this kind that the webhook selects.",
@@ -186,7 +189,7 @@ func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, r
 }
 
 // resourcesIn returns each resource that some rules name once. The group and the name may be patterns.
-func resourcesIn(rules []rule) (resources []schema.GroupResource) {
+func resourcesIn(rules []admissionregistrationv1.RuleWithOperations) (resources []schema.GroupResource) {
 	for _, r := range rules {
 		for _, group := range r.APIGroups {
 			for _, name := range r.Resources {
@@ -198,7 +201,3 @@ func resourcesIn(rules []rule) (resources []schema.GroupResource) {
 	}
 	return resources
 }
-
-// ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and that have got no
-// mount for the token.
-func (w *Webhook) ContainersWithoutToken() []string { return w.counts.ContainersWithoutToken() }

@@ -1,8 +1,23 @@
-// Package undertest runs a [Webhook] behind an API server, as a [check.UnderTest].
+// Package undertest puts the parts of the webhook check together. A [Webhook] starts and stops them,
+// is the [check.UnderTest] of the engine, and lists what no request has reached.
 //
-// A [Program] is the webhook's server. A [Registration] lets the API server call it through a
-// forwarder. The sender sends the requests of the checks and records the webhook calls, and a
-// [Sampler] finds the samples.
+// Each part is a package that owns its state, and imports only those above it:
+//
+//	project       what the user gave
+//	crash         whether a call has crashed
+//	apiclient     the connection to the API server
+//	program       the webhook's server and its writes
+//	forwarder     the calls from the API server to the program
+//	registration  the stored webhooks; it restarts the process
+//	reach         the numbers of requests and calls
+//	sender        the objects of the current step
+//	samples       the objects from which inputs are made
+//	cases         the results of the author's cases
+//
+// A request of a check goes from sender through the API server and the forwarder to the program.
+// Package crash says how each call has ended, and package check whether the webhook is at fault.
+//
+// Start reading at [Webhook.Start] and [Webhook.Check].
 package undertest
 
 import (
@@ -10,27 +25,43 @@ import (
 	"errors"
 	"slices"
 
-	"k8s.io/client-go/rest"
-
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/sender"
 )
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
 
 // Webhook is a webhook under test behind an API server. Call [NewWebhook] and Start. Checks that need
 // only the manifests also work without Start. The exported fields stay valid after Close.
 type Webhook struct {
-	*Project
+	*project.Project
 
-	// Program and Cases have zero values before Start. Forwarder and Registration are nil.
-	Program      *Program
-	Forwarder    *Server
-	Registration *Manager
-	Cases        *Runner
+	// These are the parts. Before Start, API, Program and Cases have zero values, and Forwarder,
+	// Registration and Sender are nil.
+	API          *apiclient.Client
+	Program      *program.Program
+	Forwarder    *forwarder.Server
+	Registration *registration.Manager
+	Counts       *reach.Counts
+	Sender       *sender.Sender
+	Cases        *cases.Runner
+
 	// Target describes the API server.
 	Target reports.TargetInfo
 	// Rejected are the objects in the manifests that the API server rejects, although the webhook can
@@ -38,13 +69,10 @@ type Webhook struct {
 	Rejected  []*manifest.InvalidError
 	Undefined []manifest.Object
 
-	api      *Client
-	sender   *Sender
-	sampler  *Sampler
-	counts   *Counts
+	sampler  *samples.Sampler
 	cleanups []func() error
 	// samples is nil until Check has prepared them.
-	samples *Set
+	samples *samples.Set
 	// hasVaried means that Check has run with variations.
 	hasVaried bool
 	// keepsChanging means that the program has changed its webhooks during both passes of the checks.
@@ -52,8 +80,8 @@ type Webhook struct {
 }
 
 // NewWebhook returns the webhook of a project, which must be complete before Start.
-func NewWebhook(p *Project) *Webhook {
-	return &Webhook{Project: p, Program: &Program{}, Cases: &Runner{}, api: &Client{}, counts: NewCounts()}
+func NewWebhook(p *project.Project) *Webhook {
+	return &Webhook{Project: p, Program: &program.Program{}, Cases: &cases.Runner{}, API: &apiclient.Client{}, Counts: reach.NewCounts()}
 }
 
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process
@@ -87,7 +115,7 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 	if err != nil {
 		return err
 	}
-	if w.Forwarder, err = StartForwarder(w.Project, authority); err != nil {
+	if w.Forwarder, err = forwarder.Start(w.Project, authority); err != nil {
 		return err
 	}
 	w.cleanups = append(w.cleanups, w.Forwarder.Stop)
@@ -116,7 +144,7 @@ func (w *Webhook) assemble(
 	ctx context.Context, server target.Target, authority *certs.Authority, scripted *webhookserver.Pool,
 ) error {
 	user, subject := w.DefaultUser()
-	api, err := NewClient(server, user, w.Waits.Clock)
+	api, err := apiclient.New(server, user, w.Waits.Clock)
 	if err != nil {
 		return err
 	}
@@ -125,12 +153,12 @@ func (w *Webhook) assemble(
 		return err
 	}
 	tables := &runner.UserTables{Runner: caseRunner, User: user}
-	w.api = api
-	w.Program = NewProgram(w.Project, api, authority, w.Forwarder.IsCalling)
-	w.Registration = NewManager(w.Project, api, w.Program, w.Forwarder)
-	w.sender = NewSender(w.Project, api, w.Program, w.Forwarder, w.Registration, w.counts)
-	w.sampler = NewSampler(w.Project, api, w.Program, w.sender)
-	w.Cases = NewRunner(w.Project, api, w.Program, w.Forwarder, w.Registration, w.sender, w.counts, tables)
+	w.API = api
+	w.Program = program.New(w.Project, api, authority, w.Forwarder.IsCalling)
+	w.Registration = registration.NewManager(w.Project, api, w.Program, w.Forwarder)
+	w.Sender = sender.New(w.Project, api, w.Program, w.Forwarder, w.Registration, w.Counts)
+	w.sampler = samples.NewSampler(w.Project, api, w.Program, w.Sender)
+	w.Cases = cases.NewRunner(w.Project, api, w.Program, w.Forwarder, w.Registration, w.Sender, w.Counts, tables)
 	return tables.GrantAll(ctx, subject)
 }
 
@@ -143,6 +171,3 @@ func (w *Webhook) Close() error {
 	w.cleanups = nil
 	return errors.Join(errs...)
 }
-
-// RESTConfig returns the client configuration of an administrator.
-func (w *Webhook) RESTConfig() *rest.Config { return w.api.RESTConfig() }

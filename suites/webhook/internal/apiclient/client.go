@@ -1,0 +1,124 @@
+// Package apiclient is the webhook check's connection to its API server. A [Client] owns the list of
+// served resources, the default objects of namespaces, the times of Gatehouse's writes, and the first
+// error of the environment.
+//
+// [Client.Send] sends the request of a user. All other requests are those of [SetupUser], which no
+// webhook sees, unless their comments name another user.
+package apiclient
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Client is a client of the API server.
+type Client struct {
+	target target.Target
+	// err is the first error of the environment.
+	err       error
+	client    *client.Client
+	resources map[schema.GroupVersionKind]*check.Resource
+	schemas   client.Schemas
+	writes    *writeTimes
+	// user makes the requests that name none.
+	user *check.User
+	// defaults has the default objects of namespaces by their paths, and replaced those that a user's object replaces.
+	defaults, replaced map[string]Object
+	// unconverted are the names of the CRDs whose conversion webhooks are not under test.
+	unconverted []string
+}
+
+// New returns a client of an API server. user makes the requests that name none. The client
+// knows no resource until Discover is called.
+func New(t target.Target, user *check.User, clock clock.PassiveClock) (*Client, error) {
+	writes := &writeTimes{clock: clock}
+	recording, err := client.New(writes.record(t.RESTConfig()))
+	if err != nil {
+		return nil, err
+	}
+	return &Client{
+		target: t, client: recording, writes: writes, user: user,
+		defaults: map[string]Object{}, replaced: map[string]Object{},
+	}, nil
+}
+
+// Fail records an error of the environment, unless it is nil or not the first one.
+func (c *Client) Fail(err error) { c.err = cmp.Or(c.err, err) }
+
+// Err returns the first error of the environment. After one, the results of a run say nothing.
+func (c *Client) Err() error { return c.err }
+
+// User returns the user of the requests that name none.
+func (c *Client) User() *check.User { return c.user }
+
+// RESTConfig returns the client configuration of an administrator.
+func (c *Client) RESTConfig() *rest.Config { return c.target.RESTConfig() }
+
+// Decisions returns the API server's records for a request, or nil if it keeps none.
+func (c *Client) Decisions(auditID string) []decision.Record {
+	if recorder, keepsRecords := c.target.(runner.DecisionRecorder); keepsRecords {
+		return recorder.Decisions(auditID)
+	}
+	return nil
+}
+
+// Send sends a request as the user that it names.
+func (c *Client) Send(ctx context.Context, request *client.Request) *client.Response {
+	return c.client.Send(ctx, request)
+}
+
+// NewRequest returns a request of a user. The body of a PATCH request is a merge patch, unless the URL has a
+// field manager.
+func NewRequest(user check.User, method, path string, body any) *client.Request {
+	var data []byte
+	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
+		data, _ = json.Marshal(body) // no error for API types
+	}
+	contentType := "application/json"
+	if strings.Contains(path, "fieldManager=") {
+		contentType = string(types.ApplyYAMLPatchType)
+	} else if method == http.MethodPatch {
+		contentType = string(types.MergePatchType)
+	}
+	return &client.Request{Method: method, Path: path, ContentType: contentType, Body: data, User: &user}
+}
+
+// Do sends a request as SetupUser, so that no webhook sees it. It is safe for concurrent use.
+func (c *Client) Do(ctx context.Context, method, path string, body any) *client.Response {
+	return c.Send(ctx, NewRequest(SetupUser(), method, path, body))
+}
+
+// WaitUntilInEffect waits until all that was installed affects new requests.
+func (c *Client) WaitUntilInEffect(ctx context.Context) error {
+	var resources []schema.GroupResource
+	for _, name := range []string{
+		"mutatingwebhookconfigurations.admissionregistration.k8s.io",
+		"validatingwebhookconfigurations.admissionregistration.k8s.io",
+		"validatingadmissionpolicybindings.admissionregistration.k8s.io",
+		"customresourcedefinitions.apiextensions.k8s.io", "clusterrolebindings.rbac.authorization.k8s.io", "namespaces",
+	} {
+		resources = append(resources, schema.ParseGroupResource(name))
+	}
+	return c.target.WaitUntilEffective(ctx, resources...)
+}
+
+// IsIsolated reports whether the API server skips all webhooks but those at the forwarder's address.
+func (c *Client) IsIsolated() bool { return c.target.Info().Name == target.FakeAPI }

@@ -1,0 +1,199 @@
+package apiclient
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+// Read returns the stored form of an object.
+func (c *Client) Read(ctx context.Context, object Object) (Object, error) {
+	answer := c.Do(ctx, http.MethodGet, c.PathOf(object), nil)
+	return answer.Fields(), answer.Err()
+}
+
+// List returns the objects at a path.
+func (c *Client) List(ctx context.Context, path string) (objects []Object, _ error) {
+	answer := c.Do(ctx, http.MethodGet, path, nil)
+	items, _ := answer.Fields()["items"].([]any)
+	for _, item := range items {
+		objects = append(objects, item.(Object))
+	}
+	return objects, answer.Err()
+}
+
+// DataOf returns the content of a ConfigMap or a Secret, and whether it exists.
+func (c *Client) DataOf(ctx context.Context, kind, namespace, name string) (map[string][]byte, bool) {
+	path := fmt.Sprintf("/api/v1/namespaces/%s/%ss/%s", namespace, strings.ToLower(kind), url.PathEscape(name))
+	answer, data := c.Do(ctx, http.MethodGet, path, nil), map[string][]byte{}
+	for _, field := range []string{"data", "binaryData"} {
+		entries, _ := answer.Fields()[field].(Object)
+		for key, value := range entries {
+			text, _ := value.(string)
+			data[key] = []byte(text)
+			if kind == pod.Secret || field == "binaryData" {
+				data[key], _ = base64.StdEncoding.DecodeString(text) // the API server has encoded it
+			}
+		}
+	}
+	return data, answer.Err() == nil
+}
+
+// Create stores an object with its status.
+func (c *Client) Create(ctx context.Context, object Object) *client.Response {
+	r := c.ResourceOf(object)
+	if r == nil {
+		message := fmt.Sprintf("it does not serve the kind %v of %v", object["kind"], object["apiVersion"])
+		return &client.Response{Code: http.StatusNotFound, Body: []byte(message)}
+	}
+	c.removeDefault(ctx, r.ObjectPath(object))
+	created := c.Do(ctx, http.MethodPost, r.CollectionPath(object), object)
+	if created.Err() != nil {
+		c.restoreDefault(ctx, r.ObjectPath(object))
+	}
+	if created.Err() != nil || !r.Has("status") || edit.IsZero(object["status"]) {
+		return created
+	}
+	return c.Do(ctx, http.MethodPatch, r.ObjectPath(created.Fields())+"/status", Object{"status": object["status"]})
+}
+
+// Install creates an object and its namespace, unless they exist.
+func (c *Client) Install(ctx context.Context, object Object) error {
+	if namespace, _ := edit.Get(object, "metadata", "namespace").(string); namespace != "" {
+		if err := c.Install(ctx, edit.NewNamespace(namespace, nil)); err != nil {
+			return err
+		}
+	}
+	created := c.Create(ctx, object)
+	switch {
+	case created.Status().Reason == metav1.StatusReasonAlreadyExists:
+		return nil
+	case created.Err() != nil || object["kind"] != "Namespace":
+		return created.Err()
+	}
+	return c.AddDefaults(ctx, created.Field("metadata", "name"))
+}
+
+// CreateAsUser creates an object with the mutations and the validations of the webhook, as its installer would.
+func (c *Client) CreateAsUser(ctx context.Context, object Object) error {
+	path := c.ResourceOf(object).CollectionPath(object)
+	answer := c.Send(ctx, NewRequest(*check.Administrator(), http.MethodPost, path, object))
+	if answer.Status().Reason == metav1.StatusReasonAlreadyExists {
+		return nil
+	}
+	return answer.Err()
+}
+
+// DeleteNow is the body of a DELETE request.
+func DeleteNow() Object {
+	return Object{"apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0, "propagationPolicy": "Background"}
+}
+
+// Remove deletes an object in spite of its finalizers, and waits until it is gone.
+func (c *Client) Remove(ctx context.Context, object Object) error {
+	r := new(*c.ResourceOf(object))
+	if r.CRD != nil { // the conversion webhook may be broken
+		for _, version := range r.CRD.Spec.Versions {
+			if version.Storage && version.Served {
+				r.Version = version.Name
+			}
+		}
+	}
+	last := &client.Response{}
+	var refusal error
+	isGone := func(ctx context.Context) (bool, error) {
+		last = c.Do(ctx, http.MethodDelete, r.ObjectPath(object), DeleteNow())
+		if last.Code == 0 || last.Code == http.StatusNotFound || last.Fields()["kind"] == "Status" {
+			return true, nil
+		}
+		release := Object{"metadata": Object{"finalizers": nil}}
+		patched := c.Do(ctx, http.MethodPatch, r.ObjectPath(object), release)
+		if patched.Status().Reason == metav1.StatusReasonInvalid { // the object may be valid only in its own version
+			patched = c.Do(ctx, http.MethodPatch, c.PathOf(object), release)
+		}
+		refusal = cmp.Or(refusal, last.Err(), patched.Err())
+		if r.Has("finalize") {
+			c.Do(ctx, http.MethodPut, r.ObjectPath(object)+"/finalize", edit.NewNamespace(edit.NameOf(object), nil))
+		}
+		return c.Do(ctx, http.MethodGet, r.ObjectPath(object), nil).Code == http.StatusNotFound, nil
+	}
+	err := wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, 30*time.Second, true, isGone)
+	if err != nil || last.Code == 0 {
+		return fmt.Errorf("remove %s: %w", r.ObjectPath(object), cmp.Or(refusal, last.Err(), err))
+	}
+	c.restoreDefault(ctx, r.ObjectPath(object))
+	return nil
+}
+
+// Restore takes back the changes of an object, or its deletion.
+func (c *Client) Restore(ctx context.Context, original Object) error {
+	resource := c.ResourceOf(original)
+	current, err := c.Read(ctx, original)
+	if err == nil && edit.Get(current, "metadata", "deletionTimestamp") == nil {
+		path, patch := resource.ObjectPath(original), edit.MergePatch(check.AsWritten(current), original)
+		err = c.Do(ctx, http.MethodPatch, path, patch).Err()
+		if _, hasOtherStatus := patch["status"]; hasOtherStatus && resource.Has("status") {
+			err = errors.Join(err, c.Do(ctx, http.MethodPatch, path+"/status", patch).Err())
+		}
+		if err == nil {
+			return nil
+		}
+	}
+	return errors.Join(c.Remove(ctx, original), c.Install(ctx, original)) // no update takes some changes back
+}
+
+// Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
+func (c *Client) Validate(ctx context.Context, object Object) error {
+	if c.ResourceOf(object) == nil {
+		return fmt.Errorf("API servers do not serve %v", object["apiVersion"])
+	}
+	if answer := c.tryCreate(ctx, object); answer.Status().Reason != metav1.StatusReasonAlreadyExists {
+		return answer.Err()
+	}
+	return nil
+}
+
+// Decode returns the error of the API server for an object with unknown fields or wrong types, or nil.
+func (c *Client) Decode(ctx context.Context, object Object) error {
+	if answer := c.tryCreate(ctx, object); answer.Code == http.StatusBadRequest {
+		return answer.Err()
+	}
+	return nil
+}
+
+func (c *Client) tryCreate(ctx context.Context, object Object) *client.Response {
+	return c.Do(ctx, http.MethodPost, c.ResourceOf(object).CollectionPath(object)+"?dryRun=All&fieldValidation=Strict",
+		edit.Without(object, "metadata", "resourceVersion"))
+}
+
+// Rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError, unless
+// the API server has not answered.
+func (c *Client) Rejection(redactor secrets.Redactor, object Object, at manifest.Position, err error) error {
+	failure, hasAnswered := errors.AsType[*apierrors.StatusError](err)
+	if hasAnswered {
+		err = errors.New(redactor.Status(failure.ErrStatus, secrets.Is(object)).Message)
+	} else if c.ResourceOf(object) != nil {
+		return err
+	}
+	return &manifest.InvalidError{
+		Position: at, Object: fmt.Sprint(object["kind"], " ", edit.NameOf(object)),
+		Err: fmt.Errorf("the API server rejects the object: %w", err),
+	}
+}

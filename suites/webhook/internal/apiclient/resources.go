@@ -1,0 +1,105 @@
+package apiclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// Discover reads which resources the API server serves.
+func (c *Client) Discover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
+	all, err := c.client.Resources(ctx)
+	if err != nil {
+		return err
+	}
+	c.resources = map[schema.GroupVersionKind]*check.Resource{}
+	for _, listed := range all {
+		r := &check.Resource{Served: listed}
+		for _, crd := range crds {
+			if crd.Name == r.GroupResource().String() {
+				r.CRD = crd
+			}
+		}
+		if r.CRD != nil && slices.Contains(c.unconverted, r.CRD.Name) { // checks must not compare its versions
+			r.CRD = new(*r.CRD)
+			r.CRD.Spec.Conversion = nil
+			r.CRD.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{r.DefinedVersion()}
+		}
+		c.resources[r.GroupVersion().WithKind(r.Kind)] = r
+	}
+	return nil
+}
+
+// Rediscover waits until new CRDs are served, and reads the resources again.
+func (c *Client) Rediscover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
+	return errors.Join(c.WaitUntilInEffect(ctx), c.Discover(ctx, crds))
+}
+
+// Resources returns the resources that the API server serves, sorted by group, name and version.
+func (c *Client) Resources() []*check.Resource {
+	var all []*check.Resource
+	for _, r := range c.resources {
+		all = append(all, r)
+	}
+	slices.SortFunc(all, func(a, b *check.Resource) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Resource, b.Resource),
+			cmp.Compare(a.Version, b.Version))
+	})
+	return all
+}
+
+// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
+func (c *Client) ResourceOf(object Object) *check.Resource {
+	return c.resources[(&unstructured.Unstructured{Object: object}).GroupVersionKind()]
+}
+
+// SchemaOf returns the schema of an object. It is empty if the API server publishes none.
+func (c *Client) SchemaOf(object Object) *edit.Schema {
+	r := c.ResourceOf(object)
+	if r == nil {
+		return &edit.Schema{}
+	}
+	if defined := r.DefinedVersion().Schema; defined != nil {
+		return defined.OpenAPIV3Schema
+	}
+	return c.schemas.Get(c.client, r.GroupVersion().WithKind(r.Kind))
+}
+
+// Serves reports whether the API server serves a resource, whose name may have a subresource.
+func (c *Client) Serves(named schema.GroupResource) bool {
+	name, subresource, _ := strings.Cut(named.Resource, "/")
+	return slices.ContainsFunc(c.Resources(), func(r *check.Resource) bool {
+		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
+	})
+}
+
+// IsInstallable reports whether the API server serves the kind of an object, and can work with it. It could not
+// reach the server of an APIService, without which namespaces are never deleted.
+func (c *Client) IsInstallable(object Object) bool {
+	return c.ResourceOf(object) != nil && object["kind"] != "APIService"
+}
+
+// InNamespace returns an object with a namespace, if its kind needs one.
+func (c *Client) InNamespace(object Object, fallback string) Object {
+	if !c.ResourceOf(object).IsNamespaced {
+		return edit.Without(object, "metadata", "namespace")
+	}
+	namespace, _ := edit.Get(object, "metadata", "namespace").(string)
+	return edit.With(object, cmp.Or(namespace, fallback), "metadata", "namespace")
+}
+
+// PathOf returns the URL path of an object whose kind the API server serves.
+func (c *Client) PathOf(object Object) string { return c.ResourceOf(object).ObjectPath(object) }
+
+// IgnoreConversions lets the resources of a CRD seem to have no other versions, from the next Discover
+// on. It is for a conversion webhook that is not under test.
+func (c *Client) IgnoreConversions(crd string) { c.unconverted = append(c.unconverted, crd) }

@@ -1,0 +1,54 @@
+package apiclient
+
+import (
+	"context"
+	"net/http"
+
+	authorizationv1 "k8s.io/api/authorization/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// SetupUser returns the user that prepares the API server for steps. No webhook is called for it.
+func SetupUser() check.User {
+	return check.User{Username: "gatehouse-setup", Groups: []string{"system:masters"}}
+}
+
+// Unobserved returns the API server with SetupUser as its administrator. LastWrite counts its writes.
+func (c *Client) Unobserved() target.Target { return unobserved{c.target, c.writes} }
+
+type unobserved struct {
+	target.Target
+	writes *writeTimes
+}
+
+func (t unobserved) RESTConfig() *rest.Config {
+	config := t.writes.record(t.Target.RESTConfig())
+	config.Impersonate = rest.ImpersonationConfig{UserName: SetupUser().Username, Groups: SetupUser().Groups}
+	return config
+}
+
+// Allows reports whether a service account may make a request.
+func (c *Client) Allows(
+	ctx context.Context, account manifests.Account, request authorizationv1.ResourceAttributes,
+) (bool, error) {
+	const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+	user := workloads.Account(account.Namespace, account.Name)
+	spec := Object{
+		"user": user.Username, "groups": append(user.Groups, "system:authenticated"), "resourceAttributes": request,
+	}
+	answer := c.Do(ctx, http.MethodPost, path, Object{"spec": spec})
+	return edit.Get(answer.Fields(), "status", "allowed") == true, answer.Err()
+}
+
+// NewBinding returns a ClusterRoleBinding for a ClusterRole.
+func NewBinding(role string, subjects ...Object) Object {
+	return Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
+		"metadata": Object{"name": "gatehouse:" + role}, "roleRef": Object{"kind": "ClusterRole", "name": role},
+		"subjects": subjects}
+}

@@ -1,0 +1,51 @@
+package apiclient
+
+import (
+	"net/http"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+)
+
+// writeTimes knows when Gatehouse has last written each resource.
+type writeTimes struct {
+	clock clock.PassiveClock
+	times sync.Map // has a time.Time for each schema.GroupResource
+}
+
+// LastWrite returns when Gatehouse last wrote one of some resources. It is zero if it has not.
+func (c *Client) LastWrite(matches func(schema.GroupResource) bool) (last time.Time) {
+	for resource, at := range c.writes.times.Range {
+		if at := at.(time.Time); at.After(last) && matches(resource.(schema.GroupResource)) {
+			last = at
+		}
+	}
+	return last
+}
+
+// record returns a copy of a client configuration whose writes are recorded.
+func (w *writeTimes) record(config *rest.Config) *rest.Config {
+	config = rest.CopyConfig(config)
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return recordingTransport{w, next} })
+	return config
+}
+
+type recordingTransport struct {
+	writes *writeTimes
+	next   http.RoundTripper
+}
+
+func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = new(*r)
+	request := apiproxy.NewRequest(r)
+	answer, err := t.next.RoundTrip(r)
+	if err == nil && answer.StatusCode/100 == 2 && r.Method != http.MethodGet && !request.DryRun {
+		t.writes.times.Store(request.GroupResource(), t.writes.clock.Now())
+	}
+	return answer, err
+}

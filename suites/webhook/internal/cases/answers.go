@@ -1,0 +1,85 @@
+package cases
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// answersTo describes the calls of a request.
+func (r *Runner) answersTo(result *check.Result, auditID string) runner.Answers {
+	answers := runner.Answers{IsCalled: map[string]bool{}}
+	var lines []string
+	for _, h := range r.project.Manifests.AllWebhooks() {
+		var texts []string
+		for _, c := range result.Calls {
+			if c.Webhook == h {
+				texts = append(texts, describeCall(result, c))
+			}
+		}
+		if !h.IsConversion {
+			answers.IsCalled[h.Name] = answers.IsCalled[h.Name] || result.Called(h)
+		}
+		skipped := strings.TrimSuffix("not called: "+r.registration.WhySkipped(h, auditID), ": ")
+		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), skipped)
+		lines = append(lines, titleOf(h)+": "+text)
+	}
+	answers.Explanation = strings.Join(lines, "\n")
+	for _, c := range result.Calls {
+		if result.Denied() && c.Denies() {
+			answers.Denials = append(answers.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
+		}
+		answers.Warnings = append(answers.Warnings, c.Response.Warnings...)
+		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // the check has registered a longer one
+			answers.Problem = fmt.Sprintf("the webhook %s does not answer within its timeout of %s", h, h.Timeout())
+		}
+	}
+	switch {
+	case result.Broken != nil:
+		answers.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", result.Broken.Webhook, result.Problem)
+	case result.FailsInConversion():
+		answers.Problem = "a conversion fails: " + result.Reason()
+	}
+	return answers
+}
+
+func titleOf(h *manifests.Webhook) string {
+	if h.IsConversion {
+		return "conversion webhook of " + h.Configuration
+	}
+	return fmt.Sprintf("webhook %s (configuration %s)", h.Name, h.Configuration)
+}
+
+// describeCall returns the answer of a call, with its changes and its warnings.
+func describeCall(r *check.Result, c *check.Call) string {
+	var changes []string
+	for _, change := range c.Changes() {
+		changes = append(changes, change.String())
+	}
+	text := "allowed"
+	switch {
+	case c == r.Broken:
+		text = "failed: " + r.Problem
+	case c.Problem() != "" || c.Crash != "":
+		text = "failed: " + cmp.Or(c.Problem(), c.Crash)
+	case c.Webhook.IsConversion && r.FailsInConversion():
+		text = "failed"
+	case c.Webhook.IsConversion:
+		text = "converted"
+	case c.Denies():
+		text = "denied: " + c.Status().Message
+	case changes != nil:
+		text = "changed: " + strings.Join(changes, ", ")
+	}
+	for _, warning := range c.Warnings() {
+		text += "; warning: " + warning
+	}
+	return strings.Join(strings.Fields(text), " ")
+}

@@ -1,0 +1,141 @@
+package cases
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"path"
+	"slices"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+)
+
+// caseRun is one run of a case. It implements runner.Tested.
+type caseRun struct {
+	runner *Runner
+	result Result
+	// created are the objects of the case, and originals are other objects before the case has written them.
+	created, originals []Object
+	writes             []expectedWrite
+	// otherWebhook names the resource of the last step, but is not under test. It may be nil.
+	otherWebhook *manifests.Webhook
+	// resume ends the pause that Undo begins.
+	resume func()
+}
+
+func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
+	c.runner.tables.Tested = c
+	c.runner.tables.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
+	c.result.ID = loaded.ID
+	c.result.Case = c.runner.tables.Run(ctx, loaded)
+	c.resume()
+	for i := range c.result.Failures {
+		if f := &c.result.Failures[i]; f.Path == "expect" {
+			f.Actual = "" // the message already says why the request failed
+		}
+	}
+	return c.result
+}
+
+func (c *caseRun) Redactor() secrets.Redactor { return c.runner.project.Redactor() }
+
+// WaitForCaches also follows the program, which may have changed its webhooks because of the setup.
+func (c *caseRun) WaitForCaches(ctx context.Context) {
+	c.runner.program.WaitForCaches(ctx)
+	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
+}
+
+func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
+	r := &check.Result{}
+	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
+	if request.IsSetup {
+		r.Without = check.ValidatingWebhooks
+		if c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
+			c.runner.program.WaitForCaches(ctx)
+		}
+	}
+	if request.Method == http.MethodPost && subresourceOf(request) == "" {
+		defer c.runner.api.RemoveDefault(ctx, request.Object)()
+	}
+	createsSetup := request.IsSetup && request.Method == http.MethodPost
+	// A controller that still works on an earlier case can bring back an object of that case.
+	mayBeLeft := createsSetup && request.IsForeign && slices.Contains(c.runner.cleanedUp, request.Object)
+	exists := request.Stores && request.IsForeign && !mayBeLeft && c.remember(ctx, request.Object)
+	if exists && createsSetup {
+		// The setup can change an object of the manifests, such as the labels of a namespace.
+		request.Method, request.Path = http.MethodPatch, request.Object
+		request.ContentType = string(types.MergePatchType)
+	}
+	var old Object
+	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
+		old = c.runner.api.Do(ctx, http.MethodGet, request.Path, nil).Fields()
+	}
+	got := c.runner.sender.SendForCase(ctx, r, &request.Request)
+	if mayBeLeft && got.Code == http.StatusConflict {
+		left := c.runner.api.Do(ctx, http.MethodGet, request.Object, nil)
+		if left.Succeeded() && c.runner.api.Remove(ctx, left.Fields()) == nil {
+			r = &check.Result{Step: r.Step}
+			got = c.runner.sender.SendForCase(ctx, r, &request.Request)
+		}
+	}
+	if request.Stores && got.Code == http.StatusCreated && edit.Get(r.Object, "metadata", "resourceVersion") != nil {
+		c.created = append(c.created, r.Object)
+		if request.Resource.Group == admissionregistrationv1.GroupName {
+			c.runner.registration.AddOfCase(r.Object)
+		}
+	}
+	answers := c.runner.answersTo(r, got.AuditID)
+	if !request.IsSetup {
+		c.result.Requests = append(c.result.Requests, r)
+		c.addWrite(ctx, request, *r, old)
+		c.otherWebhook = c.runner.project.OtherWebhookFor(&check.Resource{Served: request.Resource})
+	}
+	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
+		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: answers.Explanation}
+		c.result.Explanations = append(c.result.Explanations, explanation)
+	}
+	return got, answers
+}
+
+func subresourceOf(request runner.Request) string {
+	return apiproxy.Request{Method: request.Method, Path: request.Path}.Info().Subresource
+}
+
+// remember keeps the object at a path for Undo, and reports whether it exists.
+func (c *caseRun) remember(ctx context.Context, path string) bool {
+	original := c.runner.api.Do(ctx, http.MethodGet, path, nil)
+	if original.Succeeded() {
+		c.originals = append(c.originals, original.Fields())
+	}
+	return original.Succeeded()
+}
+
+// Undo leaves the webhooks paused, so that they cannot keep the namespace of the case.
+func (c *caseRun) Undo(ctx context.Context) (err error) {
+	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // it ends with its CRD
+	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
+		if slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
+			c.runner.sender.DeleteAsUser(ctx, object)
+		}
+		err = errors.Join(err, c.runner.api.Remove(ctx, object))
+		if !slices.ContainsFunc(c.originals, edit.IsSameAs(object)) {
+			c.runner.cleanedUp = append(c.runner.cleanedUp, c.runner.api.PathOf(object))
+		}
+	}
+	c.resume = c.runner.forwarder.Pause()
+	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {
+		err = errors.Join(err, c.runner.api.Restore(ctx, check.AsWritten(original)))
+	}
+	return err
+}

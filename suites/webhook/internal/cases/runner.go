@@ -1,0 +1,255 @@
+// Package cases runs the author's cases against the webhook. A [Runner] owns their results, and the
+// list of the objects that they have created. It runs a case again if the program has changed its
+// webhooks since.
+//
+// Start reading at [Runner.Run]. Package runner interprets the tables, and package sender sends the
+// requests.
+package cases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/sender"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Runner runs the author's cases, and keeps their results true if the program changes its webhooks.
+type Runner struct {
+	project      *project.Project
+	api          *apiclient.Client
+	program      *program.Program
+	forwarder    *forwarder.Server
+	registration *registration.Manager
+	sender       *sender.Sender
+	counts       *reach.Counts
+	tables       *runner.UserTables
+
+	// denials are the steps of all cases that expect one.
+	denials []format.Step
+
+	log caseLog
+	// cleanedUp has the paths of the objects that earlier cases have created and removed.
+	cleanedUp []string
+}
+
+// NewRunner returns a runner for the cases of a project. tables runs a case on the API server of api.
+func NewRunner(
+	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
+	registration *registration.Manager, sender *sender.Sender, counts *reach.Counts, tables *runner.UserTables,
+) *Runner {
+	return &Runner{
+		project: p, api: api, program: program, forwarder: forwarder, registration: registration, sender: sender,
+		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases),
+	}
+}
+
+// caseLog has the cases that have run, in their order.
+type caseLog []*loggedCase
+
+type loggedCase struct {
+	loaded *format.LoadedCase
+	result Result
+	// webhooks are those that were stored when the case began.
+	webhooks registration.Generation
+}
+
+// outdated returns the cases that began with other webhooks.
+func (l caseLog) outdated(now registration.Generation) caseLog {
+	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.webhooks == now })
+}
+
+func (l caseLog) writes() (all []expectedWrite) {
+	for _, c := range l {
+		all = append(all, c.result.writes...)
+	}
+	return all
+}
+
+// Run runs a case, unless it has run: with a second timing, opposite expectations could both
+// pass. Check runs it again only if the program has changed its webhooks.
+func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
+	if r.ResultOf(c.ID).ID == "" {
+		webhooks := r.registration.AwaitLasting(ctx)
+		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCaseOnce(ctx, c), webhooks: webhooks})
+	}
+	return r.ResultOf(c.ID)
+}
+
+// ResultOf returns the result of the case with an id, or the zero value if it has not run.
+func (r *Runner) ResultOf(id string) Result {
+	i := slices.IndexFunc(r.log, func(c *loggedCase) bool { return c.loaded.ID == id })
+	if i < 0 {
+		return Result{}
+	}
+	c := r.log[i].result
+	if gap := r.registration.OnlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
+		c.Outcome, c.Cause, c.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
+		c.Failures, c.Transcript, c.Fixture = nil, nil, nil
+	}
+	return c
+}
+
+// MayWithdraw reports whether Check can still withdraw the failure of a case, because the program
+// has the permission to change its webhooks.
+func (r *Runner) MayWithdraw(ctx context.Context, c Result) bool {
+	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && r.program.MayWriteWebhooks(ctx)
+}
+
+// RerunOutdated runs the outdated cases again.
+func (r *Runner) RerunOutdated(ctx context.Context) error {
+	return r.forOutdatedCases(ctx, func(c *loggedCase) {
+		c.webhooks = r.registration.AwaitLasting(ctx)
+		c.result = afterRerun(c.result, r.runCaseOnce(ctx, c.loaded))
+	})
+}
+
+const writeFinalWebhooks = "Write the webhooks into the manifests as the program stores them, or let it store " +
+	"them before it is ready, for example by turning off leader election."
+
+// DoubtOutdated gives a gap to the outdated cases that have passed.
+func (r *Runner) DoubtOutdated(ctx context.Context) error {
+	return r.forOutdatedCases(ctx, func(c *loggedCase) {
+		if c.result.Outcome == reports.Pass {
+			c.result.Gap = reports.Gap{
+				Reason: "the program changed its webhooks after the case had run", Remedy: writeFinalWebhooks,
+			}
+		}
+	})
+}
+
+// forOutdatedCases calls a function for each case that has not run with the current webhooks. The
+// objects of the last step are absent in the meantime, because a change can come and go with them.
+func (r *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) error {
+	if len(r.log.outdated(r.registration.Generation())) == 0 {
+		return nil
+	}
+	last := check.Step{Setup: r.sender.Setup()}
+	if err := r.followWith(ctx, check.Step{}); err != nil {
+		return err
+	}
+	for _, c := range r.log.outdated(r.registration.AwaitLasting(ctx)) {
+		if ctx.Err() == nil {
+			do(c)
+		}
+	}
+	r.registration.AwaitLasting(ctx)
+	return r.followWith(ctx, last)
+}
+
+// followWith registers the webhooks that the program stores while the objects of a step exist.
+func (r *Runner) followWith(ctx context.Context, step check.Step) error {
+	r.sender.Prepare(ctx, step)
+	_, err := r.registration.AwaitComplete(ctx)
+	return err
+}
+
+// afterRerun returns the result of a case that ran before and after a change of the webhooks.
+func afterRerun(first, second Result) Result {
+	passed, failed := first, second
+	if first.Outcome == reports.Fail {
+		passed, failed = second, first
+	}
+	switch {
+	case failed.Outcome != reports.Fail:
+		second.Gap = first.Gap
+		return second
+	case failed.Last().HasLastingFailure(), !passed.Outcome.IsExecuted():
+		return failed
+	case first.Outcome == second.Outcome:
+		return second
+	case !haveSameCalls(first, second): // the change explains the difference
+		return second
+	}
+	passed.Gap = reports.Gap{
+		Reason: "the program changed its webhooks, so the case ran twice, and it failed once with the same calls: " +
+			failed.Finding().Message,
+		Remedy: writeFinalWebhooks,
+	}
+	return passed
+}
+
+// haveSameCalls reports whether two runs of a case reached the same webhooks, as far as both got.
+func haveSameCalls(a, b Result) bool {
+	isSame := func(a, b *check.Call) bool { return a.Webhook == b.Webhook && a.Path == b.Path && a.Code == b.Code }
+	n := min(len(a.Requests), len(b.Requests))
+	return slices.EqualFunc(a.Requests[:n], b.Requests[:n], func(a, b *check.Result) bool {
+		return slices.EqualFunc(a.Calls, b.Calls, isSame)
+	})
+}
+
+// Result is what has happened to a case.
+type Result struct {
+	reports.Case
+	// Namespace is the name of the namespace that the case has had.
+	Namespace string
+	// Requests are those of the steps, also those that read a stored object.
+	Requests []*check.Result
+	// Explanations has the answers of the webhooks for each step.
+	Explanations []reports.Evidence
+	// Gap says why a pass does not count. It has no reason if it does.
+	Gap reports.Gap
+
+	// writes are those of a case that has passed.
+	writes []expectedWrite
+}
+
+// Last returns the last request. It is empty before the first one.
+func (c Result) Last() *check.Result {
+	if len(c.Requests) == 0 {
+		return &check.Result{}
+	}
+	return c.Requests[len(c.Requests)-1]
+}
+
+func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
+	notRun := func(reason string) Result {
+		result := runner.Describe(c)
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
+		return Result{Case: result}
+	}
+	if gap := r.program.LacksServer(); gap.Reason != "" {
+		return notRun(gap.Reason)
+	}
+	r.sender.Clear(ctx)
+	run := &caseRun{runner: r, resume: func() {}}
+	result := run.run(ctx, c)
+	if errors.Is(r.api.Err(), container.ErrLost) {
+		return notRun(container.ErrLost.Error())
+	}
+	if other := run.otherWebhook; other != nil && result.Outcome == reports.Fail {
+		gap := r.project.NotServed(other)
+		if !result.Last().HasReached() {
+			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
+		}
+		result.Failures[0].Advice = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
+	}
+	if result.Outcome == reports.Pass {
+		result.writes = run.writes
+	}
+	for _, request := range result.Requests {
+		r.counts.AddForCase(request)
+		if result.Outcome == reports.Pass && request.FailedCall() != nil {
+			request.Assessment = check.ExpectedByCase
+			r.forwarder.Record(request)
+		}
+	}
+	return result
+}

@@ -1,0 +1,117 @@
+package cases
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+)
+
+// expectedWrite is a creation or an update that a step of a case has made.
+type expectedWrite struct {
+	resource schema.GroupVersionResource
+	check.CaseWrite
+	// namespace is that of the object at that time. isInOwnNamespace means that its name was made for the case.
+	namespace        Object
+	isInOwnNamespace bool
+}
+
+// addWrite keeps the result of a step if it is an allowed creation, or an allowed update of an old object.
+func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.Result, old Object) {
+	if !r.Allowed() || request.Method == http.MethodGet || request.Method == http.MethodDelete {
+		return
+	}
+	r.Step = check.Step{Verb: check.Create, Subresource: subresourceOf(request), Old: old, User: new(*request.User)}
+	if old != nil {
+		r.Verb = check.Patch
+	}
+	r.User.Username = strings.ReplaceAll(r.User.Username, request.Case, samples.CaseName)
+	write := expectedWrite{resource: request.Resource.GroupVersionResource, CaseWrite: check.CaseWrite{Result: &r}}
+	write.Whole = r.Object
+	if r.Subresource != "" {
+		write.Whole = c.runner.api.Do(ctx, http.MethodGet, request.Object, nil).Fields()
+	}
+	if name, _ := edit.Get(write.Whole, "metadata", "namespace").(string); name != "" {
+		write.namespace, _ = c.runner.api.Read(ctx, edit.NewNamespace(name, nil)) // without it, the case settles nothing
+		write.isInOwnNamespace = strings.Contains(name, request.Case)
+	}
+	c.writes = append(c.writes, write)
+}
+
+// ExpectedLike implements check.Surroundings.ExpectedLike.
+func (r *Runner) ExpectedLike(ctx context.Context, step check.Step) (writes []check.CaseWrite) {
+	resource, user := cmp.Or(r.api.ResourceOf(step.Old), r.api.ResourceOf(step.Body)), cmp.Or(step.User, r.api.User())
+	for _, write := range r.log.writes() {
+		isSameRequest := write.resource == resource.GroupVersionResource && write.Subresource == step.Subresource &&
+			write.Verb == step.Verb
+		isSameUser := write.User.Username == user.Username &&
+			sets.New(write.User.Groups...).Equal(sets.New(user.Groups...))
+		if isSameRequest && isSameUser {
+			write.Places = r.placesFor(ctx, write)
+			writes = append(writes, write.CaseWrite)
+		}
+	}
+	return writes
+}
+
+// placesFor returns the namespaces that stand for that of a write. If its name has other labels by now, there is one
+// with the name and one with the labels.
+func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Place {
+	if write.namespace == nil {
+		return []check.Place{{}}
+	}
+	contentOf := func(namespace Object, name string) Object {
+		labels, _ := edit.Get(namespace, "metadata", "labels").(Object)
+		content := edit.NewNamespace(name, edit.Without(labels, corev1.LabelMetadataName))
+		return edit.With(content, edit.Get(namespace, "metadata", "annotations"), "metadata", "annotations")
+	}
+	name, otherName := edit.NameOf(write.namespace), check.Namespace+"-case"
+	withName := check.Place{Namespace: name, Setup: []Object{contentOf(write.namespace, name)}}
+	withLabels := check.Place{Namespace: otherName, Setup: []Object{contentOf(write.namespace, otherName)}}
+	stored, err := r.api.Read(ctx, write.namespace)
+	switch {
+	case write.isInOwnNamespace:
+		return []check.Place{withLabels}
+	case err != nil, slices.ContainsFunc(r.sender.Setup(), edit.IsSameAs(write.namespace)):
+		return []check.Place{withName}
+	case reflect.DeepEqual(contentOf(stored, name), withName.Setup[0]):
+		return []check.Place{{Namespace: name}}
+	}
+	return []check.Place{{Namespace: name}, withLabels}
+}
+
+// deniedSteps returns the steps of some cases that expect a denial or an error.
+func deniedSteps(cases []*format.LoadedCase) (denied []format.Step) {
+	for _, c := range cases {
+		for _, step := range c.KnownSteps() {
+			if step.Expect.Denied != nil || step.Expect.Error != nil {
+				denied = append(denied, step)
+			}
+		}
+	}
+	return denied
+}
+
+// ExpectsDenial implements check.Surroundings.IsExpectedDenial.
+func (r *Runner) ExpectsDenial(step check.Step) bool {
+	return slices.ContainsFunc(r.denials, func(other format.Step) bool {
+		if step.Subresource == "" {
+			return other.Delete["kind"] == step.Old["kind"]
+		}
+		kind := cmp.Or(other.Create["kind"], other.Update["kind"], other.Patch["kind"])
+		isSameKind := kind != nil && (kind == step.Old["kind"] || kind == step.Body["kind"])
+		return isSameKind && other.Subresource == step.Subresource
+	})
+}

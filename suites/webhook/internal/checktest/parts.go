@@ -1,0 +1,101 @@
+package checktest
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"k8s.io/client-go/rest"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
+)
+
+// This file starts a small webhook for the tests of the parts in package undertest.
+
+// Password is the value of a Secret in the manifests of NewProject.
+const Password = "correct-horse"
+
+// ConfigMaps is a configuration with one validating webhook for ConfigMaps.
+const ConfigMaps = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: test}
+webhooks:
+- name: test.example.com
+  clientConfig: {service: {name: test, namespace: test, path: /validate}}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+`
+
+// NewProject returns a project with some manifests, whose waits take no time. Its Handler denies
+// the objects with the name deny, and panics for those with the name crash.
+func NewProject(t *testing.T, manifestText string) *project.Project {
+	t.Helper()
+	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: test}, stringData: {a: " + Password + "}}"
+	installation, err := manifests.New(parse(t, manifestText+"\n---\n"+secret))
+	NoError(t, err)
+	byName := Fault{Bare: "it has no widgets", Validate: func(r *Review) {
+		if r.Name == "crash" {
+			panic(Password)
+		}
+		r.DenyIf(r.Name == "deny", Password)
+	}}
+	p := project.New()
+	p.Config, p.Manifests = &config.File{}, installation
+	p.Waits.Clock, p.Waits.Interval = skippingClock{clocktesting.NewFakeClock(time.Now())}, 250*time.Millisecond
+	p.Handler = func(*rest.Config) (http.Handler, error) { return byName.handler(&Server{}), nil }
+	return p
+}
+
+// skippingClock lets each wait end at once.
+type skippingClock struct{ *clocktesting.FakeClock }
+
+func (c skippingClock) After(d time.Duration) <-chan time.Time {
+	defer c.Step(d)
+	return c.FakeClock.After(d)
+}
+
+// Start starts the webhook of a project behind fakeapi, until the test ends.
+func Start(t *testing.T, p *project.Project) *undertest.Webhook {
+	t.Helper()
+	w := undertest.NewWebhook(p)
+	t.Cleanup(func() { NoError(t, w.Close()) })
+	NoError(t, w.Start(t.Context(), target.Options{Name: target.FakeAPI}))
+	return w
+}
+
+// ConfigMap returns a ConfigMap in the namespace default.
+func ConfigMap(name string) check.Object {
+	return object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": object{"name": name, "namespace": "default"}}
+}
+
+// Object returns the object in a YAML text.
+func Object(t *testing.T, text string) check.Object { return parse(t, text)[0].Object }
+
+// Tables returns a table with some cases, as YAML with commas between them.
+func Tables(t testing.TB, cases string) *tables.Loaded {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "test.yaml")
+	NoError(t, os.WriteFile(path, []byte("cases: ["+cases+"]"), 0o600))
+	loaded, err := tables.Load(tables.Options{}, path)
+	NoError(t, err)
+	return loaded
+}
+
+// NoError ends a test after an error.
+func NoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,98 @@
+package crash
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// panicPrefix begins the message with which controller-runtime answers after a panic.
+const panicPrefix = "panic: "
+
+// denial has the facts that say whether a denial is deliberate.
+type denial struct {
+	metav1.Status
+	// isExpected means that a case asks for its text.
+	isExpected bool
+	// hasTrace means that the program prints the trace of an exception for its review.
+	hasTrace bool
+}
+
+// crash describes the panic or the exception that a framework has turned into a denial. It returns "" for a deliberate
+// one.
+func (d denial) crash() string {
+	text, isPanic := strings.CutPrefix(d.Message, panicPrefix)
+	switch {
+	case d.Code < http.StatusInternalServerError, d.isExpected:
+		return ""
+	case isPanic:
+		return "the webhook panics: " + text
+	case d.hasTrace:
+		return "the webhook answers with an exception: " + d.Message
+	}
+	return ""
+}
+
+// expectedDenials are the denials that cases expect. They are safe for concurrent use.
+type expectedDenials struct {
+	mu sync.Mutex
+	// texts are those that may belong to a denial with a code of 500 or more.
+	texts []string
+}
+
+func newExpectedDenials(cases []*format.LoadedCase) *expectedDenials {
+	e := &expectedDenials{}
+	for _, c := range cases {
+		for _, step := range c.KnownSteps() {
+			if text := ptr.Deref(step.Expect.Denied, ""); text != "" {
+				e.texts = append(e.texts, text)
+			}
+		}
+	}
+	return e
+}
+
+// notice forgets the texts of a denial that is no server error. A word such as "size" also occurs in exceptions.
+func (e *expectedDenials) notice(c *check.Call) {
+	if c.Denies() && !c.HasServerError() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.Status().Message, text) })
+	}
+}
+
+// asksFor reports whether a case asks for the text of a denial. For a panic, it must name that.
+func (e *expectedDenials) asksFor(c *check.Call) bool {
+	message := c.Status().Message
+	isPanic := strings.HasPrefix(message, panicPrefix)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.texts, func(text string) bool {
+		return strings.Contains(message, text) && isPanic == strings.HasPrefix(text, panicPrefix)
+	})
+}
+
+// setCrash sets Crash in a call whose denial is not deliberate, by the stack traces that it has so far.
+func (e *expectedDenials) setCrash(c *check.Call) {
+	if c.Denies() {
+		c.Crash = denial{Status: c.Status(), isExpected: e.asksFor(c), hasTrace: len(c.Traces) > 0}.crash()
+	}
+}
+
+// needsTrace reports whether a stack trace would say something about a call.
+func (e *expectedDenials) needsTrace(c *check.Call) bool {
+	isExpected := c.Denies() && e.asksFor(c)
+	return c.HasConnected() && c.Code != http.StatusNotFound && !isExpected
+}
+
+// needingTraces returns the calls of a request for which needsTrace is true.
+func (e *expectedDenials) needingTraces(r *check.Result) []*check.Call {
+	return slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return !e.needsTrace(c) })
+}

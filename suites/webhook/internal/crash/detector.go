@@ -1,0 +1,98 @@
+// Package crash decides whether a call of a webhook was allowed, was denied on purpose, or crashed.
+// It owns what a run has learned about the program's stack traces.
+//
+// A response with the HTTP status 500, or no response, is always a crash. A denial with the code 500
+// is one if it has controller-runtime's prefix for a panic, or if the program prints a stack trace for
+// it, unless a case asks for its text. Whether a crash is a bug of the webhook is decided later, by
+// package check.
+//
+// Start reading at [Detector.InspectStep], and then denial.crash.
+package crash
+
+import (
+	"context"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+)
+
+// Functions are what a Detector needs of the webhook's server. The functions are safe for concurrent use.
+type Functions struct {
+	// Follow returns a function that returns the output after this call.
+	Follow func() func() string
+	// Resend sends the review of a call again.
+	Resend func(context.Context, *check.Call) *check.Call
+	// Pause lets the program's own requests skip its webhooks.
+	Pause func() (resume func())
+}
+
+// Detector finds the calls that have crashed.
+type Detector struct {
+	// isProcess is false for a Handler and a URL. Gatehouse does not have all of their output.
+	isProcess bool
+	expected  *expectedDenials
+	tracer    *tracer
+	late      *lateTraces
+}
+
+// NewDetector returns a detector for the program of a project.
+func NewDetector(p *project.Project, f Functions) *Detector {
+	t := &tracer{waits: p.Waits, follow: f.Follow, resend: f.Resend, pause: f.Pause}
+	return &Detector{
+		isProcess: p.StartsProcess(), expected: newExpectedDenials(p.Tables.Cases),
+		tracer: t, late: &lateTraces{tracer: t},
+	}
+}
+
+// InspectStep sets Crash and Traces in the calls of a step. output returns what the program has
+// printed since the step began.
+func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func() string, p Patience) {
+	for _, c := range r.Calls {
+		d.expected.notice(c)
+		d.expected.setCrash(c)
+		if c.Err != nil && !d.isProcess { // the server of a Handler logs only its panics, and does so at once
+			c.Traces = traces.Find(output())
+		}
+	}
+	if !d.isProcess {
+		return
+	}
+	d.tracer.findAll(ctx, r, d.expected.needingTraces(r), output, p)
+	for _, c := range r.Calls {
+		d.expected.setCrash(c)
+	}
+}
+
+// InspectOther sets Crash in a call that belongs to no step. It reports whether InspectOwn may find more.
+func (d *Detector) InspectOther(r *check.Result) (needsTrace bool) {
+	c := r.Calls[0]
+	d.expected.setCrash(c)
+	return d.isProcess && isSuspicious(r, c) && d.expected.needsTrace(c)
+}
+
+// InspectOwn sets Crash and Traces in a call for a request of the program.
+func (d *Detector) InspectOwn(ctx context.Context, c *check.Call, output func() string, p Patience) {
+	c.Traces = d.tracer.attribute(ctx, c, d.tracer.await(ctx, c, output, p), p)
+	d.expected.setCrash(c)
+}
+
+// Watch keeps the calls of an inspected step for FindLate. output is that of InspectStep.
+func (d *Detector) Watch(r *check.Result, output func() string) {
+	if d.isProcess {
+		d.late.add(r, d.expected.needingTraces(r), output)
+	}
+}
+
+// FindLate waits for the last stack traces. It returns a new result for each watched step whose stack
+// trace came too late for InspectStep. prepare gives the API server the objects that a step needs.
+func (d *Detector) FindLate(ctx context.Context, prepare func(check.Step)) (results []*check.Result) {
+	for _, c := range d.late.find(ctx, prepare) {
+		d.expected.setCrash(c.Call)
+		results = append(results, new(*c.result))
+	}
+	return results
+}
+
+// Background returns the stack traces that the program has printed while it got no review.
+func (d *Detector) Background() traces.List { return d.tracer.known.background() }

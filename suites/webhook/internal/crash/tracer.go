@@ -1,0 +1,324 @@
+package crash
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+)
+
+// This file finds the stack traces of a call. They can come long after its response, and between
+// those of controllers and of other calls. So a stack trace belongs to a call only if the program
+// prints it again for the same review alone, and does not print it while it gets no review.
+
+// tracer finds the stack traces of calls in the output of a process. It is safe for concurrent use.
+type tracer struct {
+	waits project.Waits
+	// follow returns a function that returns the output after this call.
+	follow func() func() string
+	// resend sends the review of a call again.
+	resend func(context.Context, *check.Call) *check.Call
+	// pause lets the program's own requests skip its webhooks.
+	pause func() (resume func())
+
+	// listening is locked while no review may be sent again.
+	listening sync.RWMutex
+	known     knownTraces
+}
+
+// Patience says how long to wait for the stack trace of a response.
+type Patience int
+
+const (
+	// noPatience is for an ordinary response. lateTraces finds what comes after it.
+	noPatience Patience = iota
+	// LearnedPatience waits fully, unless an equal response had no stack trace.
+	LearnedPatience
+	// FullPatience is for a case, and for the confirmation of a finding.
+	FullPatience
+)
+
+// isSuspicious reports whether the response to a call of a request may come from a crash.
+func isSuspicious(r *check.Result, c *check.Call) bool {
+	return isCertainCrash(c) || c.HasServerError() || (r.FailsInConversion() && c == r.Calls[len(r.Calls)-1])
+}
+
+// isCertainCrash reports whether a call has failed, whatever the program prints.
+func isCertainCrash(c *check.Call) bool { return c.Crash != "" || c.Problem() != "" }
+
+// findAll sets Traces in some calls of a step. p is the patience for suspicious responses.
+func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p Patience) {
+	var explained traces.List
+	var ordinary []*check.Call
+	for _, c := range calls {
+		if !isSuspicious(r, c) {
+			ordinary = append(ordinary, c)
+			continue
+		}
+		seen, pauses := t.await(ctx, c, output, p), 1
+		if p == FullPatience && !isCertainCrash(c) { // a failure depends on the stack trace
+			pauses = 3
+		}
+		t.listen(ctx, seen, pauses)
+		c.Traces = t.attribute(ctx, c, seen, p)
+		explained = explained.With(c.Traces...)
+	}
+	for _, c := range slices.Backward(ordinary) { // a denial is among the last calls
+		if !c.Webhook.IsConversion {
+			seen := t.await(ctx, c, output, noPatience).Except(explained)
+			t.listen(ctx, seen, 1)
+			c.Traces = t.attribute(ctx, c, seen, noPatience)
+			explained = explained.With(c.Traces...)
+		}
+	}
+	t.known.noticeUnexplained(traces.Find(output()))
+}
+
+// await returns the stack traces that the program has printed during a call or after it. They need
+// not belong to it.
+func (t *tracer) await(ctx context.Context, c *check.Call, output func() string, p Patience) traces.List {
+	limit := t.waits.Trace
+	switch {
+	case p == FullPatience:
+	case c.Denies() && len(t.known.of(c)) > 0: // its stack trace must not fall into a later call
+	case p == noPatience:
+		limit = 0
+	case t.known.isSilent(c):
+		limit = t.waits.Interval
+	}
+	seen := t.read(ctx, output, limit)
+	if len(seen) == 0 && limit == t.waits.Trace {
+		t.known.add(c, nil)
+	}
+	return seen
+}
+
+// read returns the stack traces in some output as soon as it has one, except those of the background.
+func (t *tracer) read(ctx context.Context, output func() string, limit time.Duration) traces.List {
+	if !t.waits.Until(ctx, limit, func() bool { return len(t.foregroundIn(output())) > 0 }) {
+		return nil
+	}
+	var seen traces.List
+	t.waits.Until(ctx, 2*t.waits.Trace, func() (isWhole bool) { // a program can print them line by line
+		earlier := seen
+		seen = t.foregroundIn(output())
+		return slices.Equal(earlier, seen) && !seen.IsPartial()
+	})
+	return seen
+}
+
+func (t *tracer) foregroundIn(output string) traces.List {
+	return traces.Find(output).Except(t.known.background())
+}
+
+// listen finds out whether the program also prints some stack traces while it gets no review, as
+// for the panic of a controller. It listens up to some times for each one. No step may be in progress.
+func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
+	if !t.known.takePause(seen, times) {
+		return
+	}
+	defer t.pause()()
+	t.listening.Lock()
+	defer t.listening.Unlock()
+	t.waits.Sleep(ctx, t.waits.Trace) // for the stack traces of earlier reviews
+	output := t.follow()
+	t.waits.Sleep(ctx, 3*t.waits.Trace) // with a longer period, a stack trace cannot fall into two repetitions
+	t.known.addBackground(traces.Find(output()))
+}
+
+// attribute returns the stack traces of a call, if await has seen any.
+func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List, p Patience) traces.List {
+	foreground := seen.Except(t.known.background())
+	// A known stack trace is enough, unless the same response often comes without one.
+	needsProof := c.HasServerError() || (c.Response.Allowed && !isCertainCrash(c))
+	switch {
+	case len(seen) == 0, c.HasHung():
+		return nil
+	case !needsProof && len(foreground) > 0 && len(foreground.Except(t.known.of(c))) == 0:
+		return foreground
+	case p == noPatience && !t.printsSoon(ctx, c):
+		return nil
+	}
+	own, recurs := t.confirm(ctx, c)
+	mayHaveEnded := c.Err != nil && len(own) == 0
+	if isCertainCrash(c) && (!recurs || mayHaveEnded) { // then nothing can show more
+		own = foreground
+	}
+	t.known.add(c, own)
+	return own
+}
+
+// printsSoon is a cheap test for whether the program prints a stack trace for the review of a call.
+func (t *tracer) printsSoon(ctx context.Context, c *check.Call) bool {
+	output, recurs := t.repeat(ctx, c)
+	return recurs && len(t.read(ctx, output, cmp.Or(t.usualDelay(), t.waits.Interval))) > 0
+}
+
+// confirm sends the review of a call twice, and returns the stack traces that follow both times.
+// recurs is false if the review gets another response.
+func (t *tracer) confirm(ctx context.Context, c *check.Call) (own traces.List, recurs bool) {
+	const repetitions = 2
+	defer t.pause()()
+	var delay time.Duration
+	for i := range repetitions {
+		t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.Trace)) // for the stack traces of earlier reviews
+		output, isSame := t.repeat(ctx, c)
+		if !isSame {
+			return nil, false
+		}
+		start := t.waits.Clock.Now()
+		printed := t.read(ctx, output, t.waits.Trace)
+		took := t.waits.Clock.Since(start)
+		if len(t.known.noticeUnexplained(printed)) > 0 { // that of the review may still come
+			t.waits.Sleep(ctx, t.waits.Trace-took)
+			printed = t.foregroundIn(output())
+		}
+		if i == 0 {
+			own = printed
+		}
+		own, delay = own.Among(printed), max(delay, took)
+		if len(own) == 0 {
+			return nil, true
+		}
+	}
+	t.known.addDelay(delay)
+	return own, true
+}
+
+// usualDelay returns the time within which this program prints its stack traces, or 0 if that is not known yet.
+func (t *tracer) usualDelay() time.Duration { return min(t.known.delay()*3/2, t.waits.Trace) }
+
+// repeat sends the review of a call again. It returns the output from then on, and reports whether
+// the response is equal.
+func (t *tracer) repeat(ctx context.Context, c *check.Call) (output func() string, isSame bool) {
+	t.listening.RLock()
+	defer t.listening.RUnlock()
+	output = t.follow()
+	second := t.resend(ctx, c)
+	return output, second.Code == c.Code && second.Status().Code == c.Status().Code
+}
+
+// response is equal for the calls that a webhook answers in the same way.
+type response struct {
+	webhook      *manifests.Webhook
+	httpCode     int
+	statusCode   int32
+	denialReason string
+}
+
+func responseOf(c *check.Call) response {
+	r := response{webhook: c.Webhook, httpCode: c.Code, statusCode: c.Status().Code}
+	if !c.Response.Allowed {
+		r.denialReason = fmt.Sprintf("%.1000q", c.DenialKey())
+	}
+	return r
+}
+
+// knownTraces is what a run has learned about the stack traces of a program. It is safe for
+// concurrent use. The zero value knows nothing.
+type knownTraces struct {
+	mu sync.Mutex
+	// byResponse has the stack traces of reviews. A list is empty if a full wait has shown none.
+	byResponse map[response]traces.List
+	// unprompted were printed while the program got no review.
+	unprompted traces.List
+	// pauses has the stack traces for which each pause was made.
+	pauses []traces.List
+	// longestDelay is the longest time between a response and its stack trace.
+	longestDelay time.Duration
+}
+
+// of returns the stack traces of the calls with the same response as c.
+func (k *knownTraces) of(c *check.Call) traces.List {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.byResponse) == 0 { // responseOf decodes the object
+		return nil
+	}
+	return k.byResponse[responseOf(c)].Except(k.unprompted)
+}
+
+// isSilent reports whether a full wait has shown no stack trace for the response of a call.
+func (k *knownTraces) isSilent(c *check.Call) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	own, isKnown := k.byResponse[responseOf(c)]
+	return isKnown && len(own) == 0
+}
+
+// add adds the stack traces that a full wait has shown for a call. There may be none.
+func (k *knownTraces) add(c *check.Call, own traces.List) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.byResponse == nil {
+		k.byResponse = map[response]traces.List{}
+	}
+	key := responseOf(c)
+	k.byResponse[key] = k.byResponse[key].With(own...)
+}
+
+// noticeUnexplained returns those of some stack traces that belong to no known response. If there
+// is one, no response counts as silent any longer.
+func (k *knownTraces) noticeUnexplained(seen traces.List) traces.List {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	seen = seen.Except(k.unprompted)
+	for _, own := range k.byResponse {
+		seen = seen.Except(own)
+	}
+	if len(seen) > 0 {
+		maps.DeleteFunc(k.byResponse, func(_ response, own traces.List) bool { return len(own) == 0 })
+	}
+	return seen
+}
+
+func (k *knownTraces) background() traces.List {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.unprompted
+}
+
+func (k *knownTraces) addBackground(unprompted traces.List) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.unprompted = k.unprompted.With(unprompted...)
+}
+
+// takePause counts a pause for some stack traces. It returns false if each has had some number of them.
+func (k *knownTraces) takePause(seen traces.List, limit int) bool {
+	const maxPauses = 40
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.pauses) == maxPauses || !hasRareTrace(seen, k.pauses, limit) {
+		return false
+	}
+	k.pauses = append(k.pauses, seen)
+	return true
+}
+
+// hasRareTrace reports whether one of some stack traces is in fewer than limit earlier lists.
+func hasRareTrace(seen traces.List, earlier []traces.List, limit int) bool {
+	return slices.ContainsFunc(seen, func(t traces.Trace) bool {
+		return len(slices.DeleteFunc(slices.Clone(earlier), func(l traces.List) bool { return !l.Has(t) })) < limit
+	})
+}
+
+func (k *knownTraces) delay() time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.longestDelay
+}
+
+func (k *knownTraces) addDelay(d time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.longestDelay = max(k.longestDelay, d)
+}

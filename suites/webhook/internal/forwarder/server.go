@@ -1,0 +1,288 @@
+// Package forwarder is the webhook server that the API server calls in place of the program. A
+// [Server] passes each review on. It owns the connections to the program, the calls of the current
+// step, and the record of the requests that may have a wrong response.
+//
+// Start reading at [Server.Forward] and [Server.Collect]. Package registration says which webhooks
+// there are, and package crash what their responses mean.
+package forwarder
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/crash"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Server is the webhook server that the API server calls. It passes reviews on to the webhooks
+// under test and records those of the current step. It also serves the two other webhooks of steps.
+type Server struct {
+	server   *deploy.Endpoint
+	mux      *http.ServeMux
+	caBundle []byte
+	redactor secrets.Redactor
+	calls    atomic.Int64 // of admission webhooks, in progress
+	pauses   atomic.Int32 // see Pause
+	record   record
+	own      *ownRequests
+	detector *crash.Detector
+	// endpoint is the server of the program, which a restart replaces.
+	endpoint atomic.Pointer[deploy.Endpoint]
+	// hasNotFound means that the program has answered a review with 404, and hasOther that it has used another code.
+	hasNotFound, hasOther atomic.Bool
+
+	mu     sync.Mutex
+	routes map[*manifests.Webhook]route
+	result *check.Result // of the current step, or nil
+	user   check.User    // of the current step
+}
+
+// route has what a call needs of a webhook. It is a copy, because the webhook can change during a call.
+type route struct {
+	client      *deploy.Client
+	path, query string
+	limit       time.Duration
+	failsOpen   bool
+}
+
+// Start starts a server on the loopback interface. Until Connect, the webhooks are not ready.
+func Start(p *project.Project, authority *certs.Authority) (*Server, error) {
+	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor()}
+	s.detector = crash.NewDetector(p, crash.Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
+	account := p.Manifests.WebhookAccount()
+	s.own = newOwnRequests(serviceaccount.MakeUsername(account.Namespace, account.Name), s.detector, p.Waits)
+	server, err := deploy.Serve(s.mux, authority, []string{ServiceName + "." + metav1.NamespaceSystem + ".svc"})
+	if err != nil {
+		return nil, err
+	}
+	s.server = server
+	return s, nil
+}
+
+// Stop stops the server.
+func (s *Server) Stop() error { return s.server.Stop() }
+
+// Address returns the host and the port of the server.
+func (s *Server) Address() string { return s.server.Address }
+
+// Detector returns the detector of crashes, which sends its reviews through this server.
+func (s *Server) Detector() *crash.Detector { return s.detector }
+
+// handle serves reviews at a new URL, which other users of this machine cannot guess. The function
+// gets the review, and the result of the step if the review belongs to it.
+func (s *Server) handle(
+	serve func(http.ResponseWriter, *http.Request, []byte, *admissionv1.AdmissionReview, *check.Result),
+) clientConfig {
+	path := "/" + strings.ToLower(rand.Text())
+	s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+		body, err := manifest.ReadAll(r.Body, manifest.MaxBody)
+		var review admissionv1.AdmissionReview
+		if err != nil || utiljson.Unmarshal(body, &review) != nil || review.Request == nil {
+			http.Error(w, "want a review", http.StatusBadRequest)
+			return
+		}
+		s.mu.Lock()
+		step, user, sender := s.result, s.user, review.Request.UserInfo
+		s.mu.Unlock()
+		lacks := func(group string) bool { return !slices.Contains(sender.Groups, group) }
+		if review.Kind != "ConversionReview" &&
+			(sender.Username != user.Username || slices.ContainsFunc(user.Groups, lacks)) {
+			step = nil // a controller in the webhook's process made the request
+		}
+		serve(w, r, body, &review, step)
+	})
+	url := "https://" + s.server.Address + path
+	return clientConfig{URL: &url, CABundle: s.caBundle}
+}
+
+// Collect adds the calls for the requests of a user to a result, until stop is called.
+func (s *Server) Collect(r *check.Result, user check.User) (stop func()) {
+	s.locked(func() { s.result, s.user = r, user })
+	return func() { s.locked(func() { s.result = nil }) }
+}
+
+func (s *Server) locked(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+}
+
+// Pause lets the forwarder allow the requests outside of steps without a call, until resume is called.
+func (s *Server) Pause() (resume func()) {
+	s.pauses.Add(1)
+	return func() { s.pauses.Add(-1) }
+}
+
+// update changes the result of a step, unless the step has ended.
+func (s *Server) update(step *check.Result, change func()) {
+	s.locked(func() {
+		if step != nil && step == s.result {
+			change()
+		}
+	})
+}
+
+// Forward returns where API servers reach a webhook under test.
+func (s *Server) Forward(h *manifests.Webhook) clientConfig {
+	return s.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
+		step *check.Result,
+	) {
+		isOff := step != nil && isAmong(step.Without, h, review.Request)
+		isPaused := step == nil && !h.IsConversion && s.pauses.Load() > 0
+		switch {
+		case isOff && h.IsConversion:
+			relabel(w, body)
+			return
+		case isOff, isPaused:
+			allow(w, review, nil)
+			return
+		}
+		call := func() *check.Call {
+			c := s.call(r.Context(), h, body)
+			c.Request = review.Request
+			return c
+		}
+		var c *check.Call
+		if step == nil {
+			result := s.own.observe(r.Context(), s.follow(), call)
+			c = result.Calls[0]
+			s.record.add(result)
+		} else {
+			c = call().Without(step.WithoutOperations)
+			s.update(step, func() { step.Calls = append(step.Calls, c) })
+		}
+		switch {
+		case c.Problem() != "" && step == nil && s.routeTo(h).failsOpen:
+			allow(w, review, nil)
+		case c.Err != nil:
+			http.Error(w, c.Err.Error(), http.StatusBadGateway)
+		default:
+			w.Header()["Content-Type"] = c.Header["Content-Type"]
+			w.WriteHeader(c.Code)
+			_, _ = w.Write(c.Body) // the API server may be gone
+		}
+	})
+}
+
+// call sends a body to a webhook under test.
+func (s *Server) call(ctx context.Context, h *manifests.Webhook, body []byte) *check.Call {
+	if !h.IsConversion {
+		s.calls.Add(1)
+		defer s.calls.Add(-1)
+	}
+	c := &check.Call{Webhook: h, Review: body, Redactor: s.redactor}
+	c.Err = check.ErrNotReady
+	if to := s.routeTo(h); to.client != nil {
+		c.Path = to.path
+		c.Answer = to.client.Do(ctx, to.path+to.query, body, to.limit)
+	}
+	if c.Code == http.StatusNotFound {
+		s.hasNotFound.Store(true)
+	} else if c.Code != 0 {
+		s.hasOther.Store(true)
+	}
+	var answer admissionv1.AdmissionReview
+	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
+		c.Response = *answer.Response
+	}
+	return c
+}
+
+// Post sends a body directly to the webhook of a call. It is for what no API server would send.
+func (s *Server) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
+	c := s.call(ctx, to.Webhook, body)
+	c.Request = to.Request
+	return c
+}
+
+// resend sends the review of a call again. It records a failure that the call itself did not have.
+func (s *Server) resend(ctx context.Context, first *check.Call) *check.Call {
+	c := s.Post(ctx, first, first.Review)
+	if c.Problem() != "" && first.Problem() == "" && c.HasConnected() && ctx.Err() == nil {
+		s.record.add(&check.Result{
+			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps,
+		})
+	}
+	return c
+}
+
+// follow returns a function that returns the program's output after this call. It is safe for use
+// during a restart.
+func (s *Server) follow() func() string {
+	output := cmp.Or(s.endpoint.Load(), &deploy.Endpoint{}).Follow()
+	return func() string { return s.redactor.Text(output()) }
+}
+
+// IsCalling reports whether an admission webhook is working on a review.
+func (s *Server) IsCalling() bool { return s.calls.Load() > 0 }
+
+func (s *Server) routeTo(h *manifests.Webhook) route {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.routes[h]
+}
+
+// Client returns the client for a webhook that Connect has got.
+func (s *Server) Client(h *manifests.Webhook) *deploy.Client { return s.routeTo(h).client }
+
+// HasOnlyNotFound reports whether the program has responded to some reviews, and to all with 404.
+func (s *Server) HasOnlyNotFound() bool { return s.hasNotFound.Load() && !s.hasOther.Load() }
+
+// Connect replaces the server of the program, and the clients of its webhooks.
+func (s *Server) Connect(endpoint *deploy.Endpoint, clients map[*manifests.Webhook]*deploy.Client) {
+	routes := map[*manifests.Webhook]route{}
+	for h, client := range clients {
+		routes[h] = route{
+			client: client, path: h.Path(), query: "?timeout=" + h.Timeout().String(),
+			limit: check.ResponseLimit(h), failsOpen: !h.FailsClosed(),
+		}
+	}
+	s.Disconnect()
+	s.locked(func() { s.routes = routes })
+	s.endpoint.Store(endpoint)
+}
+
+// Disconnect closes the idle connections, for which servers would wait before they end.
+func (s *Server) Disconnect() {
+	s.locked(func() {
+		for _, to := range s.routes {
+			to.client.Close()
+		}
+	})
+}
+
+// isAmong reports whether a selection has a webhook that gets a request.
+func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
+	isConverted := h.IsConversion || (request.RequestKind != nil && *request.RequestKind != request.Kind)
+	return s == check.AllWebhooks || (s == check.MutatingWebhooks && h.Mutating) ||
+		(s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion) || (s == check.OtherVersions && isConverted)
+}
+
+type clientConfig = admissionregistrationv1.WebhookClientConfig
+
+// ServiceName is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because programs
+// set their path only in a Service.
+const ServiceName = "gatehouse-check-forwarder"

@@ -1,0 +1,137 @@
+package forwarder_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"testing"
+
+	admissionv1 "k8s.io/api/admission/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+)
+
+// fixture is a forwarder with one webhook behind it. The tests take the place of the API server.
+type fixture struct {
+	*forwarder.Server
+	t      *testing.T
+	url    string
+	client *http.Client
+}
+
+const (
+	user        = "jane"
+	programUser = "system:serviceaccount:test:default"
+)
+
+func start(t *testing.T, manifestText string) fixture {
+	p := checktest.NewProject(t, manifestText)
+	authority, err := certs.NewAuthority("test")
+	checktest.NoError(t, err)
+	handler, _ := p.Handler(nil)
+	endpoint, err := deploy.Serve(handler, authority, nil)
+	checktest.NoError(t, err)
+	s, err := forwarder.Start(p, authority)
+	checktest.NoError(t, err)
+	h, roots := p.Manifests.Webhooks[0], x509.NewCertPool()
+	s.Connect(endpoint, map[*manifests.Webhook]*deploy.Client{h: endpoint.NewClient(t.Context(), "localhost", nil)})
+	roots.AddCert(authority.Certificate)
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	t.Cleanup(func() {
+		client.CloseIdleConnections()
+		s.Disconnect()
+		checktest.NoError(t, errors.Join(s.Stop(), endpoint.Stop()))
+	})
+	return fixture{s, t, *s.Forward(h).URL, client}
+}
+
+// allows reports whether the forwarder allows a user to create an object with a name.
+func (f fixture) allows(username, name string) bool {
+	review := admissionv1.AdmissionReview{Request: &admissionv1.AdmissionRequest{Name: name}}
+	review.Request.UserInfo.Username = username
+	body, _ := json.Marshal(review)
+	response, err := f.client.Post(f.url, "application/json", bytes.NewReader(body))
+	checktest.NoError(f.t, err)
+	defer response.Body.Close()
+	return json.NewDecoder(response.Body).Decode(&review) == nil && review.Response.Allowed
+}
+
+func TestStepGetsOnlyItsOwnCalls(t *testing.T) {
+	f, r := start(t, checktest.ConfigMaps), &check.Result{}
+	f.allows(user, "before")
+	stop := f.Collect(r, check.User{Username: user})
+	f.allows(user, "during")
+	f.allows(programUser, "of a controller")
+	stop()
+	f.allows(user, "after")
+	if len(r.Calls) != 1 || r.Calls[0].Request.Name != "during" {
+		t.Errorf("got %d calls, want only that of the step", len(r.Calls))
+	}
+}
+
+func TestStepWithoutAWebhook(t *testing.T) {
+	f := start(t, checktest.ConfigMaps)
+	for without, want := range map[check.Webhooks]bool{check.ValidatingWebhooks: true, check.MutatingWebhooks: false} {
+		stop := f.Collect(&check.Result{Step: check.Step{Without: without}}, check.User{Username: user})
+		if got := f.allows(user, "deny"); got != want {
+			t.Errorf("without %d: got %t, want %t", without, got, want)
+		}
+		stop()
+	}
+}
+
+func TestPausesAreCounted(t *testing.T) {
+	f := start(t, checktest.ConfigMaps)
+	defer f.Collect(&check.Result{}, check.User{Username: user})()
+	resumeFirst, resumeSecond := f.Pause(), f.Pause()
+	resumeFirst()
+	if !f.allows(programUser, "deny") || f.allows(user, "deny") {
+		t.Error("want that only the step reaches the webhook during a pause")
+	}
+	resumeSecond()
+	if f.allows(programUser, "deny") {
+		t.Error("the pause does not end")
+	}
+}
+
+func TestCrashesOutsideStepsAreRecorded(t *testing.T) {
+	f := start(t, checktest.ConfigMaps+"  failurePolicy: Ignore")
+	if !f.allows(programUser, "crash") {
+		t.Error("the program's request fails, although its failurePolicy is Ignore")
+	}
+	f.allows(programUser, "deny")
+	f.allows(user, "crash")
+	end := f.Disturb()
+	f.allows(programUser, "crash")
+	end()
+	var got []check.Assessment
+	for _, r := range f.TakeRecord() {
+		got = append(got, r.Assessment)
+	}
+	if want := []check.Assessment{check.OwnRequest, check.OutsideSteps, check.Disturbed}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestCollectOwn(t *testing.T) {
+	f := start(t, checktest.ConfigMaps)
+	f.allows(programUser, "deny")
+	take, stop := f.CollectOwn()
+	defer stop()
+	for _, name := range []string{"allow", "deny", "crash"} {
+		f.allows(user, name)
+		f.allows(programUser, name)
+	}
+	if got := take(t.Context()); len(got) != 2 || !got[0].Denied() || !got[1].HasCrashed() || take(t.Context()) != nil {
+		t.Errorf("got %d results, want the program's denial and its crash once", len(got))
+	}
+}

@@ -1,0 +1,97 @@
+package program
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+)
+
+// WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API server.
+func (p *Program) WaitUntilIdle(ctx context.Context) {
+	p.project.Waits.Until(ctx, p.project.Waits.Idle, func() bool {
+		requests := p.proxy.Follow()
+		p.project.Waits.Sleep(ctx, p.project.Waits.Interval)
+		return len(requests()) == 0
+	})
+}
+
+// WaitForCaches waits until the caches of the program can have all that Gatehouse has written. No program says
+// when they have, and a controller may have to work on an object first.
+func (p *Program) WaitForCaches(ctx context.Context) {
+	if left := p.project.Waits.Caches - p.project.Waits.Clock.Since(p.lastCachedWrite()); left > 0 {
+		p.project.Waits.Sleep(ctx, left)
+		p.WaitUntilIdle(ctx)
+	}
+}
+
+// lastCachedWrite returns when Gatehouse has last written a resource that the program lists or watches.
+func (p *Program) lastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
+
+// ReadsObjects reports whether the program has read anything but webhook configurations and discovery.
+func (p *Program) ReadsObjects() bool {
+	return slices.ContainsFunc(p.proxy.Requests(), func(request apiproxy.Request) bool {
+		r := request.GroupResource()
+		return request.Method == http.MethodGet && !r.Empty() && r.Group != admissionregistrationv1.GroupName
+	})
+}
+
+// Managers returns the field managers of the writes of the program.
+func (p *Program) Managers() sets.Set[string] {
+	managers := sets.New[string]()
+	for _, request := range p.proxy.Requests() {
+		if request.IsWrite() {
+			managers.Insert(request.Manager)
+		}
+	}
+	return managers
+}
+
+// MayChange reports whether the service account of the program may update or patch an object.
+func (p *Program) MayChange(ctx context.Context, object Object, subresource string) bool {
+	return p.hasAnyVerb(ctx, object, subresource, "update", "patch")
+}
+
+// MayWriteWebhooks reports whether the service account of the program may add, change or delete a webhook.
+func (p *Program) MayWriteWebhooks(ctx context.Context) bool {
+	const admission = "admissionregistration.k8s.io/v1"
+	const mutating, validating = "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"
+	var objects []Object
+	add := func(apiVersion, kind, name string) {
+		objects = append(objects, Object{"apiVersion": apiVersion, "kind": kind, "metadata": Object{"name": name}})
+	}
+	add(admission, mutating, "")
+	add(admission, validating, "")
+	for _, h := range p.project.Manifests.AllWebhooks() {
+		switch {
+		case h.IsConversion:
+			add("apiextensions.k8s.io/v1", "CustomResourceDefinition", h.Configuration)
+		case h.Mutating:
+			add(admission, mutating, h.Configuration)
+		default:
+			add(admission, validating, h.Configuration)
+		}
+	}
+	return slices.ContainsFunc(objects, func(object Object) bool {
+		return p.hasAnyVerb(ctx, object, "", "create", "update", "patch", "delete")
+	})
+}
+
+func (p *Program) hasAnyVerb(ctx context.Context, object Object, subresource string, verbs ...string) bool {
+	r := p.api.ResourceOf(object)
+	namespace, _ := edit.Get(object, "metadata", "namespace").(string)
+	return slices.ContainsFunc(verbs, func(verb string) bool {
+		isAllowed, err := p.api.Allows(ctx, p.project.Manifests.WebhookAccount(), authorizationv1.ResourceAttributes{
+			Verb: verb, Group: r.Group, Resource: r.Resource, Subresource: subresource,
+			Namespace: namespace, Name: edit.NameOf(object),
+		})
+		return isAllowed || err != nil
+	})
+}

@@ -1,0 +1,199 @@
+package program
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+// This file starts the webhook's process as a kubelet would start its container.
+
+// startProcess starts the command, with what the workload in the manifests gives its container.
+func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
+	kubeconfig, err := p.proxy.Kubeconfig()
+	if err != nil {
+		return nil, err
+	}
+	command := deploy.Command{
+		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig, APIServer: p.proxy.Address(),
+		Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
+	}
+	account := p.project.Manifests.WebhookAccount()
+	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
+	source.Data = func(ctx context.Context, kind, name string) (map[string][]byte, bool) {
+		return p.api.DataOf(ctx, kind, account.Namespace, name)
+	}
+	command.Container.Mounts = []pod.Mount{pod.AccountMount(account.Namespace, source)}
+	if workload := p.project.Manifests.ServerWorkload(); workload != nil {
+		if err := p.readContainer(ctx, workload, source); err != nil {
+			return nil, err
+		}
+		command.Container, command.OnStart = p.info.Container, func(words []string) { p.info.CommandLine = words }
+	}
+	if command.Run.Image {
+		return p.startImage(ctx, command)
+	}
+	server, err := deploy.Start(ctx, command)
+	if _, hasRun := errors.AsType[*deploy.StartError](err); err != nil && !hasRun && ctx.Err() == nil {
+		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.project.Config.Path, "run"), err)}
+	}
+	return server, err
+}
+
+// startImage pulls the images of the container, and starts it.
+func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *deploy.Endpoint, err error) {
+	server := p.project.Manifests.ServerWorkload()
+	if err := deploy.CheckForImage(p.info.Container, command.Run); err != nil {
+		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", server.Object.Position, err)}
+	}
+	if p.info.Images, err = deploy.FindImages(ctx, p.info.Container, p.project.Progress); err != nil {
+		return nil, err
+	}
+	for _, w := range p.project.Manifests.Workloads {
+		if w.Object != server.Object {
+			p.info.Container.Omitted = append(p.info.Container.Omitted, fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
+		}
+	}
+	if !p.info.Images.Engine.LimitsMemory || !p.info.Images.Engine.LimitsProcesses {
+		p.info.Container.Omitted = append(p.info.Container.Omitted, "this engine cannot limit the memory or the processes")
+	}
+	command.Images = p.info.Images
+	endpoint, err := deploy.Start(ctx, command)
+	if failed, hasRun := errors.AsType[*deploy.InitError](err); hasRun {
+		// It is not a StartError, because the rules about the start are for the server.
+		return nil, errors.New(p.explainStart((*deploy.StartError)(failed)).Error())
+	}
+	return endpoint, err
+}
+
+// readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
+func (p *Program) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
+	own := p.createPod(ctx, workload)
+	index, ports := p.project.Manifests.ServerContainer(workload)
+	container := &workload.Template.Spec.Containers[index]
+	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
+	isRequested := func(secret pod.MountedSecret) bool {
+		fills := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
+		return slices.ContainsFunc(p.project.Manifests.Certificates, fills)
+	}
+	read, secrets := pod.Read, pod.Secrets(own, container)
+	if p.project.Config.Run.Image {
+		read = pod.ReadForImage
+		for _, first := range pod.Preparers(own, container) {
+			secrets = append(secrets, pod.Secrets(own, first)...)
+		}
+	}
+	for _, secret := range secrets {
+		data, exists := source.Data(ctx, pod.Secret, secret.Name)
+		isLeftToProcess := exists && p.MayChange(ctx, p.newSecret(secret.Name), "")
+		if secret.IsOptional { // its presence can change how the program works
+			isLeftToProcess = p.project.Manifests.MayWriteSecrets()
+		}
+		if (len(data) == 0 && !isLeftToProcess) || (len(data[corev1.TLSCertKey]) == 0 && isRequested(secret)) {
+			p.ownSecrets = append(p.ownSecrets, secret)
+		}
+	}
+	if err := p.writeOwnSecrets(ctx); err != nil {
+		return err
+	}
+	p.info.Container = *read(ctx, own, container, ports, source)
+	for _, secret := range p.ownSecrets {
+		if !isRequested(secret) {
+			p.info.Container.Omitted = append(p.info.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
+				secret.Name+"; the manifests do not fill it, so in a cluster another program must fill it")
+		}
+	}
+	return nil
+}
+
+// createPod creates a running pod of a workload, with its ReplicaSet if it has one. Some operators read these.
+// It returns the pod also if the API server rejects it, which another check reports.
+func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
+	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
+	own.Name, own.Namespace = workload.Name, workload.Namespace
+	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.project.Manifests.WebhookAccount().Name
+	owner, err := p.api.Read(ctx, p.api.InNamespace(workload.Object.Object, workload.Namespace))
+	if err == nil && workload.Kind == "Deployment" {
+		spec := Object{"selector": edit.Get(owner, "spec", "selector"), "template": edit.Get(owner, "spec", "template")}
+		metadata := Object{
+			"name": own.Name + "-5d8f7c9b6", "namespace": own.Namespace, "ownerReferences": referencesTo(owner),
+		}
+		replicaSet := Object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": metadata, "spec": spec}
+		created := p.api.Create(ctx, replicaSet)
+		owner, err = created.Fields(), created.Err()
+	}
+	if err != nil || workload.Kind == "Pod" {
+		return own
+	}
+	own.Name, own.OwnerReferences = edit.NameOf(owner)+"-x7k2p", referencesTo(owner)
+	own.APIVersion, own.Kind = "v1", "Pod"
+	own.Status = corev1.PodStatus{
+		Phase: corev1.PodRunning, PodIP: "127.0.0.1",
+		Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
+	}
+	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(own) // no error for an API type
+	own.UID = (&unstructured.Unstructured{Object: p.api.Create(ctx, object).Fields()}).GetUID()
+	return own
+}
+
+// referencesTo returns the references of an object that another one controls.
+func referencesTo(owner Object) []metav1.OwnerReference {
+	u := &unstructured.Unstructured{Object: owner}
+	return []metav1.OwnerReference{*metav1.NewControllerRef(u, u.GroupVersionKind())}
+}
+
+// writeOwnSecrets writes a new certificate into the Secrets that cert-manager or a Job would fill.
+func (p *Program) writeOwnSecrets(ctx context.Context) error {
+	files, err := deploy.CertificateFiles(p.authority, p.project.Manifests.ServerNames())
+	for _, own := range p.ownSecrets {
+		data := maps.Clone(files)
+		for _, key := range own.Keys {
+			data[key] = files[certificateFile(key)]
+		}
+		secret := p.newSecret(own.Name)
+		secret["data"] = data
+		err = errors.Join(err, p.api.Install(ctx, secret))
+		err = errors.Join(err, p.api.Do(ctx, http.MethodPatch, p.api.PathOf(secret),
+			secret).Err())
+	}
+	return err
+}
+
+// newSecret returns an empty Secret in the namespace of the program.
+func (p *Program) newSecret(name string) Object {
+	metadata := Object{"name": name, "namespace": p.project.Manifests.WebhookAccount().Namespace}
+	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
+}
+
+// certificateFile returns the usual name of the file that the key of a Secret means, such as tls.key for key.pem.
+func certificateFile(key string) string {
+	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return r == '.' || r == '-' || r == '_' })
+	switch {
+	case strings.Contains(strings.ToLower(key), "key"):
+		return "tls.key"
+	case slices.ContainsFunc(words, func(word string) bool { return word == "ca" || strings.HasPrefix(word, "cacert") }):
+		return "ca.crt"
+	}
+	return "tls.crt"
+}
+
+// RotateCertificate replaces the files of the certificate that Gatehouse has made.
+func (p *Program) RotateCertificate(ctx context.Context) error {
+	return errors.Join(p.endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
+}

@@ -1,0 +1,258 @@
+// Package program runs the webhook's server: a process, a container, a Handler, or one at a URL. A
+// [Program] owns that server, the proxy through which it reaches the API server, and the number of
+// its restarts. [Effects] knows what it has written.
+//
+// Start reading at [Program.Start]. Package deploy starts the process itself. Package registration
+// decides when it is started again, because the forwarder must then get new connections.
+package program
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Program is the server of a webhook, with its way to the API server. It redacts the values of
+// Secrets in its output. The zero value is a program that has not started.
+type Program struct {
+	project   *project.Project
+	api       *apiclient.Client
+	authority *certs.Authority
+
+	endpoint *deploy.Endpoint
+	proxy    *apiproxy.Proxy
+	effects  *Effects
+	info     Info
+	token    string // of the service account
+	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
+	ownSecrets   []pod.MountedSecret
+	recoveries   int
+	restartError error
+}
+
+// Info says how the first start of a program went.
+type Info struct {
+	// StartError says why the process has not become ready, or is nil.
+	StartError *StartError
+	// Container is the one that the process stands for, and CommandLine has the words that have
+	// started it. Both are empty if the manifests have no workload for the webhook.
+	Container   pod.Container
+	CommandLine []string
+	// Images is nil for a local program.
+	Images *deploy.Images
+	// HasExitedOnce means that the process exited with status 0 before it was ready.
+	HasExitedOnce bool
+}
+
+// New returns the program of a project. authority issues its certificates, and isReviewing
+// reports whether one of its admission webhooks is working on a review.
+func New(p *project.Project, api *apiclient.Client, authority *certs.Authority, isReviewing func() bool) *Program {
+	program := &Program{project: p, api: api, authority: authority}
+	program.effects = newEffects(program, isReviewing)
+	return program
+}
+
+// Endpoint returns the current server, or nil if none has started.
+func (p *Program) Endpoint() *deploy.Endpoint { return p.endpoint }
+
+// Proxy returns the proxy between the program and the API server, or nil before Start.
+func (p *Program) Proxy() *apiproxy.Proxy { return p.proxy }
+
+// Effects returns what the program has written.
+func (p *Program) Effects() *Effects { return p.effects }
+
+// Info returns how the program has started.
+func (p *Program) Info() Info { return p.info }
+
+// Protection names the objects that the program cannot change. The zero value names none.
+type Protection struct {
+	// Has reports whether the object at a URL path is protected.
+	Has func(path string) bool
+	// OnWrite gets the object that a write of the program would have stored there.
+	OnWrite func(path string, written Object)
+}
+
+// Start starts the proxy and the server. A process that does not become ready is no
+// error; see Info. Call Stop in any case.
+func (p *Program) Start(ctx context.Context, protection Protection) error {
+	if err := p.startProxy(ctx); err != nil {
+		return err
+	}
+	p.proxy.IsProtected, p.proxy.OnProtected = protection.Has, protection.OnWrite
+	return p.startServer(ctx)
+}
+
+// Stop stops the server and the proxy.
+func (p *Program) Stop() (err error) {
+	if p.endpoint != nil {
+		err = p.endpoint.Stop()
+	}
+	if p.proxy != nil {
+		err = errors.Join(err, p.proxy.Stop())
+	}
+	return err
+}
+
+// startProxy starts the proxy, with the credentials of the webhook's service account. A webhook
+// without manifests may do everything.
+func (p *Program) startProxy(ctx context.Context) error {
+	account, object := p.project.Manifests.WebhookAccount(), p.project.Account()
+	err := p.api.Install(ctx, edit.NewNamespace(account.Namespace, nil))
+	if _, notFound := p.api.Read(ctx, object); notFound != nil {
+		err = errors.Join(err, p.api.Install(ctx, object))
+	}
+	p.api.KeepDefault(p.api.PathOf(object)) // the token would end with the account
+	if len(p.project.Config.Manifests) == 0 {
+		subject := Object{"kind": "ServiceAccount", "name": account.Name, "namespace": account.Namespace}
+		err = errors.Join(err, p.api.Install(ctx, apiclient.NewBinding("cluster-admin", subject)), p.api.WaitUntilInEffect(ctx))
+	}
+	answer := p.api.Do(ctx, http.MethodPost, p.api.PathOf(object)+"/token",
+		Object{"spec": Object{"expirationSeconds": 24 * 60 * 60}})
+	if err := errors.Join(err, answer.Err()); err != nil {
+		return fmt.Errorf("create a token of the service account %s/%s: %w", account.Namespace, account.Name, err)
+	}
+	certificate, err := p.authority.Server("127.0.0.1")
+	if err != nil {
+		return err
+	}
+	p.token, _ = edit.Get(answer.Fields(), "status", "token").(string)
+	p.proxy, err = apiproxy.Start(p.api.RESTConfig(), p.token, certificate, p.authority.PEM())
+	if err != nil {
+		return err
+	}
+	p.proxy.OnWrite = func(r apiproxy.Request) { p.effects.beforeWrite(context.WithoutCancel(ctx), r) }
+	p.proxy.OnCreated = p.effects.afterCreation
+	return nil
+}
+
+// startServer starts the webhook's server, or connects to it if it is already running.
+func (p *Program) startServer(ctx context.Context) (err error) {
+	p.endpoint, err = p.newServer(ctx)
+	if failed, hasRun := errors.AsType[*deploy.StartError](p.redactOutput(err)); hasRun {
+		p.info.StartError = p.explainStart(failed)
+		return nil
+	}
+	p.info.HasExitedOnce = err == nil && p.endpoint.HasExitedOnce
+	return err
+}
+
+func (p *Program) newServer(ctx context.Context) (server *deploy.Endpoint, err error) {
+	var content []byte
+	switch {
+	case p.project.Handler != nil:
+		handler, err := p.project.Handler(p.proxy.RESTConfig())
+		if err != nil {
+			return nil, fmt.Errorf("make the webhook's handler: %w", err)
+		}
+		return deploy.Serve(handler, p.authority, p.project.Manifests.ServerNames())
+	case p.project.Config.Run != nil:
+		return p.startProcess(ctx)
+	case p.project.Config.CA != "":
+		if content, err = manifest.ReadFile(p.project.Config.Resolve(p.project.Config.CA)); err != nil {
+			return nil, &reports.InputError{Err: err}
+		}
+	}
+	server, err = deploy.Connect(ctx, p.project.Config.URL, content)
+	if err == nil {
+		return server, nil
+	}
+	err = fmt.Errorf("%s: %w", p.project.Config.Path, err)
+	if errors.As(err, new(*net.OpError)) { // it is not running
+		return nil, err
+	}
+	return nil, &reports.InputError{Err: err}
+}
+
+// Follow returns a function that returns the end of the output after this call.
+func (p *Program) Follow() func() string {
+	output := p.endpoint.Follow()
+	return func() string { return p.project.Redactor().Text(output()) }
+}
+
+// redactOutput redacts the output in the error of a start, and returns the error.
+func (p *Program) redactOutput(err error) error {
+	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
+		failed.Output = p.project.Redactor().Text(failed.Output)
+	}
+	return err
+}
+
+// IsOwn reports whether Gatehouse has made a certificate.
+func (p *Program) IsOwn(certificate *x509.Certificate) bool {
+	return certificate.CheckSignatureFrom(p.authority.Certificate) == nil
+}
+
+// Restart stops the process and starts it again.
+func (p *Program) Restart(ctx context.Context) error {
+	if !p.project.StartsProcess() {
+		return deploy.ErrNotStarted
+	}
+	if err := p.Lost(); err != nil {
+		p.restartError = err
+		p.api.Fail(err)
+		return err
+	}
+	endpoint, err := p.endpoint.Restart(ctx)
+	if p.info.Images != nil && !errors.As(err, new(*deploy.StartError)) { // the engine or an init container has failed
+		p.api.Fail(err)
+	}
+	p.endpoint, p.restartError = cmp.Or(endpoint, p.endpoint), p.redactOutput(err)
+	return err
+}
+
+// Lost returns an error if Gatehouse has lost the container in which the program should run.
+func (p *Program) Lost() error {
+	if p.endpoint == nil || p.restartError != nil {
+		return nil
+	}
+	return p.endpoint.Err()
+}
+
+// RestartError returns why the process no longer runs, or nil.
+func (p *Program) RestartError() error { return p.restartError }
+
+// maxRecoveries is how often a process that has ended is started again.
+const maxRecoveries = 20
+
+var errEndsOften = fmt.Errorf("the webhook's process has ended more than %d times", maxRecoveries)
+
+// MayRecover counts a crash, and reports whether the process should be started again.
+func (p *Program) MayRecover() bool {
+	p.recoveries++
+	if p.recoveries > maxRecoveries {
+		p.restartError = errEndsOften
+	}
+	return p.recoveries <= maxRecoveries
+}
+
+// LacksServer returns why the webhook's server does not run. The gap has no reason if it does.
+func (p *Program) LacksServer() reports.Gap {
+	switch {
+	case p.endpoint == nil:
+		return reports.Gap{Key: "start", Reason: "the webhook does not start", Remedy: check.CorrectFirst}
+	case errors.Is(p.restartError, errEndsOften):
+		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
+	case p.restartError != nil:
+		reason := "the webhook does not start again: " + p.project.Redactor().Text(p.restartError.Error())
+		return reports.Gap{Key: "restart", Reason: reason, Remedy: check.CorrectFirst}
+	}
+	return reports.Gap{}
+}

@@ -1,0 +1,119 @@
+package program
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+// StartError says why a process has not become ready.
+type StartError struct {
+	*deploy.StartError
+	// Refused are the requests of the process that the API server has rejected. Last are its last other ones,
+	// which show what a process waits for.
+	Refused, Last []string
+	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely cause.
+	Forbidden string
+	// Cause is the likely cause otherwise, or "".
+	Cause string
+	// Differences say how the process runs differently from its pod. They need not be the cause.
+	Differences []string
+}
+
+func (e *StartError) Error() string {
+	lines := []string{e.Err.Error()}
+	if e.Output != "" {
+		lines = append(lines, "the end of its output:", indent(e.Output))
+	}
+	if len(e.Refused) > 0 {
+		lines = append(lines, "the API server has rejected these requests:", indent(strings.Join(e.Refused, "\n")))
+	}
+	if len(e.Last) > 0 {
+		lines = append(lines, "its last successful requests:", indent(strings.Join(e.Last, "\n")))
+	}
+	if e.Cause != "" {
+		lines = append(lines, "the likely cause: "+e.Cause)
+	}
+	if len(e.Differences) > 0 {
+		lines = append(lines, "it does not run exactly as in its pod:", indent(strings.Join(e.Differences, "\n")))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func indent(text string) string {
+	return "  " + strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", "\n  ")
+}
+
+// explainStart adds the rejected requests and the likely cause to the error of a process.
+func (p *Program) explainStart(failed *deploy.StartError) *StartError {
+	const maxRefused, maxLast = 8, 5
+	e := &StartError{StartError: failed}
+	for _, request := range p.proxy.Requests() {
+		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
+		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Refused, text) {
+			e.Refused = append(e.Refused, text)
+		} else if request.Code < http.StatusBadRequest && !failed.HasEnded {
+			e.Last = slices.DeleteFunc(e.Last, func(earlier string) bool { return earlier == request.String() })
+			e.Last = append(e.Last[max(len(e.Last)+1-maxLast, 0):], request.String())
+		}
+		switch unserved := request.Unserved(failed.Output); {
+		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // programs go on without them
+			e.Forbidden = request.String()
+		case unserved != "":
+			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the CRD to them"
+		case request.Code == http.StatusUnprocessableEntity:
+			e.Cause = fmt.Sprintf("the API server considers its request %s invalid", request)
+		}
+	}
+	e.Refused = e.Refused[max(len(e.Refused)-maxRefused, 0):]
+	if errors.Is(failed, process.ErrSucceeded) && e.Cause == "" {
+		e.Cause = "it exited with status 0 at two starts, so it probably lacks the argument that makes it serve"
+	}
+	if cause := p.causeInSetup(failed.Output); cause != "" {
+		e.Forbidden, e.Cause = "", cause
+	}
+	if e.Forbidden == "" {
+		e.Differences = p.differencesFromPod()
+	}
+	return e
+}
+
+func (p *Program) differencesFromPod() []string {
+	differences := slices.Clone(p.info.Container.Omitted)
+	if p.info.Images != nil {
+		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
+	}
+	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
+	if hasVolume && !p.project.Config.Run.ContainerPaths { // not every program names a missing file
+		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
+	}
+	if p.info.Container.Preparer != "" {
+		differences = append(differences, "if the init container "+p.info.Container.Preparer+" would make the "+
+			"certificate, use ${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env")
+	}
+	return differences
+}
+
+// causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".
+func (p *Program) causeInSetup(output string) string {
+	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
+		return ""
+	}
+	const lastLines = 5 // earlier ones may be about what the program can do without
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
+	signs := []string{pod.AccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
+	for _, m := range p.info.Container.Mounts {
+		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
+	}
+	if slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(end, sign) }) {
+		return "the program has a hard-coded path from its container: add --container-paths"
+	}
+	return ""
+}

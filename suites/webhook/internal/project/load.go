@@ -1,0 +1,168 @@
+package project
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+)
+
+// Load reads the manifests, the samples and the tables that Config names.
+func (p *Project) Load(stdin io.Reader) error {
+	objects, err := p.Sandbox.Read(stdin, p.Config.ResolveEach(p.Config.Manifests)...)
+	if err != nil {
+		return cmp.Or(p.misplacedTable(), err)
+	}
+	var written []manifest.Object
+	for _, path := range p.Config.ResolveEach(p.Config.Samples) {
+		found, err := p.readSamples(path)
+		if err != nil {
+			return err
+		}
+		written = append(written, found...)
+	}
+	if len(p.Config.Tests) > 0 {
+		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: p.Sandbox}
+		p.Tables, err = tables.Load(options, p.Config.ResolveEach(p.Config.Tests)...)
+		if err != nil {
+			return err
+		}
+	}
+	moveToSources(objects)
+	moveToSources(written)
+	others := slices.Clone(written)
+	for _, table := range p.Tables.Tables {
+		for _, m := range table.Manifests {
+			others = append(others, *m)
+		}
+	}
+	for _, object := range others { // the process may need all CRDs when it starts
+		if object.IsCRD() && !hasID(objects, object.ID()) {
+			objects = append(objects, object)
+		}
+	}
+	for _, object := range written {
+		if !object.IsCRD() {
+			p.Written = append(p.Written, &check.Sample{
+				Object: object.Object, Source: check.Admitted, Position: object.Position,
+			})
+		}
+	}
+	p.omitFromTables(objects)
+	p.Manifests, err = manifests.New(objects)
+	if err != nil || p.Config.Run == nil {
+		return err
+	}
+	return p.chooseServer(p.Config.Run)
+}
+
+// misplacedTable returns an error if one of the paths for manifests has a table.
+func (p *Project) misplacedTable() error {
+	for _, path := range p.Config.ResolveEach(p.Config.Manifests) {
+		if path == "-" || p.Sandbox.HasKustomization(path) {
+			continue
+		}
+		found, err := tables.Load(tables.Options{OnlyListed: true, Sandbox: p.Sandbox}, path)
+		if err == nil && len(found.Cases) > 0 {
+			return fmt.Errorf("manifests: %s has a table: name tables in --tests, and what a cluster gets in "+
+				"--manifests", path)
+		}
+	}
+	return nil
+}
+
+// moveToSources gives each object of a kustomization the position in the file that defines it.
+func moveToSources(objects []manifest.Object) {
+	for i, object := range objects {
+		if source.Kustomization(object) != "" {
+			objects[i].Position = source.Locate(object)
+		}
+	}
+}
+
+// chooseServer finds the container that the program stands for.
+func (p *Project) chooseServer(run *config.Run) error {
+	p.Manifests.ServerPort = run.Port
+	if !run.Image {
+		p.Manifests.Program = run.Command[0]
+	}
+	if run.Workload != "" {
+		if err := p.Manifests.ChooseServer(run.Workload); err != nil {
+			return fmt.Errorf("workload: %w", err)
+		}
+	}
+	p.Manifests.KeepServer()
+	if run.Image && p.Manifests.ServerWorkload() == nil {
+		return errors.New("image: the manifests have no workload that the Service of a webhook selects: add both to " +
+			"--manifests, or name the workload with --workload")
+	}
+	return nil
+}
+
+// readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.
+func (p *Project) readSamples(path string) ([]manifest.Object, error) {
+	found, err := p.Sandbox.Read(nil, path)
+	if err == nil && len(found) == 0 {
+		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
+	}
+	if _, missing := p.Sandbox.Stat(path); missing != nil && err != nil {
+		return nil, err
+	}
+	invalid, err := manifest.Extract[*manifest.InvalidError](err)
+	if len(found) == 0 && len(invalid) > 0 && p.Sandbox.HasKustomization(path) {
+		invalid[0].Err = fmt.Errorf("%w; Gatehouse reads the samples from the files in its directory "+
+			"instead, without kustomize", invalid[0].Err)
+		p.Unreadable = append(p.Unreadable, invalid...)
+		var files []string
+		err = p.Sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
+		if err == nil {
+			found, err = p.Sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
+		}
+		invalid, err = manifest.Extract[*manifest.InvalidError](err)
+	}
+	unreadable, err := manifest.Extract[*fs.PathError](err)
+	for _, file := range unreadable {
+		invalid = append(invalid, &manifest.InvalidError{Position: manifest.Position{File: file.Path}, Err: file.Err})
+	}
+	p.Unreadable = append(p.Unreadable, invalid...)
+	return found, err
+}
+
+func hasID(objects []manifest.Object, id manifest.ID) bool {
+	return slices.ContainsFunc(objects, func(o manifest.Object) bool { return o.ID() == id })
+}
+
+// omitFromTables removes the manifests of tables that are installed anyway, and all policies and webhooks.
+func (p *Project) omitFromTables(installed []manifest.Object) {
+	isOmitted := func(m *manifest.Object) bool { return m.IsAdmissionConfiguration() || hasID(installed, m.ID()) }
+	for _, table := range p.Tables.Tables {
+		table.Manifests = slices.DeleteFunc(slices.Clone(table.Manifests), isOmitted)
+	}
+	for _, c := range p.Tables.Cases {
+		c.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), isOmitted)
+	}
+}
+
+// objects returns all objects that the author has written.
+func (p *Project) objects() (objects []Object) {
+	for _, object := range p.Manifests.Installed {
+		objects = append(objects, object.Object)
+	}
+	for _, c := range p.Tables.Cases {
+		objects = append(objects, runner.ObjectsOf(c)...)
+	}
+	for _, sample := range p.Written {
+		objects = append(objects, sample.Object)
+	}
+	return objects
+}

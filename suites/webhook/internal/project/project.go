@@ -1,0 +1,63 @@
+// Package project has what the user gave: the configuration, the manifests, the samples, the tables
+// and the waits. It sends no request.
+//
+// Call [New], set Config, and call [Project.Load]. After that, a [Project] does not change, with one
+// exception: the manifests only give the first state of the webhooks. Package registration owns
+// the webhooks and the Services in Manifests, and keeps them as they are stored.
+package project
+
+import (
+	"net/http"
+	"sync"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Project is a webhook as the user describes it. Set its fields, or set Config and call Load, before
+// any other use.
+type Project struct {
+	Config *config.File
+	// Sandbox reads the files that Config names. It may be nil.
+	Sandbox   *source.Sandbox
+	Manifests *manifests.Installation
+	// Written are the author's samples, as their files have them.
+	Written []*check.Sample
+	// Unreadable are the mistakes in the files of the samples.
+	Unreadable []*manifest.InvalidError
+	// Tables have the author's cases.
+	Tables *tables.Loaded
+	// Handler makes the webhook's handler if it runs in this process.
+	Handler func(*rest.Config) (http.Handler, error)
+	// Progress gets the lines that the engine prints while it pulls an image.
+	Progress func(line string)
+	Waits    Waits
+
+	redactor     secrets.Redactor
+	readsSecrets sync.Once
+}
+
+// New returns a project with the default waits, and without tables.
+func New() *Project {
+	return &Project{Tables: &tables.Loaded{}, Progress: func(string) {}, Waits: DefaultWaits()}
+}
+
+// Redactor returns the redactor for the Secrets that the author has written.
+func (p *Project) Redactor() secrets.Redactor {
+	p.readsSecrets.Do(func() { p.redactor = secrets.NewRedactor(p.objects()...) })
+	return p.redactor
+}
+
+// StartsProcess reports whether Gatehouse starts the program as a process.
+func (p *Project) StartsProcess() bool { return p.Config.Run != nil }

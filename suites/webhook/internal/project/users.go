@@ -1,0 +1,51 @@
+package project
+
+import (
+	"cmp"
+	"slices"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+)
+
+// privilegedGroup gives the configured user its permissions, if a binding for its name would also apply to others.
+const privilegedGroup = "gatehouse:all-permissions"
+
+// DefaultUser returns the user of the requests that name none, and the subject that must get all permissions.
+func (p *Project) DefaultUser() (*check.User, rbacv1.Subject) {
+	written := cmp.Or(p.Config.User, &config.User{Name: format.DefaultUser})
+	user := &check.User{Username: written.Name, UID: written.UID, Groups: written.Groups, Extra: written.Extra}
+	namespace, _, err := serviceaccount.SplitUsername(user.Username)
+	isAccount := err == nil // it can be that of the webhook, or of a controller in a check
+	if isAccount && len(user.Groups) == 0 {
+		user.Groups = serviceaccount.MakeGroupNames(namespace)
+	}
+	if isAccount || p.isLimited(user.Username) {
+		user.Groups = append(slices.Clone(user.Groups), privilegedGroup)
+		return user, rbacv1.Subject{Kind: rbacv1.GroupKind, Name: privilegedGroup}
+	}
+	return user, rbacv1.Subject{Kind: rbacv1.UserKind, Name: user.Username}
+}
+
+// isLimited reports whether a check or a case has a user with this name and only some permissions.
+func (p *Project) isLimited(name string) bool {
+	for _, c := range p.Tables.Cases {
+		for _, step := range c.KnownSteps() {
+			if step.User != nil && step.User.Name == name && step.User.Allow != nil {
+				return true
+			}
+		}
+	}
+	return name == check.PlainUser
+}
+
+// Account returns the ServiceAccount of the program.
+func (p *Project) Account() Object {
+	account := p.Manifests.WebhookAccount()
+	metadata := Object{"name": account.Name, "namespace": account.Namespace}
+	return Object{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}
+}

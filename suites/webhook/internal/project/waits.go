@@ -1,0 +1,84 @@
+package project
+
+import (
+	"context"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+)
+
+// Waits has the times for which a run waits for a webhook. They are guesses, so a finding that
+// depends on one is at most a warning.
+type Waits struct {
+	Clock clock.WithDelayedExecution
+	// Interval is the time between two looks at the process.
+	Interval time.Duration
+	// Reaction is the time that the process gets to see a change or to read a request.
+	Reaction time.Duration
+	// Trace is the time that the process gets to print the stack trace of a call after its response.
+	Trace time.Duration
+	// Idle is the longest wait for the process to send no more requests to the API server.
+	Idle time.Duration
+	// Quiet is how long the process must write no webhook configuration before they count as complete.
+	Quiet time.Duration
+	// Rules is the time that the process gets to complete a webhook that has no rules or no path, or is deleted.
+	// It gets as long to take back a change that came with the objects of a case.
+	Rules time.Duration
+	// Issuer is the time that the process gets to write its own issuer into its configurations.
+	Issuer time.Duration
+	// Rotation is the time that the process gets to serve a renewed certificate.
+	Rotation time.Duration
+	// Caches is the time that the process gets to fill its caches, and for which events are held back.
+	Caches time.Duration
+	// Shutdown is the time that the process gets to close its port.
+	Shutdown time.Duration
+	// Answer is the time that a process which is ending gets for a review.
+	Answer time.Duration
+}
+
+// DefaultWaits returns the waits of a run, with the real clock.
+func DefaultWaits() Waits {
+	return Waits{
+		Clock:    clock.RealClock{},
+		Interval: 20 * time.Millisecond,
+		Reaction: 50 * time.Millisecond,
+		Trace:    500 * time.Millisecond,
+		Idle:     500 * time.Millisecond,
+		Quiet:    1500 * time.Millisecond,
+		Rules:    10 * time.Second,
+		Issuer:   5 * time.Second,
+		Rotation: DefaultRotation,
+		Caches:   config.MinCacheWait,
+		Shutdown: time.Second,
+		Answer:   30 * time.Second,
+	}
+}
+
+// DefaultRotation is the default of Waits.Rotation.
+const DefaultRotation = 15 * time.Second
+
+// Sleep waits for some time, or until ctx is done.
+func (w Waits) Sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-w.Clock.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// Until reports whether a condition becomes true within a time and before ctx is done. The last
+// attempt begins after that time, so a slow attempt does not use it up.
+func (w Waits) Until(ctx context.Context, limit time.Duration, isTrue func() bool) bool {
+	start := w.Clock.Now()
+	for {
+		isLast := w.Clock.Since(start) >= limit
+		if isTrue() {
+			return true
+		}
+		if isLast || ctx.Err() != nil {
+			return false
+		}
+		w.Sleep(ctx, w.Interval)
+	}
+}

@@ -1,0 +1,159 @@
+// Package reach counts which webhooks, resources and samples the requests of a run have reached, and
+// what the webhooks have decided. [Counts] owns these numbers. Package undertest turns each zero into
+// a gap.
+package reach
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"path"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Counts has the calls of the webhooks under test.
+type Counts struct {
+	calls, answers map[*manifests.Webhook]int
+	decisions      map[*manifests.Webhook]reports.Decisions
+	// reactions has the denials and the changes.
+	reactions footprint.Answers
+	// requests is the number of steps that were made.
+	requests int
+	// ofChecks is the number of all calls, without those for cases.
+	ofChecks int
+	// resources has the calls of each webhook by resource, whose name may have a subresource.
+	resources map[*manifests.Webhook]map[schema.GroupResource]int
+	// samples has the requests for an unedited sample that have reached a webhook.
+	samples map[*check.Sample]int
+	// withoutToken has the names of the added containers that have got no token mount.
+	withoutToken sets.Set[string]
+}
+
+// NewCounts returns counts of zero.
+func NewCounts() *Counts {
+	return &Counts{
+		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
+		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
+		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
+		reactions: footprint.Answers{},
+	}
+}
+
+func (n *Counts) countCalls(r *check.Result) {
+	n.withoutToken.Insert(addedWithoutToken(r)...)
+	for _, c := range r.Calls {
+		n.calls[c.Webhook]++
+		if c != r.Broken && c.Problem() == "" {
+			n.answers[c.Webhook]++
+			n.addDecision(c, r)
+			n.reactions.Add(c)
+		}
+		if n.resources[c.Webhook] == nil {
+			n.resources[c.Webhook] = map[schema.GroupResource]int{}
+		}
+		name := path.Join(c.Request.Resource.Resource, c.Request.SubResource)
+		n.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
+	}
+}
+
+// addDecision counts a valid answer.
+func (n *Counts) addDecision(c *check.Call, r *check.Result) {
+	d := n.decisions[c.Webhook]
+	switch {
+	case c.Webhook.IsConversion && r.Code < http.StatusInternalServerError:
+		d.Converted++
+	case c.Denies():
+		d.Denied++
+	case len(c.Changes()) > 0:
+		d.Changed++
+	case c.Response.Allowed:
+		d.Allowed++
+	}
+	if len(c.Response.Warnings) > 0 {
+		d.Warned++
+	}
+	n.decisions[c.Webhook] = d
+}
+
+// HasAnswered reports whether a webhook has given a valid answer.
+func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
+
+// addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
+func addedWithoutToken(r *check.Result) []string {
+	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // the check adds containers too
+		return nil
+	}
+	first, last := r.Calls[0].Request, r.Calls[len(r.Calls)-1].Request
+	var sent, lastSeen Object
+	if first.Kind.Kind != "Pod" || first.Operation != admissionv1.Create ||
+		json.Unmarshal(first.Object.Raw, &sent) != nil || json.Unmarshal(last.Object.Raw, &lastSeen) != nil {
+		return nil
+	}
+	// A denied pod is only in the last call.
+	return append(workloads.AddedWithoutToken(sent, lastSeen), workloads.AddedWithoutToken(sent, r.Object)...)
+}
+
+// AddStep counts a step that was made.
+func (n *Counts) AddStep() { n.requests++ }
+
+// AddForCase counts a request of a case, and its calls.
+func (n *Counts) AddForCase(r *check.Result) {
+	n.requests++
+	n.countCalls(r)
+}
+
+// AddForInput counts the calls of a step that a check has evaluated for an input.
+func (n *Counts) AddForInput(r *check.Result, in check.Input) {
+	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
+		n.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
+	}
+	n.ofChecks += len(r.Calls)
+	n.countCalls(r)
+}
+
+// Requests returns the number of steps and of the requests of cases.
+func (n *Counts) Requests() int { return n.requests }
+
+// RequestsFor returns the number of requests for an unedited sample that have reached a webhook.
+func (n *Counts) RequestsFor(s *check.Sample) int { return n.samples[s] }
+
+// HasCallsForInputs reports whether a step of a check has reached a webhook.
+func (n *Counts) HasCallsForInputs() bool { return n.ofChecks > 0 }
+
+// Calls returns the number of calls of a webhook.
+func (n *Counts) Calls(h *manifests.Webhook) int { return n.calls[h] }
+
+// CallsFor returns the number of calls of a webhook for a resource in its webhook rules. The group
+// and the name may be patterns.
+func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum int) {
+	for called, count := range n.resources[h] {
+		isInGroup := named.Group == "*" || named.Group == called.Group
+		if isInGroup && manifests.MatchesPattern(named.Resource, called.Resource) {
+			sum += count
+		}
+	}
+	return sum
+}
+
+// Decisions counts the valid responses of a webhook.
+func (n *Counts) Decisions(h *manifests.Webhook) reports.Decisions { return n.decisions[h] }
+
+// Reactions returns the denials and the changes. The caller must not change them.
+func (n *Counts) Reactions() footprint.Answers { return n.reactions }
+
+// ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and
+// that got no mount for the token.
+func (n *Counts) ContainersWithoutToken() []string { return sets.List(n.withoutToken) }

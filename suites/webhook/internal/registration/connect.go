@@ -1,0 +1,114 @@
+package registration
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
+)
+
+// Connect makes the clients of the webhooks. A process that makes its own certificate gets some
+// seconds to write the issuer into its configurations.
+func (m *Manager) Connect(ctx context.Context) (err error) {
+	var clients map[*manifests.Webhook]*deploy.Client
+	limit := m.project.Waits.Issuer
+	if m.program.Endpoint().HasExitedOnce { // it may have to wait for the lease of the first process
+		limit = max(limit, m.project.Config.Run.ReadyTimeout())
+	}
+	m.project.Waits.Until(ctx, limit, func() (isTrusted bool) {
+		var caBundles map[*manifests.Webhook][]byte
+		if caBundles, err = m.stored.caBundles(ctx); err != nil {
+			return true
+		}
+		clients, isTrusted = m.newClients(ctx, caBundles)
+		return isTrusted || m.project.Config.URL != ""
+	})
+	if err != nil {
+		return err
+	}
+	m.forwarder.Connect(m.program.Endpoint(), clients)
+	if m.program.Endpoint().RequiresClientCertificate(ctx) {
+		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
+			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
+	}
+	return nil
+}
+
+// newClients returns a client for each webhook, and whether all of them know the issuer of the server.
+func (m *Manager) newClients(
+	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
+) (map[*manifests.Webhook]*deploy.Client, bool) {
+	clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
+	type server struct{ address, name, caBundle string }
+	shared := map[server]*deploy.Client{} // so that webhooks share connections
+	for _, h := range m.project.Manifests.AllWebhooks() {
+		if !m.project.Serves(h) {
+			continue
+		}
+		endpoint := m.program.Endpoint().AtPort(ctx, m.project.Manifests.PortOf(h))
+		identity := server{endpoint.Address, h.ServerName(), string(caBundles[h])}
+		if shared[identity] == nil {
+			client := endpoint.NewClient(ctx, h.ServerName(), caBundles[h])
+			// A webhook may register any name later.
+			if client.Certificate != nil && m.program.IsOwn(client.Certificate) {
+				client = endpoint.NewClient(ctx, "localhost", nil)
+			}
+			shared[identity] = client
+		}
+		clients[h] = shared[identity]
+		if clients[h].Certificate != nil {
+			_, err := clients[h].Certificate.Verify(x509.VerifyOptions{Roots: clients[h].TLS.RootCAs})
+			isTrusted = isTrusted && !errors.As(err, new(x509.UnknownAuthorityError))
+		}
+	}
+	return clients, isTrusted
+}
+
+// Restart stops the webhook's process and starts it again. The API server does not call the webhook
+// in the meantime.
+func (m *Manager) Restart(ctx context.Context) error {
+	defer m.forwarder.Pause()()
+	return m.RestartAsInCluster(ctx)
+}
+
+// RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
+// starting process.
+func (m *Manager) RestartAsInCluster(ctx context.Context) error {
+	defer m.forwarder.Disturb()()
+	m.forwarder.Disconnect()
+	if err := m.program.Restart(ctx); err != nil {
+		return err
+	}
+	m.api.Fail(m.Connect(ctx))
+	return nil
+}
+
+// Recover starts the webhook's process again if it has ended, as Kubernetes does. It returns a sentence about
+// that end, or "" if the process still runs.
+func (m *Manager) Recover(ctx context.Context) (ending string) {
+	exit := m.program.Endpoint().Exit(ctx)
+	if exit == nil {
+		return ""
+	}
+	ending = "the webhook's process ends"
+	if errors.Is(exit, container.ErrMemoryLimit) {
+		ending = "the webhook's process is " + exit.Error()
+	}
+	m.api.Fail(m.program.Lost())
+	if m.api.Err() == nil && m.program.MayRecover() {
+		_ = m.Restart(ctx) // later checks say that it has failed
+	}
+	return ending
+}
+
+// Stop ends the watches and the idle connections, for which the program would wait.
+func (m *Manager) Stop() error {
+	if m.history != nil {
+		m.history.stop()
+	}
+	m.forwarder.Disconnect()
+	return nil
+}

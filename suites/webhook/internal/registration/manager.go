@@ -1,0 +1,284 @@
+// Package registration knows the webhooks as the API server stores them, with their webhook rules,
+// and lets the API server call them through the forwarder. A [Manager] owns the webhooks in the
+// project's manifests, their history, and the check's copies of them. No other package reads or
+// writes the program's webhook configurations.
+//
+// The Manager also restarts the process, because the forwarder must then get new connections.
+// Package sender calls [Manager.Recover] after a call without a response, and so do the checks that
+// can end the process.
+//
+// Start reading at [Manager.Activate].
+package registration
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Manager lets the API server call a program through the forwarder. It manages two sets of webhook
+// configurations. Those of the manifests exist for the webhook's process, which may change them, and get no
+// request. Those of the check are copies of what is stored there, and lead to the forwarder.
+type Manager struct {
+	project     *project.Project
+	api         *apiclient.Client
+	program     *program.Program
+	forwarder   *forwarder.Server
+	history     *history
+	stored      *storedWebhooks
+	objects     *checkObjects
+	conversions *heldConversions
+
+	registered []Object // the configurations of the check
+	// lasting are the webhooks that the program stores without the objects of a case or a step.
+	lasting Generation
+	// unregistered says why the API server has rejected some webhooks, or is nil.
+	unregistered error
+}
+
+type (
+	entry        = admissionregistrationv1.MutatingWebhook // validating webhooks have a part of its fields
+	webhookRule  = admissionregistrationv1.RuleWithOperations
+	clientConfig = admissionregistrationv1.WebhookClientConfig
+	condition    = admissionregistrationv1.MatchCondition
+)
+
+// The beginnings of the names of the check's configurations, and of the target's probes.
+const (
+	ownPrefix   = "gatehouse-check-"
+	probePrefix = "0-gatehouse-settle-"
+)
+
+// NewManager returns a manager that has installed nothing yet. Call HoldConversions, Install, Watch
+// and Activate in this order, and Stop in any case.
+func NewManager(p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server) *Manager {
+	objects := &checkObjects{api: api, byPath: map[string]Object{}}
+	conversions := &heldConversions{byCRD: map[string]*heldConversion{}}
+	return &Manager{
+		project: p, api: api, program: program, forwarder: forwarder, objects: objects, conversions: conversions,
+		stored: &storedWebhooks{
+			project: p, api: api, conversions: conversions, objects: objects, last: map[webhookID]entry{},
+		},
+	}
+}
+
+// Install creates the configurations of the manifests, turned off.
+func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
+
+// Unregistered returns why the API server has rejected some webhooks, or nil. A check reports that too.
+func (m *Manager) Unregistered() error { return m.unregistered }
+
+// AddOfCase says that a case has created an object, so that it is no configuration of the program.
+func (m *Manager) AddOfCase(object Object) { m.objects.addOfCase(object) }
+
+// Verify returns an error if anything has changed an object of the check, even if it has taken that back.
+func (m *Manager) Verify(ctx context.Context) error { return m.objects.verify(ctx) }
+
+// Protection returns the objects of the check, which the program must not change.
+func (m *Manager) Protection() program.Protection {
+	return program.Protection{Has: m.objects.has, OnWrite: m.objects.inspect}
+}
+
+// forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API servers
+// sort it between those of the two other webhooks of steps.
+func forwardedName(index int) string { return fmt.Sprintf("b%04d", index) }
+
+func newConfiguration(name string, isMutating bool, entries ...entry) Object {
+	kind := "ValidatingWebhookConfiguration"
+	if isMutating {
+		kind = "MutatingWebhookConfiguration"
+	}
+	return Object{"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind,
+		"metadata": Object{"name": name}, "webhooks": entries}
+}
+
+// accepted returns a webhook with valid values in the fields that do not affect its answers.
+func accepted(h *manifests.Webhook) entry {
+	e := *h.MutatingWebhook.DeepCopy()
+	e.SideEffects, e.AdmissionReviewVersions = new(admissionregistrationv1.SideEffectClassNone), h.ReviewVersions()
+	if !h.MatchesEquivalent() {
+		e.MatchPolicy = new(admissionregistrationv1.Exact)
+	}
+	return e
+}
+
+// Activate registers the webhooks of the running program.
+func (m *Manager) Activate(ctx context.Context) error {
+	m.program.WaitUntilIdle(ctx)
+	if _, err := m.stored.waitUntilComplete(ctx); err != nil {
+		return err
+	}
+	m.lasting = m.Generation()
+	if err := m.connectAndRegister(ctx); err != nil {
+		return err
+	}
+	return m.Verify(ctx)
+}
+
+func (m *Manager) connectAndRegister(ctx context.Context) error {
+	m.adoptServices(ctx)
+	if err := m.Connect(ctx); err != nil {
+		return err
+	}
+	return m.register(ctx)
+}
+
+// Generation returns that of the webhooks as they were last read.
+func (m *Manager) Generation() Generation { return generationOf(m.project.Manifests) }
+
+// Refresh registers the stored webhooks again if the program has changed them. It does not wait.
+func (m *Manager) Refresh(ctx context.Context) error {
+	_, err := m.follow(ctx, m.stored.adopt)
+	return err
+}
+
+// AwaitComplete is like Refresh, but waits until the program has stopped writing. It reports whether
+// the program has added or changed a webhook.
+func (m *Manager) AwaitComplete(ctx context.Context) (isRewritten bool, _ error) {
+	found, err := m.follow(ctx, m.stored.waitUntilComplete)
+	return found == rewrite, err
+}
+
+// follow looks for a change of the stored webhooks. After one, it registers them again.
+func (m *Manager) follow(ctx context.Context, look func(context.Context) (drift, error)) (drift, error) {
+	if m.program.LacksServer().Reason != "" {
+		return noDrift, nil
+	}
+	found, err := look(ctx)
+	if found == noDrift || err != nil {
+		return noDrift, err
+	}
+	err = m.Verify(ctx)
+	if err == nil {
+		err = m.connectAndRegister(ctx)
+	}
+	return found, errors.Join(err, m.api.Rediscover(ctx, m.project.Manifests.CRDs))
+}
+
+// AwaitLasting returns the webhooks that the program stores without the objects of a case or a step,
+// which must be gone. If these objects can have caused a change, it waits for that to go too.
+func (m *Manager) AwaitLasting(ctx context.Context) Generation {
+	_, err := m.follow(ctx, func(ctx context.Context) (found drift, err error) {
+		m.project.Waits.Until(ctx, m.project.Waits.Rules, func() bool {
+			var latest drift
+			latest, err = m.stored.adopt(ctx)
+			found = max(found, latest)
+			return err != nil || m.Generation() == m.lasting || !m.program.ReadsObjects()
+		})
+		return found, err
+	})
+	m.api.Fail(err)
+	m.lasting = m.Generation()
+	return m.lasting
+}
+
+// adoptServices adds the Services of webhooks that the process has created itself.
+func (m *Manager) adoptServices(ctx context.Context) {
+	for _, h := range m.project.Manifests.Webhooks {
+		ref := h.ClientConfig.Service
+		if ref == nil || m.project.Manifests.Service(ref) != nil {
+			continue
+		}
+		path := "/api/v1/namespaces/" + url.PathEscape(ref.Namespace) + "/services/" + url.PathEscape(ref.Name)
+		answer, service := m.api.Do(ctx, http.MethodGet, path, nil), &corev1.Service{}
+		if answer.Succeeded() && json.Unmarshal(answer.Body, service) == nil {
+			m.project.Manifests.Services = append(m.project.Manifests.Services, service)
+		}
+	}
+}
+
+// register creates the configurations of the check. The webhooks get failurePolicy Fail and the
+// longest timeout, so that no fault is hidden.
+func (m *Manager) register(ctx context.Context) error {
+	create := func(name string, isMutating bool, webhook entry) error {
+		webhook.FailurePolicy, webhook.TimeoutSeconds = new(admissionregistrationv1.Fail), new(int32(30))
+		webhook.MatchConditions = append(webhook.MatchConditions, condition{
+			Name: "gatehouse-not-setup",
+			Expression: fmt.Sprintf("request.userInfo.username != %q && "+
+				"!(has(request.name) && request.name.startsWith(%q))", apiclient.SetupUser().Username, probePrefix),
+		})
+		configuration := newConfiguration(ownPrefix+name, isMutating, webhook)
+		err := m.objects.create(ctx, configuration)
+		if err == nil {
+			m.registered = append(m.registered, configuration)
+		}
+		return err
+	}
+	for _, earlier := range m.registered {
+		m.objects.delete(ctx, earlier)
+	}
+	m.registered, m.unregistered = nil, nil
+	for i, h := range m.project.Manifests.Webhooks { // API servers sort configurations by name
+		if !m.project.Serves(h) || h.Origin == manifests.Deleted { // which is a gap
+			continue
+		}
+		webhook := accepted(h)
+		webhook.ClientConfig = m.forwarder.Forward(h)
+		if err := create(forwardedName(i), h.Mutating, webhook); err != nil {
+			m.unregistered = errors.Join(m.unregistered, fmt.Errorf("%s: the webhook %s: %w", h.Position, h, err))
+		}
+	}
+	peer := entry{
+		Name: "peer.gatehouse.example.com", ClientConfig: m.forwarder.FirstPeer(), AdmissionReviewVersions: []string{"v1"},
+		SideEffects: new(admissionregistrationv1.SideEffectClassNone),
+		Rules: []admissionregistrationv1.RuleWithOperations{{
+			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
+			Rule: admissionregistrationv1.Rule{
+				APIGroups: []string{"*"}, APIVersions: []string{"*"}, Resources: []string{"*"}},
+		}},
+	}
+	err := create("a", true, peer)
+	peer.ClientConfig = m.forwarder.LastPeer()
+	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
+	defer m.forwarder.Pause()()
+	return errors.Join(err, create("c", true, peer), m.api.WaitUntilInEffect(ctx))
+}
+
+// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
+// run, which may load what it serves. Otherwise, it returns the zero value.
+func (m *Manager) OnlyNotFound() reports.Gap {
+	others := m.program.Info().Container.Others
+	if !m.forwarder.HasOnlyNotFound() || len(others) == 0 {
+		return reports.Gap{}
+	}
+	return reports.Gap{
+		Key: "containers",
+		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
+			strings.Join(others, ", "),
+		Remedy: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
+	}
+}
+
+// WhySkipped returns why the API server has not called a webhook for the request with an audit id,
+// or "" if it does not record that.
+func (m *Manager) WhySkipped(h *manifests.Webhook, auditID string) string {
+	name := ownPrefix + forwardedName(slices.Index(m.project.Manifests.Webhooks, h))
+	for _, record := range m.api.Decisions(auditID) {
+		for _, step := range record.Steps {
+			if step.Configuration == name && step.Outcome == decision.Skipped {
+				return m.project.Redactor().Text(step.Reason)
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,155 @@
+package registration
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+)
+
+// checkObjects are the objects through which the check reaches the forwarder. They must stay as Gatehouse has
+// written them, or a program could choose which requests it gets. They are known by their paths, so no name hides a
+// configuration of the user. checkObjects is safe for concurrent use.
+type checkObjects struct {
+	api *apiclient.Client
+
+	mu     sync.Mutex
+	byPath map[string]Object // as they were stored; nil while one does not exist
+	// changed is the path of an object that a policy or the program has changed, or has tried to change, or "".
+	changed string
+	// ofCases has the kinds and the names of the configurations that cases have created.
+	ofCases [][2]any
+}
+
+func (c *checkObjects) locked(do func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	do()
+}
+
+// create creates an object of the check.
+func (c *checkObjects) create(ctx context.Context, object Object) error {
+	path := c.api.PathOf(object)
+	c.locked(func() { c.byPath[path] = nil })
+	created := c.api.Create(ctx, object)
+	c.locked(func() {
+		if created.Err() != nil {
+			delete(c.byPath, path)
+			return
+		}
+		c.byPath[path] = created.Fields()
+		sent, isConfiguration := object["webhooks"].([]entry)
+		if isConfiguration && !isStoredAs(created.Fields(), sent) {
+			c.changed = path
+		}
+	})
+	return created.Err()
+}
+
+// isStoredAs reports whether a configuration has these webhooks, with the defaults of API servers.
+func isStoredAs(configuration Object, sent []entry) bool {
+	stored, _ := webhooksIn(configuration, "") // none after an error
+	return slices.EqualFunc(stored, sent, func(h *manifests.Webhook, e entry) bool {
+		e = withDefaults(e)
+		if !h.Mutating {
+			e.ReinvocationPolicy = nil
+		}
+		return equality.Semantic.DeepEqual(h.MutatingWebhook, e)
+	})
+}
+
+// withDefaults returns a copy of a mutating webhook with the defaults of API servers.
+func withDefaults(e entry) entry {
+	e = *e.DeepCopy()
+	e.FailurePolicy = cmp.Or(e.FailurePolicy, new(admissionregistrationv1.Fail))
+	e.MatchPolicy = cmp.Or(e.MatchPolicy, new(admissionregistrationv1.Equivalent))
+	e.TimeoutSeconds = cmp.Or(e.TimeoutSeconds, new(int32(10)))
+	e.NamespaceSelector = cmp.Or(e.NamespaceSelector, &metav1.LabelSelector{})
+	e.ObjectSelector = cmp.Or(e.ObjectSelector, &metav1.LabelSelector{})
+	e.ReinvocationPolicy = cmp.Or(e.ReinvocationPolicy, new(admissionregistrationv1.NeverReinvocationPolicy))
+	for i := range e.Rules {
+		e.Rules[i].Scope = cmp.Or(e.Rules[i].Scope, new(admissionregistrationv1.AllScopes))
+	}
+	if service := e.ClientConfig.Service; service != nil {
+		service.Port = cmp.Or(service.Port, new(int32(443)))
+	}
+	return e
+}
+
+// delete deletes an object of the check.
+func (c *checkObjects) delete(ctx context.Context, object Object) {
+	c.api.Do(ctx, http.MethodDelete, c.api.PathOf(object), nil) // the next creation has the error
+	c.locked(func() { c.byPath[c.api.PathOf(object)] = nil })   // events for it may still come
+}
+
+// has reports whether a path is that of an object of the check.
+func (c *checkObjects) has(path string) (isOwn bool) {
+	c.locked(func() { _, isOwn = c.byPath[path] })
+	return isOwn
+}
+
+// addOfCase says that a case has created an object.
+func (c *checkObjects) addOfCase(object Object) {
+	c.locked(func() { c.ofCases = append(c.ofCases, [2]any{object["kind"], edit.NameOf(object)}) })
+}
+
+// isOfProgram reports whether a stored configuration belongs neither to the check, nor to a case, nor to a probe.
+func (c *checkObjects) isOfProgram(configuration Object) bool {
+	isProbe := edit.Get(configuration, "metadata", "labels", cluster.RunLabel) != nil &&
+		strings.HasPrefix(edit.NameOf(configuration), probePrefix)
+	kind, _ := configuration["kind"].(string)
+	path := "/apis/" + admissionregistrationv1.SchemeGroupVersion.String() + "/" + strings.ToLower(kind) + "s/" +
+		edit.NameOf(configuration)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, isOwn := c.byPath[path]
+	return !isOwn && !isProbe && !slices.Contains(c.ofCases, [2]any{kind, edit.NameOf(configuration)})
+}
+
+// inspect gets the object that a write of the program would have stored. The write has had no effect. It is harmless
+// if it only changes the metadata or a caBundle, as injectors do for all configurations.
+func (c *checkObjects) inspect(path string, written Object) {
+	c.locked(func() {
+		for _, change := range edit.Diff(nil, c.byPath[path], written) {
+			isHarmless := change.Path[0] == "metadata" || change.Path[len(change.Path)-1] == "caBundle"
+			if !isHarmless && c.byPath[path] != nil {
+				c.changed = path
+			}
+		}
+	})
+}
+
+// verify returns an error if anything has changed an object of the check, even if it has taken that back.
+func (c *checkObjects) verify(ctx context.Context) error {
+	var stored map[string]Object
+	var changed string
+	c.locked(func() { stored, changed = maps.Clone(c.byPath), c.changed })
+	maps.DeleteFunc(stored, func(_ string, object Object) bool { return object == nil })
+	for _, path := range slices.Sorted(maps.Keys(stored)) {
+		answer := c.api.Do(ctx, http.MethodGet, path, nil)
+		if answer.Code == 0 {
+			return answer.Err()
+		}
+		if answer.Field("metadata", "resourceVersion") != edit.Get(stored[path], "metadata", "resourceVersion") {
+			changed = path
+		}
+	}
+	if changed == "" {
+		return nil
+	}
+	return fmt.Errorf("the program or a policy in the manifests changes %s, through which the check reaches the "+
+		"webhook, so the results say nothing: let it change only its own objects", changed)
+}

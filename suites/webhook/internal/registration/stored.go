@@ -1,0 +1,268 @@
+package registration
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// This file keeps Manifests.Webhooks and Manifests.Conversions as they are stored. The manifests only give their
+// first state.
+
+// storedWebhooks follows what a program writes into its configurations and CRDs.
+type storedWebhooks struct {
+	project     *project.Project
+	api         *apiclient.Client
+	conversions *heldConversions
+	objects     *checkObjects
+
+	// last has each webhook as Gatehouse last wrote or read it.
+	last map[webhookID]entry
+	// changedAt is the time of the last change, or else of the first call of waitUntilComplete.
+	changedAt time.Time
+}
+
+// drift is what a program has done to its webhooks. A greater value includes the smaller ones.
+type drift int
+
+const (
+	noDrift drift = iota
+	deletion
+	rewrite
+)
+
+func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
+
+// Generation is equal for equal sets of webhooks, whatever their caBundles are.
+type Generation [sha256.Size]byte
+
+func generationOf(set *manifests.Installation) Generation {
+	var parts []any
+	for _, h := range set.AllWebhooks() {
+		if h.Origin != manifests.Deleted {
+			e := withDefaults(h.MutatingWebhook)
+			e.ClientConfig.CABundle = nil
+			parts = append(parts, h.Configuration, h.Mutating, e)
+		}
+	}
+	encoded, _ := json.Marshal(parts) // no error for API types
+	return sha256.Sum256(encoded)
+}
+
+// never is the match condition that turns a webhook off.
+func never() condition { return condition{Name: "gatehouse-never", Expression: "false"} }
+
+func turnedOff(e entry) entry {
+	e.MatchConditions = append(turnedOn(e).MatchConditions, never())
+	return e
+}
+
+func turnedOn(e entry) entry {
+	e.MatchConditions = slices.DeleteFunc(slices.Clone(e.MatchConditions), func(c condition) bool { return c == never() })
+	return e
+}
+
+// webhooksIn returns the webhooks of a stored configuration. file stands for their position.
+func webhooksIn(configuration Object, file string) ([]*manifests.Webhook, error) {
+	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: configuration}}
+	o.File = file
+	parsed, err := manifests.New([]manifest.Object{o})
+	if err != nil {
+		return nil, err
+	}
+	return parsed.Webhooks, nil
+}
+
+// install creates the configurations of the manifests, turned off.
+func (s *storedWebhooks) install(ctx context.Context) {
+	for _, written := range s.project.Manifests.Configurations {
+		isMutating := written.GetKind() == "MutatingWebhookConfiguration"
+		var entries []entry
+		for _, h := range s.project.Manifests.Webhooks {
+			if h.Configuration == written.GetName() && h.Mutating == isMutating {
+				entries = append(entries, turnedOff(accepted(h)))
+			}
+		}
+		configuration := newConfiguration(written.GetName(), isMutating, entries...)
+		configuration["metadata"] = written.Object["metadata"]
+		stored, _ := webhooksIn(s.api.Create(ctx, configuration).Fields(), "") // a check reports a rejection
+		for _, h := range stored {
+			s.last[idOf(h)] = turnedOn(h.MutatingWebhook)
+		}
+	}
+	for _, h := range s.conversions.written() {
+		s.last[idOf(h)] = h.MutatingWebhook
+	}
+}
+
+// read returns the stored webhooks of the program.
+func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ error) {
+	for _, empty := range []Object{newConfiguration("", true), newConfiguration("", false)} {
+		resource := s.api.ResourceOf(empty)
+		objects, err := s.api.List(ctx, resource.CollectionPath(empty))
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
+		}
+		for _, object := range objects {
+			object["apiVersion"], object["kind"] = empty["apiVersion"], empty["kind"]
+			if !s.objects.isOfProgram(object) {
+				continue
+			}
+			webhooks, err := webhooksIn(object, s.project.Config.Path)
+			if err := cmp.Or(err, s.keepTurnedOff(ctx, resource.ObjectPath(object), webhooks)); err != nil {
+				return nil, err
+			}
+			all = append(all, webhooks...)
+		}
+	}
+	return append(all, s.conversions.written()...), nil
+}
+
+// keepTurnedOff turns the webhooks of the configuration at a path off again if the API server would call them.
+func (s *storedWebhooks) keepTurnedOff(ctx context.Context, path string, webhooks []*manifests.Webhook) error {
+	isOn := func(h *manifests.Webhook) bool { return !slices.Contains(h.MatchConditions, never()) }
+	if s.api.IsIsolated() || !slices.ContainsFunc(webhooks, isOn) {
+		return nil
+	}
+	var entries []entry
+	for _, h := range webhooks {
+		entries = append(entries, turnedOff(h.MutatingWebhook))
+	}
+	return s.api.Do(ctx, http.MethodPatch, path, Object{"webhooks": entries}).Err()
+}
+
+// adopt takes over each field that has changed since Gatehouse last wrote or read it. A new caBundle is no change.
+func (s *storedWebhooks) adopt(ctx context.Context) (drift, error) {
+	stored, err := s.read(ctx)
+	if err != nil {
+		return noDrift, err
+	}
+	found, unseen := noDrift, map[webhookID]*manifests.Webhook{}
+	for _, h := range s.project.Manifests.AllWebhooks() {
+		unseen[idOf(h)] = h
+	}
+	for _, other := range stored {
+		id, now := idOf(other), turnedOn(other.MutatingWebhook)
+		h, isKnown := unseen[id]
+		if !isKnown {
+			h = other
+			h.MutatingWebhook = entry{Name: now.Name}
+			s.project.Manifests.AddWebhook(h)
+		}
+		if !isKnown || h.Origin == manifests.Deleted || (len(h.Rules) == 0 && len(now.Rules) > 0) {
+			h.Origin, found = manifests.FromProgram, rewrite
+		}
+		if fields := takeOver(&h.MutatingWebhook, s.last[id], now); len(fields) > 0 {
+			h.Rewritten, found = sets.List(sets.New(h.Rewritten...).Insert(fields...)), rewrite
+		}
+		s.last[id] = now
+		delete(unseen, id)
+	}
+	for id, h := range unseen {
+		if _, wasStored := s.last[id]; wasStored && h.Origin != manifests.Deleted {
+			h.Origin, found = manifests.Deleted, max(found, deletion)
+		}
+	}
+	if found != noDrift {
+		s.changedAt = s.project.Waits.Clock.Now()
+	}
+	return found, nil
+}
+
+// takeOver sets the fields of a webhook in which now differs from last. It returns their names, except caBundle.
+func takeOver(webhook *entry, last, now entry) (names []string) {
+	last.Name, last.ClientConfig.CABundle = now.Name, now.ClientConfig.CABundle
+	for field, value := range reflect.ValueOf(now).Fields() {
+		if !equality.Semantic.DeepEqual(value.Interface(), reflect.ValueOf(last).FieldByIndex(field.Index).Interface()) {
+			reflect.ValueOf(webhook).Elem().FieldByIndex(field.Index).Set(value)
+			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			names = append(names, name)
+		}
+	}
+	if len(now.ClientConfig.CABundle) > 0 {
+		webhook.ClientConfig.CABundle = now.ClientConfig.CABundle
+	}
+	return names
+}
+
+// isIncomplete reports whether a webhook looks as if its program has still to write it.
+func isIncomplete(h *manifests.Webhook) bool {
+	if h.IsConversion {
+		return h.ClientConfig.Service != nil && h.ClientConfig.Service.Path == nil
+	}
+	return h.Origin == manifests.Deleted || len(h.Rules) == 0
+}
+
+// waitUntilComplete adopts until there is a webhook, the program has stopped writing, and it has had its time for
+// the incomplete ones. It does not wait if all are complete and unchanged.
+func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (found drift, err error) {
+	waits, limit := s.project.Waits, s.project.Waits.Quiet
+	if s.project.Config.Run != nil {
+		limit = s.project.Config.Run.ReadyTimeout()
+	}
+	if s.changedAt.IsZero() {
+		s.changedAt = waits.Clock.Now()
+	}
+	waits.Until(ctx, limit, func() bool {
+		var latest drift
+		latest, err = s.adopt(ctx)
+		found = max(found, latest)
+		quiet := waits.Clock.Since(s.changedAt)
+		isWriting := found != noDrift && quiet <= waits.Quiet
+		mayWrite := slices.ContainsFunc(s.project.Served(), isIncomplete) && quiet <= waits.Rules
+		return err != nil || (len(s.project.Manifests.AllWebhooks()) > 0 && !isWriting && !mayWrite)
+	})
+	if err := cmp.Or(err, ctx.Err()); err != nil || len(s.project.Manifests.AllWebhooks()) > 0 {
+		return found, err
+	}
+	return found, &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has "+
+		"registered none within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", limit)}
+}
+
+// injectFromSecret is the annotation with which cert-manager copies the issuer in a Secret to caBundle.
+const injectFromSecret = "cert-manager.io/inject-ca-from-secret"
+
+// caBundles returns the caBundle of each webhook, as it is stored now.
+func (s *storedWebhooks) caBundles(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
+	stored, err := s.read(ctx)
+	current := map[webhookID][]byte{}
+	for _, h := range stored {
+		current[idOf(h)] = h.ClientConfig.CABundle
+	}
+	bundles := map[*manifests.Webhook][]byte{}
+	var all []byte // a process with its own certificate uses it for conversions too
+	for _, h := range s.project.Manifests.AllWebhooks() {
+		bundles[h] = current[idOf(h)]
+		if !strings.Contains(string(bundles[h]), "BEGIN CERTIFICATE") {
+			bundles[h] = h.ClientConfig.CABundle
+		}
+		if namespace, name, isInjected := strings.Cut(h.Annotations[injectFromSecret], "/"); isInjected {
+			data, _ := s.api.DataOf(ctx, pod.Secret, url.PathEscape(namespace), name)
+			bundles[h] = slices.Concat(bundles[h], []byte("\n"), data["ca.crt"])
+		}
+		all = slices.Concat(all, []byte("\n"), bundles[h])
+		if h.IsConversion {
+			bundles[h] = all
+		}
+	}
+	return bundles, err
+}

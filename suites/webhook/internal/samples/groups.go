@@ -1,0 +1,185 @@
+package samples
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file extracts the samples from the cases of tables.
+
+// CaseName is the value of ${case} in samples.
+const CaseName = "sample"
+
+// caseGroup has the objects that cases send in the same surroundings.
+type caseGroup struct {
+	// Namespace stands for the namespaces of the cases.
+	Namespace check.Object
+	// Objects are all objects that exist besides the manifests of the webhook.
+	Objects []check.Object
+	Samples []*check.Sample
+	// Labeled are the namespaces that the samples name, and that need the labels and annotations of Namespace.
+	Labeled []string
+	// Moved are those that have other labels for other samples. Their objects are in Namespace instead.
+	Moved []string
+}
+
+// groupsOf returns the groups of the cases. It omits cases that create policies or CRDs themselves.
+// The labels of the reserved namespaces must not change.
+func groupsOf(all []*tables.Table, reserved []string) []*caseGroup {
+	named := settingsByName(all, reserved)
+	var groups []*caseGroup
+	byContent := map[string]*caseGroup{}
+	for _, table := range all {
+		for _, c := range table.Cases {
+			s := groupOf(table, c, named, check.Namespace)
+			if s == nil {
+				continue
+			}
+			key, _ := json.Marshal([]any{s.Namespace, s.Objects, s.Labeled, s.Moved}) // no error for decoded JSON
+			group := byContent[string(key)]
+			if group == nil { // each group has its own namespace, because the labels differ
+				group = groupOf(table, c, named, fmt.Sprintf("%s-%d", check.Namespace, len(groups)+1))
+				groups, byContent[string(key)] = append(groups, group), group
+				continue
+			}
+			for _, sample := range groupOf(table, c, named, group.namespace()).Samples {
+				if !slices.ContainsFunc(group.Samples, func(other *check.Sample) bool {
+					return reflect.DeepEqual(sample.Object, other.Object) && reflect.DeepEqual(sample.User, other.User)
+				}) {
+					group.Samples = append(group.Samples, sample)
+				}
+			}
+		}
+	}
+	return groups
+}
+
+// settingsByName chooses the labels and annotations of each namespace that cases name, which stay for all checks.
+// A namespace gets none if it is reserved or a case has none, and otherwise those of its first case.
+func settingsByName(all []*tables.Table, reserved []string) map[string]format.Namespace {
+	named := map[string]format.Namespace{}
+	for _, name := range reserved {
+		named[name] = format.Namespace{}
+	}
+	vars := format.Vars{Case: CaseName, Namespace: check.Namespace}
+	for _, table := range all {
+		for _, c := range table.Cases {
+			settings, _ := c.ResolveNamespace(vars) // the case reports an error
+			for _, name := range c.OtherNamespaces(vars) {
+				if _, isKnown := named[name]; !isKnown || isEmpty(settings) {
+					named[name] = settings
+				}
+			}
+		}
+	}
+	return named
+}
+
+func isEmpty(settings format.Namespace) bool {
+	return len(settings.Labels)+len(settings.Annotations) == 0
+}
+
+func (s *caseGroup) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
+
+// groupOf returns the group of one case, or nil.
+func groupOf(table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string) *caseGroup {
+	vars := format.Vars{Case: CaseName, Namespace: namespace}
+	settings, err := c.ResolveNamespace(vars)
+	setup, setupErr := c.ResolveSetup(vars)
+	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o format.Object) bool {
+		m := &manifest.Object{Unstructured: format.Object(o).Unstructured()}
+		return m.IsCRD() || m.IsAdmissionConfiguration()
+	}) {
+		return nil
+	}
+	own := format.Object{"apiVersion": "v1", "kind": "Namespace"}.Unstructured()
+	own.SetName(namespace)
+	own.SetLabels(settings.Labels)
+	own.SetAnnotations(settings.Annotations)
+	s := &caseGroup{Namespace: own.Object, Objects: tables.Objects(table.Manifests)}
+	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
+	for i := range c.Steps {
+		step, err := c.ResolveStep(i, vars)
+		if err != nil { // it refers to the answer of another step
+			continue
+		}
+		for _, object := range []format.Object{step.Create, step.Update} {
+			if object != nil && step.Subresource == "" {
+				s.add(object, step, shared)
+			}
+		}
+		for _, object := range setup {
+			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
+				changed = append(changed, object)
+				s.add(object, step, shared)
+			}
+			if isSameAs(object)(step.Patch) && step.Merge != nil && step.Subresource == "" && !step.Expect.Fails() {
+				s.add(edit.Merged(object, step.Merge), step, shared)
+			}
+		}
+	}
+	for _, object := range setup {
+		if !slices.ContainsFunc(changed, isSameAs(object)) {
+			s.Objects = append(s.Objects, object)
+		}
+	}
+	for _, name := range c.OtherNamespaces(vars) {
+		switch {
+		case isEmpty(settings):
+		case reflect.DeepEqual(settings, named[name]):
+			s.Labeled = append(s.Labeled, name)
+		default:
+			s.moveFrom(name)
+		}
+	}
+	return s
+}
+
+// moveFrom moves the objects in a namespace to that of the group.
+func (s *caseGroup) moveFrom(namespace string) {
+	s.Moved = append(s.Moved, namespace)
+	moved := func(object check.Object) check.Object {
+		if format.Object(object).Unstructured().GetNamespace() != namespace {
+			return object
+		}
+		return edit.With(object, s.namespace(), "metadata", "namespace")
+	}
+	for i, object := range s.Objects {
+		s.Objects[i] = moved(object)
+	}
+	for _, sample := range s.Samples {
+		sample.Object = moved(sample.Object)
+	}
+}
+
+// add adds an object of a step. It gets another name if the setup of the table has it, so that a case can create it.
+func (s *caseGroup) add(object format.Object, step format.Step, shared []format.Object) {
+	u := object.Unstructured().DeepCopy()
+	u.SetResourceVersion("")
+	if step.Namespace != nil {
+		u.SetNamespace(*step.Namespace)
+	}
+	if slices.ContainsFunc(shared, isSameAs(object)) {
+		u.SetName(u.GetName() + "-copy")
+	}
+	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info(), IsFromCase: true}
+	if step.Create != nil && step.Expect.Denied != nil {
+		sample.Source = check.Denied
+	}
+	s.Samples = append(s.Samples, sample)
+}
+
+func isSameAs(a format.Object) func(format.Object) bool {
+	return func(b format.Object) bool {
+		x, y := a.Unstructured(), b.Unstructured()
+		return b != nil && x.GetKind() == y.GetKind() && x.GetName() == y.GetName()
+	}
+}

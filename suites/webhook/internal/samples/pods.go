@@ -1,0 +1,130 @@
+package samples
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/google/uuid"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file derives pods from workloads, as their controllers do.
+
+// pods returns the pods that controllers create for the workloads in the manifests and in
+// the samples. It returns nil if no webhook is for pods.
+func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*check.Sample) {
+	if !s.project.Matches(s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"}), "", "CREATE") {
+		return nil
+	}
+	for _, own := range s.project.Manifests.Workloads {
+		workload := edit.With(own.Object.Object, own.Namespace, "metadata", "namespace")
+		pod := s.podOf(ctx, workload)
+		if own.Kind == "Pod" {
+			pod = &check.Sample{Object: edit.With(workload, own.Name+"-copy", "metadata", "name")}
+		}
+		if pod != nil { // or else Rejected has the error
+			pod.Source, pod.Position = check.OwnPod, own.Object.Position
+			pods = append(pods, pod)
+		}
+	}
+	for _, sample := range written {
+		if sample.Source != check.Admitted || !s.createsPods(sample.Object) {
+			continue
+		}
+		workload := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Stored()
+		if workload == nil { // a check reports that
+			workload = sample.Object
+		}
+		if pod := s.podOf(ctx, workload); pod != nil {
+			pod.Source, pod.Position, pod.Workload = check.WorkloadPod, sample.Position, sample
+			pod.IsFromCase, pod.Setup = sample.IsFromCase, slices.Concat(sample.Setup, pod.Setup)
+			pods = append(pods, pod)
+		}
+	}
+	return pods
+}
+
+// resolvePods adds the author's samples that the pods of their workloads need to the setups of these pods. The order
+// does not matter, because controllers try again.
+func (s *Sampler) resolvePods(ctx context.Context, written []*check.Sample) {
+	stored := sync.OnceValue(func() (all []Object) {
+		for _, sample := range written {
+			if r := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)); r.Allowed() && !r.IsConflict {
+				all = append(slices.DeleteFunc(all, edit.IsSameAs(r.Stored())), r.Stored())
+			}
+		}
+		return all
+	})
+	for _, pod := range s.usable {
+		if slices.Contains(written, pod.Workload) {
+			isInSetup := func(object Object) bool { return slices.ContainsFunc(pod.Setup, edit.IsSameAs(object)) }
+			pod.Setup = s.findSetup(ctx, pod, slices.DeleteFunc(slices.Clone(stored()), isInSetup)).Setup
+		}
+	}
+}
+
+// stopVaryingBarePods leaves the variations to the pods of workloads if a generated pod, which has no owner, is denied.
+func (s *Sampler) stopVaryingBarePods(ctx context.Context) {
+	if !slices.ContainsFunc(s.usable, func(sample *check.Sample) bool { return sample.Source == check.WorkloadPod }) {
+		return
+	}
+	for _, sample := range s.usable {
+		isBare := sample.Source == check.Builtin && sample.Object["kind"] == "Pod"
+		if isBare && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() {
+			sample.Source = check.Similar
+		}
+	}
+}
+
+func (s *Sampler) createsPods(object Object) bool {
+	r := s.api.ResourceOf(object)
+	return r != nil && r.Kind != "Pod" && workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind})
+}
+
+// podOf returns the first pod of a workload. Its setup has its owners and its claims, which therefore exist only
+// during its own steps. podOf returns nil for other objects, and if the API server rejects the workload.
+func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
+	if !s.createsPods(workload) {
+		return nil
+	}
+	s.sender.Clear(ctx)
+	pod := &check.Sample{Object: workload, Name: edit.NameOf(workload) + "-*"}
+	for s.createsPods(pod.Object) {
+		owner, err := s.api.Read(ctx, pod.Object)
+		if err != nil || edit.NameOf(owner) == "" { // it is not among the manifests
+			owner = s.asStored(ctx, pod.Object)
+			written := edit.With(check.AsWritten(pod.Object), edit.NameOf(owner), "metadata", "name")
+			pod.Setup = append(pod.Setup, edit.With(written, edit.UIDOf(owner), "metadata", "uid"))
+		}
+		typed, err := workloads.Decode(owner)
+		if err != nil {
+			return nil
+		}
+		for _, child := range workloads.Children(ctx, typed) { // the pod or its next owner comes last
+			pod.Object, pod.User = child.Manifest(), workloads.Account(metav1.NamespaceSystem, child.Controller)
+			if pod.Object["kind"] == "PersistentVolumeClaim" {
+				pod.Setup = append(pod.Setup, pod.Object)
+			}
+		}
+	}
+	return pod
+}
+
+// asStored returns a workload with the defaults of the API server, and with a uid that is the same in each run.
+// It returns nil if the API server rejects the workload.
+func (s *Sampler) asStored(ctx context.Context, workload Object) Object {
+	path := s.api.ResourceOf(workload).CollectionPath(workload) + "?dryRun=All"
+	stored := s.api.Do(ctx, http.MethodPost, path, check.AsWritten(workload)).Fields()
+	if stored == nil {
+		return nil
+	}
+	uid := uuid.NewSHA1(uuid.Nil, []byte(path+edit.NameOf(workload))).String()
+	return edit.ReplaceTexts(stored, map[string]string{edit.UIDOf(stored): uid}) // a Job also has it in labels
+}

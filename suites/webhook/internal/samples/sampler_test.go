@@ -1,0 +1,70 @@
+package samples_test
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+)
+
+// prepare returns the set for the author's samples, as YAML.
+func prepare(t *testing.T, manifestText string, written ...string) (*project.Project, samples.Set) {
+	t.Parallel()
+	p := checktest.NewProject(t, manifestText)
+	for _, text := range written {
+		p.Written = append(p.Written, &check.Sample{Object: checktest.Object(t, text), Source: check.Admitted})
+	}
+	w := checktest.Start(t, p)
+	set, err := samples.NewSampler(p, w.API, w.Program, w.Sender).Prepare(t.Context())
+	checktest.NoError(t, err)
+	return p, set
+}
+
+func TestRoles(t *testing.T) {
+	written := []string{
+		"{apiVersion: v1, kind: ConfigMap, metadata: {name: usable}}",
+		"{apiVersion: v1, kind: Secret, metadata: {name: setup}}",
+		"{apiVersion: example.com/v1, kind: Unknown, metadata: {name: unknown-kind}}",
+		"{apiVersion: v1, kind: ConfigMap, metadata: {name: unknown-field}, spec: {}}",
+		"{apiVersion: v1, kind: ConfigMap, metadata: {name: INVALID}}",
+	}
+	p, set := prepare(t, checktest.ConfigMaps, written...)
+	roles := []samples.Role{samples.Usable, samples.OnlySetup, samples.Rejected, samples.Rejected, samples.Usable}
+	for i, want := range roles {
+		got := set.Written[i]
+		if got.Role != want || (got.Rejection != nil) != (want == samples.Rejected) {
+			t.Errorf("%s: got the role %d and %v, want the role %d", got, got.Role, got.Rejection, want)
+		}
+		if slices.Contains(set.Usable, got.Sample) != (want == samples.Usable) {
+			t.Errorf("%s: the usable samples are %v", got, set.Usable)
+		}
+		if got.IsInvalid != (edit.NameOf(got.Object) == "INVALID") {
+			t.Errorf("%s is invalid: %t", got, got.IsInvalid)
+		}
+		original := check.Sample{Object: checktest.Object(t, written[i]), Source: check.Admitted}
+		if !reflect.DeepEqual(*p.Written[i], original) {
+			t.Errorf("the project's sample has changed to %+v", *p.Written[i])
+		}
+	}
+	if setup := set.Usable[0].Setup; len(setup) != 1 || edit.NameOf(setup[0]) != "setup" {
+		t.Errorf("got the setup %v, want the Secret", setup)
+	}
+}
+
+func TestGeneratedSampleIsSelected(t *testing.T) {
+	const selectors = "  objectSelector: {matchLabels: {a: b}}\n  namespaceSelector: {matchLabels: {c: d}}"
+	_, set := prepare(t, checktest.ConfigMaps+selectors)
+	if len(set.Usable) != 1 {
+		t.Fatalf("got %v, want a ConfigMap", set.Usable)
+	}
+	object := set.Usable[0].Object
+	namespace := set.Namespace(edit.NamespaceOf(object))
+	if edit.Get(object, "metadata", "labels", "a") != "b" || edit.Get(namespace, "metadata", "labels", "c") != "d" {
+		t.Errorf("got %v in %v, want the labels of the selectors", object, namespace)
+	}
+}

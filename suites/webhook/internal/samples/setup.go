@@ -1,0 +1,335 @@
+package samples
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file turns the author's samples and cases into samples with their setups.
+
+// isNamed reports whether a webhook may get an object of this kind, or the pods of this workload.
+func (s *Sampler) isNamed(object Object) bool {
+	r, pods := s.api.ResourceOf(object), s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"})
+	if r == nil {
+		return false
+	}
+	return s.project.Names(r) || slices.ContainsFunc(s.project.Manifests.Conversions, r.IsConvertedBy) ||
+		(workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.project.Matches(pods, "", "CREATE"))
+}
+
+// placeWritten gives the author's samples their namespaces. It returns those that are only setup.
+func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
+	home := "" // of the first sample that names none
+	for _, sample := range s.written {
+		sample.Role, sample.Rejection = OnlySetup, nil
+		if !s.isNamed(sample.Object) {
+			continue
+		}
+		r := s.api.ResourceOf(sample.Object)
+		if r.IsNamespaced && edit.Get(sample.Object, "metadata", "namespace") == nil {
+			home = cmp.Or(home, s.project.NamespaceFor(r))
+		}
+		sample.Role, sample.Object = Usable, s.api.InNamespace(sample.Object, s.project.NamespaceFor(r))
+	}
+	var onlySetup []*Written
+	for _, sample := range s.written {
+		if s.api.ResourceOf(sample.Object) == nil {
+			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct that, or add its "+
+				"CustomResourceDefinition to the manifests", sample.Object["kind"], sample.Object["apiVersion"]))
+			continue
+		}
+		sample.Object = s.api.InNamespace(sample.Object, cmp.Or(home, check.Namespace))
+		if err := s.api.Decode(ctx, sample.Object); err != nil {
+			s.reject(sample, err)
+			continue
+		}
+		s.installNamespace(ctx, sample.Object, objectsOf(s.written))
+		if sample.Role == OnlySetup {
+			onlySetup = append(onlySetup, sample)
+		}
+	}
+	repeatWhileAnySucceeds(onlySetup, func(sample *Written) bool {
+		extended, err := s.addToSetup(ctx, shared, sample.Object)
+		if err != nil {
+			s.reject(sample, err)
+			return false
+		}
+		if sample.Rejection != nil {
+			sample.EarlyRejection, sample.Rejection = sample.Rejection.Error(), nil
+		}
+		shared = extended
+		return true
+	})
+	return shared, s.api.Err()
+}
+
+// reject takes a sample out of the run, because the API server has not accepted it.
+func (s *Sampler) reject(sample *Written, err error) {
+	err = s.api.Rejection(s.project.Redactor(), sample.Object, sample.Position, err)
+	if invalid, isInvalid := errors.AsType[*manifest.InvalidError](err); isInvalid {
+		sample.Role, sample.Rejection = Rejected, invalid.Err
+	} else {
+		s.api.Fail(err)
+	}
+}
+
+// repeatWhileAnySucceeds tries each sample. It tries one again if others have succeeded since it failed.
+func repeatWhileAnySucceeds[S any](samples []S, try func(S) bool) {
+	queue := slices.Clone(samples)
+	for failures := 0; failures < len(queue); queue = queue[1:] {
+		if try(queue[0]) {
+			failures = 0
+		} else {
+			failures++
+			queue = append(queue, queue[0])
+		}
+	}
+}
+
+// installNamespace creates the namespace of an object, unless it exists: as one of some objects has it, or
+// else with the labels that the selectors ask for.
+func (s *Sampler) installNamespace(ctx context.Context, object Object, known []Object) {
+	name, _ := edit.Get(object, "metadata", "namespace").(string)
+	if name == "" || s.namespaces[name] != nil {
+		return
+	}
+	namespace := s.project.NewNamespace(name)
+	if i := slices.IndexFunc(known, edit.IsSameAs(namespace)); i >= 0 {
+		namespace = known[i]
+	}
+	s.namespaces[name] = namespace
+	// After an error, the API server rejects the object, and a check reports that.
+	_ = s.api.Install(ctx, namespace)
+	s.api.Fail(s.api.AddDefaults(ctx, name)) // the server or the program may have created it
+}
+
+// addToSetup creates an object. It adds it to a setup, from which steps can remove it, unless it contains
+// other objects or belongs to the manifests.
+func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object) ([]Object, error) {
+	path := s.api.PathOf(object)
+	isInside := func(sample *Written) bool {
+		return edit.Get(sample.Object, "metadata", "namespace") == edit.NameOf(object)
+	}
+	switch {
+	case s.api.IsDefault(path): // the object replaces it
+	case edit.NameOf(object) == "":
+		return setup, s.api.Install(ctx, object)
+	case s.api.Do(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
+		return setup, s.api.Do(ctx, http.MethodPatch, path, object).Err()
+	case object["kind"] == "Namespace" && slices.ContainsFunc(s.written, isInside):
+		return setup, s.api.Install(ctx, object)
+	}
+	setup = append(slices.Clone(setup), object)
+	return setup, s.sender.ReplaceSetup(ctx, setup)
+}
+
+// seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
+func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup) (seeds []*check.Sample) {
+	place := func(object Object) Object {
+		object = s.api.InNamespace(object, edit.NameOf(set.Namespace))
+		plain := edit.NewNamespace(edit.NamespaceOf(object), nil)
+		s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, plain}))
+		return object
+	}
+	for _, sample := range set.Samples {
+		if s.isNamed(sample.Object) {
+			sample.Object = place(sample.Object)
+			seeds = append(seeds, sample)
+		}
+	}
+	for _, name := range set.Labeled {
+		s.labelNamespace(ctx, edit.With(set.Namespace, name, "metadata", "name"))
+	}
+	var setup []Object
+	for _, object := range set.Objects {
+		switch {
+		case s.api.ResourceOf(object) == nil: // the case reports it
+		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(place(object)): // steps would remove it
+		case object["kind"] == "Namespace":
+			_ = s.api.Install(ctx, object) // the case reports an error
+		default:
+			setup = append(setup, s.mutated(ctx, place(object), setup))
+		}
+	}
+	for _, sample := range seeds {
+		sample.Setup = setup
+	}
+	return seeds
+}
+
+// labelNamespace adds the labels and the annotations of a Namespace to the stored one, if a sample is in it.
+func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
+	name := edit.NameOf(labeled)
+	answer := s.api.Do(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
+	if answer.Err() != nil { // it has no sample, or the case reports the error
+		return
+	}
+	for _, path := range edit.Leaves(labeled) {
+		s.namespaces[name] = edit.With(s.namespaces.get(name), path.Get(labeled), path...)
+	}
+}
+
+// mutated returns an object as it is stored if only the mutating webhooks get it.
+func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Object {
+	if !s.project.Names(s.api.ResourceOf(object)) && edit.NameOf(object) != "" {
+		return object
+	}
+	step := check.Creation(object).Named("create-setup", "CREATE of an object in the setup of a case")
+	step.Setup, step.Mode, step.Without = setup, check.DryRun, check.ValidatingWebhooks
+	if stored := s.sender.Send(ctx, step).Stored(); stored != nil {
+		return stored
+	}
+	return object
+}
+
+// resolve adds to the setup of each sample the other samples that it needs. It returns
+// the result for each sample that is meant to be allowed.
+func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.Sample]*check.Result {
+	results := map[*check.Sample]*check.Result{}
+	var earlier []Object
+	wanted := slices.DeleteFunc(slices.Clone(all), func(s *check.Sample) bool { return s.Source == check.Denied })
+	repeatWhileAnySucceeds(wanted, func(sample *check.Sample) bool {
+		others := slices.DeleteFunc(slices.Clone(earlier), edit.IsSameAs(sample.Object))
+		first, r := results[sample], s.findSetup(ctx, sample, others)
+		if !r.Allowed() {
+			results[sample] = cmp.Or(first, r)
+			return sample.IsFromCase || r.MayBeWrong() // no order excuses a crash
+		}
+		if written := s.writtenOf(sample); written != nil && first != nil {
+			written.EarlyRejection = cmp.Or(first.Reason(), deniedWithoutMessage)
+		}
+		if !r.IsConflict && r.Stored() != nil {
+			earlier = append(others, r.Stored())
+		}
+		results[sample] = r
+		return true
+	})
+	for _, sample := range wanted {
+		r := results[sample]
+		sample.Setup = r.Setup
+		written := s.writtenOf(sample)
+		switch {
+		case written == nil:
+		case r.Rejected() && r.Code == http.StatusUnprocessableEntity:
+			written.IsInvalid = true
+		case r.Allowed() && r.HasReached() && written.EarlyRejection == "":
+			s.tryWithoutLaterSetup(ctx, written)
+		}
+	}
+	return results
+}
+
+// writtenOf returns the entry of a sample of the author, or nil for another sample.
+func (s *Sampler) writtenOf(sample *check.Sample) *Written {
+	if i := slices.IndexFunc(s.written, func(w *Written) bool { return w.Sample == sample }); i >= 0 {
+		return s.written[i]
+	}
+	return nil
+}
+
+// tryWithoutLaterSetup sets EarlyRejection if a sample needs a later one that is only setup.
+func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *Written) {
+	later := objectsOf(s.written[slices.Index(s.written, sample)+1:])
+	step := sample.Creation().InMode(check.DryRun).Named("create-without-setup", "CREATE without the later samples")
+	step.Setup = slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
+		return slices.ContainsFunc(later, edit.IsSameAs(object))
+	})
+	if len(step.Setup) == len(sample.Setup) || !s.program.Proxy().IsUsed() {
+		return
+	}
+	if r := s.sendPrepared(ctx, step); r.Denied() {
+		sample.EarlyRejection = cmp.Or(r.Reason(), deniedWithoutMessage)
+	}
+}
+
+const deniedWithoutMessage = "the webhook denies the object"
+
+// findSetup creates a sample with its setup, and also with the earlier samples, as after kubectl apply. It keeps as few
+// of these as it needs to be allowed and changed in the same fields. If neither is allowed, it tries the sample alone.
+func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier []Object) *check.Result {
+	with := func(setup ...[]Object) check.Step {
+		step := sample.Creation().Named("create-with-other-samples", "CREATE while only some other samples exist")
+		// The list must not be nil, which stands for the sample's setup.
+		step.Setup, step.Mode = append([]Object{}, slices.Concat(setup...)...), check.DryRun
+		return step
+	}
+	r := s.sender.Send(ctx, with(sample.Setup))
+	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.program.Proxy().IsUsed()
+	if r.Defect != 0 || (r.Allowed() && !mayReadEarlier) {
+		return r
+	}
+	if r.Allowed() { // the caches may have had the setup of the previous sample
+		r = s.sendPrepared(ctx, r.Step)
+	}
+	complete := s.sendPrepared(ctx, with(sample.Setup, earlier))
+	isEnough := func(r *check.Result) bool { return r.Allowed() && sets.New(traits(r)...).HasAll(traits(complete)...) }
+	switch {
+	case r.Allowed() && (complete.Broken != nil || complete.Rejected()): // checks report that
+		return complete
+	case isEnough(r), r.Allowed() && !complete.Allowed():
+		return r
+	case !complete.Allowed():
+		needsSetup := sample.IsFromCase || sample.Workload != nil
+		if !needsSetup && !complete.MayBeWrong() { // a crash does not show that samples exclude each other
+			if alone := s.sendPrepared(ctx, with()); alone.Allowed() {
+				return alone
+			}
+		}
+		if complete.Code == 0 {
+			return r
+		}
+		return complete
+	}
+	smallest := complete
+	for i := len(earlier) - 1; i >= 0 && len(earlier) > 1; i-- {
+		fewer := slices.Delete(slices.Clone(earlier), i, i+1)
+		if smaller := s.sender.Send(ctx, with(sample.Setup, fewer)); isEnough(smaller) {
+			earlier, smallest = fewer, smaller
+		}
+	}
+	if smallest != complete && isEnough(s.sendPrepared(ctx, smallest.Step)) {
+		return smallest
+	}
+	return complete
+}
+
+// sendPrepared makes a step when the caches of the webhook can have its setup, and have lost other objects.
+func (s *Sampler) sendPrepared(ctx context.Context, step check.Step) *check.Result {
+	s.sender.Prepare(ctx, step)
+	return s.sender.Send(ctx, step)
+}
+
+// traits returns the fields of a created object, the webhooks that it has reached, and the fields that these
+// have changed. The variations of a case show little if other cases have all of its traits.
+func traits(r *check.Result) (all []string) {
+	add := func(trait ...any) { all = append(all, fmt.Sprint(r.Body["apiVersion"], r.Body["kind"], trait)) }
+	for _, path := range edit.Leaves(r.Body) {
+		add(path.Field())
+	}
+	for _, c := range r.Calls {
+		add(c.Webhook)
+		for _, change := range c.Changes() {
+			add(c.Webhook, change.Path.Field())
+		}
+	}
+	return all
+}
+
+func objectsOf(written []*Written) (objects []Object) {
+	for _, sample := range written {
+		objects = append(objects, sample.Object)
+	}
+	return objects
+}

@@ -1,0 +1,168 @@
+package sender
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// fill adds a request and its answer to a result.
+func (s *Sender) fill(r *check.Result, request string, answer *client.Response) {
+	r.Request, r.Code, r.Object = request, answer.Code, answer.Fields()
+	r.Warnings = s.project.Redactor().Texts(answer.Warnings)
+	isOwnTimeout := answer.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
+	if answer.Code == 0 || isOwnTimeout {
+		s.api.Fail(answer.Err())
+	}
+	status := s.project.Redactor().Status(answer.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
+	if r.Patcher() != nil { // the API server may quote what a webhook has written
+		status.Message = s.project.Redactor().Text(status.Message)
+	}
+	r.RawMessage, r.Message = answer.Status().Message, status.Message
+	if status.Details != nil {
+		r.Causes = status.Details.Causes
+	}
+}
+
+// sortValidating sorts the calls of the validating webhooks among themselves. API servers make them at the same
+// time, and keys must not depend on which one ends first.
+func sortValidating(calls []*check.Call) {
+	isOther := func(c *check.Call) bool { return c.Webhook.Mutating || c.Webhook.IsConversion }
+	sorted := slices.DeleteFunc(slices.Clone(calls), isOther)
+	slices.SortStableFunc(sorted, func(a, b *check.Call) int {
+		return cmp.Or(cmp.Compare(a.Webhook.Name, b.Webhook.Name),
+			cmp.Compare(a.Webhook.Configuration, b.Webhook.Configuration))
+	})
+	for i, c := range calls {
+		if !isOther(c) {
+			calls[i], sorted = sorted[0], sorted[1:]
+		}
+	}
+}
+
+// classify finds the call that ended the request. It lets the API server decide which answers are
+// valid: its error names the webhook.
+func (s *Sender) classify(r *check.Result) {
+	for _, c := range slices.Backward(r.Calls) {
+		if c.Webhook.IsConversion {
+			continue
+		}
+		name := fmt.Sprintf("webhook %q", c.Webhook.Name)
+		problem := c.Problem()
+		switch {
+		case problem != "":
+		case c.Crash != "":
+			problem = c.Crash
+		case strings.Contains(r.RawMessage, name+" denied the request"):
+			if !c.Response.Allowed {
+				r.Denial = c
+			}
+		case strings.Contains(r.RawMessage, name) && !meansNamesake(r, c):
+			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
+			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
+		}
+		if problem != "" {
+			r.Denial, r.Broken, r.Problem = nil, c, problem
+			r.Defect = s.defectOf(c)
+			return
+		}
+	}
+}
+
+// meansNamesake reports whether an error that names the webhook of a call is about another webhook.
+// API servers do not name the configuration.
+func meansNamesake(r *check.Result, c *check.Call) bool {
+	return looksValid(c) && slices.ContainsFunc(r.Calls, func(other *check.Call) bool {
+		return other.Webhook.Name == c.Webhook.Name && !looksValid(other)
+	})
+}
+
+// looksValid reports whether a response has the fields that API servers require.
+func looksValid(c *check.Call) bool {
+	var sent, received metav1.TypeMeta
+	_ = utiljson.Unmarshal(c.Review, &sent)   // the API server has encoded it
+	_ = utiljson.Unmarshal(c.Body, &received) // another body has no kind
+	hasPatch := len(c.Response.Patch) > 0
+	return c.Problem() == "" && sent == received && c.Response.UID == c.Request.UID &&
+		hasPatch == (c.Response.PatchType != nil) && (c.Webhook.Mutating || !hasPatch)
+}
+
+func (s *Sender) defectOf(broken *check.Call) check.Defect {
+	switch {
+	case broken.IsUntrusted():
+		return check.Untrusted
+	case broken.Code == http.StatusNotFound && !s.counts.HasAnswered(broken.Webhook):
+		return check.NotServed
+	case broken.HasHung():
+		return check.Hangs
+	}
+	return 0
+}
+
+// findCulprit returns the call that has ended the process. Other validating webhooks get no answer either if they
+// are called at the same time, so it sends their reviews one by one.
+func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
+	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
+	for _, c := range unanswered {
+		if c != r.Broken && s.forwarder.Post(ctx, c, c.Review).Err != nil && s.registration.Recover(ctx) != "" {
+			return c
+		}
+	}
+	return r.Broken
+}
+
+// LateTraces waits for the output of the program. It returns and records a new result for each
+// earlier step whose stack trace came too late for the first one.
+func (s *Sender) LateTraces(ctx context.Context) []*check.Result {
+	results := s.detector.FindLate(ctx, func(step check.Step) { s.arrangeFor(ctx, step) })
+	for _, r := range results {
+		r.Assessment = ""
+		s.classify(r)
+		s.forwarder.Record(r)
+	}
+	return results
+}
+
+// findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields exist, so a field must
+// also be absent in what the API server has made of the object.
+func (s *Sender) findDropped(r *check.Result) {
+	result := r.Object
+	if result == nil {
+		result = r.Mutated
+	}
+	for _, c := range r.Calls {
+		if result == nil || len(c.Changes()) == 0 {
+			continue
+		}
+		kind := c.Request.Kind
+		shape := s.api.SchemaOf(Object{"apiVersion": path.Join(kind.Group, kind.Version), "kind": kind.Kind})
+		for _, change := range c.Changes() {
+			for _, field := range change.Path.Leaves(change.New) {
+				isSet := !edit.IsZero(field[len(change.Path):].Get(change.New))
+				if isSet && field.Get(result) == nil && !s.hasField(shape, field) {
+					c.Dropped = append(c.Dropped, field)
+				}
+			}
+		}
+	}
+}
+
+// hasField is like edit.HasField, but knows the metadata, which the schemas in CRDs leave out.
+func (s *Sender) hasField(shape *edit.Schema, field edit.Path) bool {
+	if field[0] == "metadata" {
+		shape = s.api.SchemaOf(Object{"apiVersion": "v1", "kind": "ConfigMap"})
+	}
+	return edit.HasField(shape, field)
+}

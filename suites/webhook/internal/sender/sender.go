@@ -1,0 +1,362 @@
+// Package sender makes the steps of the checks. A [Sender] owns the objects that exist on the API
+// server for the current step, and the list of the steps that end the process.
+//
+// Start reading at [Sender.Send]. It stores the objects of the step, and sends the request while the
+// forwarder collects the calls. Package crash then says how each call has ended. If the process has
+// ended too, package registration starts it again.
+package sender
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/uuid"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/crash"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// Sender makes steps, and records the calls of the webhooks.
+type Sender struct {
+	project      *project.Project
+	api          *apiclient.Client
+	program      *program.Program
+	forwarder    *forwarder.Server
+	detector     *crash.Detector
+	registration *registration.Manager
+	counts       *reach.Counts
+
+	storage    *storage
+	exits      exits
+	reconnects int
+	// finalizes has the results of AddsFinalizer.
+	finalizes map[schema.GroupResource]bool
+}
+
+// New returns a sender that has stored nothing, and makes dry runs by default.
+func New(
+	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server, registration *registration.Manager, counts *reach.Counts,
+) *Sender {
+	s := &Sender{
+		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
+		registration: registration, counts: counts, exits: newExits(), finalizes: map[schema.GroupResource]bool{},
+	}
+	s.storage = &storage{api: api, clock: p.Waits.Clock, deleteAsUser: s.DeleteAsUser, uids: map[string]string{}}
+	return s
+}
+
+// Send makes a step, unless it is known to end the process.
+func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
+	if known := s.exits.confirmed(step); known != nil {
+		return known
+	}
+	r := s.sendOnce(ctx, step)
+	r = s.repeatWithNewIssuer(ctx, r)
+	r = s.repeatWhileCachesFill(ctx, r)
+	s.exits.add(r)
+	return r
+}
+
+// repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its caBundle.
+func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
+	const maxReconnects = 3
+	if !slices.ContainsFunc(r.Calls, (*check.Call).IsUntrusted) || !s.project.StartsProcess() || s.reconnects == maxReconnects {
+		return r
+	}
+	s.reconnects++
+	s.api.Fail(s.registration.Connect(ctx))
+	second := s.sendOnce(ctx, r.Step)
+	if !slices.ContainsFunc(second.Calls, (*check.Call).IsUntrusted) && second.HasReached() {
+		r.Assessment = check.NewIssuer
+	}
+	return second
+}
+
+// repeatWhileCachesFill makes a denied step again as long as the webhook may not have seen its setup.
+func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *check.Result {
+	for pause := s.project.Waits.Reaction; r.Denied() && s.mayLackSetup(r.Step) && ctx.Err() == nil; pause *= 2 {
+		s.project.Waits.Sleep(ctx, pause)
+		r = s.sendOnce(ctx, r.Step)
+	}
+	if r.Allowed() && r.HasReached() && r.Without == 0 {
+		s.storage.setUpAt = time.Time{} // the webhook has what it needs
+	}
+	return r
+}
+
+// mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may lack it.
+func (s *Sender) mayLackSetup(step check.Step) bool {
+	return !step.IsEarly && len(step.Setup) > 0 && s.program.Proxy().IsUsed() &&
+		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
+}
+
+func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
+	r := &check.Result{Step: step}
+	switch {
+	case s.program.RestartError() != nil && step.Without != check.AllWebhooks:
+		r.Gap = s.program.LacksServer()
+	case !s.canSend(step):
+	case step.IsDirect:
+		return s.convertDirectly(ctx, step)
+	case step.Verb == check.Get:
+		return s.convert(ctx, step)
+	case s.arrangeFor(ctx, step):
+		s.makeRequest(ctx, r)
+	default:
+		r.Gap = s.storage.state.gap
+	}
+	return r
+}
+
+// arrangeFor is like arrange, but lets the informers of the webhook see the changes.
+func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
+	waits := !s.storage.hasSetup(step) || (step.AwaitsInformers && !s.storage.isArranged(step))
+	isArranged := s.storage.arrange(ctx, step)
+	if waits && s.program.Proxy().IsUsed() {
+		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
+	}
+	return isArranged
+}
+
+// Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+func (s *Sender) Prepare(ctx context.Context, step check.Step) {
+	s.storage.arrange(ctx, step)
+	s.program.WaitForCaches(ctx)
+}
+
+// Clear removes the objects of earlier steps from the API server.
+func (s *Sender) Clear(ctx context.Context) { s.storage.arrange(ctx, check.Step{}) }
+
+// Setup returns the objects that exist for the last step. The caller must not change them.
+func (s *Sender) Setup() []Object { return s.storage.state.setup }
+
+// ReplaceSetup replaces these objects. It returns the errors of the API server for those that it rejects.
+func (s *Sender) ReplaceSetup(ctx context.Context, setup []Object) error {
+	return s.storage.replaceSetup(ctx, setup)
+}
+
+// exchange sends a request, fills in its result, and adds that to the record.
+func (s *Sender) exchange(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+	p := crash.LearnedPatience
+	if r.AwaitsInformers {
+		p = crash.FullPatience
+	}
+	output := s.program.Follow()
+	response := s.roundTrip(ctx, r, request, p)
+	s.forwarder.Record(r)
+	s.detector.Watch(r, output)
+	return response
+}
+
+// SendForCase sends a request of a case, and fills in its result. It does not record that, because
+// the case fails for a wrong response.
+func (s *Sender) SendForCase(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+	return s.roundTrip(ctx, r, request, crash.FullPatience)
+}
+
+func (s *Sender) roundTrip(ctx context.Context, r *check.Result, request *client.Request, p crash.Patience) *client.Response {
+	output, requests := s.program.Follow(), s.program.Proxy().Follow()
+	stop := s.forwarder.Collect(r, *request.User)
+	answer := s.api.Send(ctx, request)
+	stop()
+	r.APIRequests = requests()
+	sortValidating(r.Calls)
+	s.fill(r, request.Line(), answer)
+	s.detector.InspectStep(ctx, r, output, p)
+	s.classify(r)
+	s.findDropped(r)
+	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
+	if r.AwaitsInformers && !r.Allowed() {
+		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
+	}
+	if hasNoAnswer {
+		if ending := s.registration.Recover(ctx); ending != "" && r.Broken != nil {
+			r.Problem, r.Defect = ending, check.EndsProcess
+		}
+	}
+	r.Output = process.End(output())
+	if r.Defect == check.EndsProcess {
+		r.Broken = s.findCulprit(ctx, r)
+	}
+	s.program.Effects().Inspect(r)
+	return answer
+}
+
+// convert stores the old object of a step, and reads it in another version.
+func (s *Sender) convert(ctx context.Context, step check.Step) *check.Result {
+	r, object := &check.Result{Step: step}, step.Old
+	if !s.arrangeFor(ctx, check.Step{Setup: step.Setup}) {
+		return r
+	}
+	from := s.api.ResourceOf(object)
+	to := new(*from)
+	to.Version = r.Version
+	defer s.program.Proxy().HoldEvents()()
+	s.storage.state.object, s.storage.state.isChanged = object, true
+	defer s.storage.removeObject(ctx)
+	defer s.program.Proxy().HoldWrites(from.Resource)() // so that controllers do not change the object
+	send := func(method, path string, body any) *client.Response {
+		return s.exchange(ctx, r, apiclient.NewRequest(apiclient.SetupUser(), method, path, body))
+	}
+	written := send(http.MethodPost, from.CollectionPath(object), object) // a conversion can already fail here
+	if written.Err() == nil && from.Has("status") && object["status"] != nil {
+		written = send(http.MethodPatch, from.ObjectPath(object)+"/status", Object{"status": object["status"]})
+	}
+	if written.Status().Reason == metav1.StatusReasonAlreadyExists {
+		s.storage.state.object = nil // it belongs to somebody else
+	}
+	if written.Code/100 == 4 {
+		return &check.Result{Step: r.Step, Calls: r.Calls, Causes: r.Causes, Message: r.Message}
+	}
+	if written.Err() == nil && send(http.MethodGet, to.ObjectPath(object), nil).Err() == nil {
+		r.Object = check.AsWritten(r.Object)
+	}
+	return r
+}
+
+// convertDirectly sends the old object of a step to its conversion webhook.
+func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Result {
+	resource, all := s.api.ResourceOf(step.Old), s.project.Manifests.Conversions
+	h := all[slices.IndexFunc(all, resource.IsConvertedBy)]
+	request := Object{
+		"uid": uuid.NewUUID(), "desiredAPIVersion": resource.Group + "/" + step.Version, "objects": []any{step.Old},
+	}
+	version := apiextensionsv1.GroupName + "/" + resource.CRD.Spec.Conversion.Webhook.ConversionReviewVersions[0]
+	// Plain data can always be encoded.
+	review, _ := json.Marshal(Object{"apiVersion": version, "kind": "ConversionReview", "request": request})
+	c := s.forwarder.Post(ctx, &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{}}, review)
+
+	var answer Object
+	_ = utiljson.Unmarshal(c.Body, &answer) // another answer has no object
+	r := &check.Result{Step: step, Calls: []*check.Call{c}}
+	r.Object, _ = edit.Get(answer, "response", "convertedObjects", edit.Index(0)).(Object)
+	if c.Problem() == "" && r.Object != nil {
+		r.Code = http.StatusOK
+		return r
+	}
+	r.Broken, r.Problem, r.Assessment = c, cmp.Or(c.Problem(), "the conversion fails"), check.InvalidInput
+	if c.Err != nil {
+		r.Problem = cmp.Or(s.registration.Recover(ctx), r.Problem)
+	}
+	s.forwarder.Record(r)
+	return r
+}
+
+// DeleteAsUser deletes an object with a request that webhooks get, so that they can undo their side effects.
+func (s *Sender) DeleteAsUser(ctx context.Context, object Object) {
+	r := &check.Result{Step: check.Step{
+		ID: "delete-real", Title: "DELETE that is not a dry run", Verb: check.Delete, Mode: check.Real,
+		Old: check.AsWritten(object), Setup: s.storage.state.setup, User: s.storage.state.user,
+	}}
+	path := s.api.PathOf(object)
+	s.exchange(ctx, r, apiclient.NewRequest(*cmp.Or(r.User, s.api.User()), http.MethodDelete, path, apiclient.DeleteNow()))
+}
+
+// makeRequest sends the request of a step, and notes what it has stored. The API server must
+// have the state that the step needs.
+func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
+	step := r.Step
+	s.counts.AddStep()
+	object, body := step.Old, step.Body
+	if step.Verb == check.Create {
+		object, body = body, check.AsInCluster(body)
+	}
+	resource := s.api.ResourceOf(object)
+	method, path := http.MethodPost, resource.ObjectPath(object)
+	subresource, options, _ := strings.Cut(step.Subresource, "?")
+	query, _ := url.ParseQuery(options) // the checks write it
+	switch step.Verb {
+	case check.Create:
+		defer s.api.RemoveDefault(ctx, path)()
+		path = resource.CollectionPath(object)
+	case check.Patch:
+		method = http.MethodPatch
+	case check.Put:
+		method = http.MethodPut
+	case check.Apply:
+		method, query = http.MethodPatch, url.Values{"fieldManager": {"kubectl"}, "force": {"true"}}
+	case check.Delete:
+		method, body = http.MethodDelete, apiclient.DeleteNow()
+	case check.DeleteCollection:
+		method, path, body = http.MethodDelete, resource.CollectionPath(object), apiclient.DeleteNow()
+		query.Set("fieldSelector", "metadata.name="+edit.NameOf(object))
+	}
+	isDryRun := body != nil && (step.Mode == check.DryRun || (step.Mode == check.Auto && !s.storage.needsRealWrites))
+	switch {
+	case isDryRun && method == http.MethodDelete:
+		body["dryRun"] = []string{metav1.DryRunAll}
+	case isDryRun:
+		query.Set("dryRun", metav1.DryRunAll)
+	}
+	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
+	answer := s.exchange(ctx, r, apiclient.NewRequest(*cmp.Or(step.User, s.api.User()), method, path, s.storage.withRealUIDs(body)))
+	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
+		*object = s.storage.withWrittenUIDs(*object)
+	}
+	s.storage.state.user = step.User
+	r.IsConflict = step.Verb == check.Create && answer.Status().Reason == metav1.StatusReasonAlreadyExists
+	if !isDryRun {
+		s.storage.state.isChanged = true
+		if step.Verb == check.Create && r.Code/100 == 2 {
+			s.storage.state.object = r.Object
+		}
+	}
+}
+
+// canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to try.
+func (s *Sender) canSend(step check.Step) bool {
+	return s.api.Err() == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
+}
+
+// ChooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
+// samples get the same result both ways.
+func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
+	s.storage.needsRealWrites = slices.ContainsFunc(s.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
+		slices.ContainsFunc(samples, func(sample *check.Sample) bool {
+			dry := s.Send(ctx, sample.Creation().InMode(check.DryRun))
+			if dry.Defect == check.Hangs {
+				return false
+			}
+			stored := s.Send(ctx, sample.Creation().InMode(check.Real))
+			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
+		})
+}
+
+// AddsFinalizer stores the old object of a step, and waits for a controller. It does so once for each kind.
+func (s *Sender) AddsFinalizer(ctx context.Context, step check.Step) bool {
+	kind := s.api.ResourceOf(step.Old).GroupResource()
+	hasNew := func() bool {
+		stored, err := s.api.Read(ctx, step.Old)
+		finalizers := edit.Path{"metadata", "finalizers"}
+		return err == nil && !reflect.DeepEqual(finalizers.Get(stored), finalizers.Get(s.storage.state.stored))
+	}
+	if _, isKnown := s.finalizes[kind]; !isKnown && s.program.Proxy().IsUsed() && s.storage.arrange(ctx, step) {
+		s.finalizes[kind] = s.project.Waits.Until(ctx, s.project.Waits.Caches, hasNew)
+	}
+	return s.finalizes[kind]
+}

@@ -1,0 +1,157 @@
+package sender
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// storage gives the API server the objects that a step needs, and removes those of earlier steps.
+type storage struct {
+	api   *apiclient.Client
+	clock clock.PassiveClock
+	// deleteAsUser deletes an object with a request that webhooks get.
+	deleteAsUser    func(context.Context, Object)
+	needsRealWrites bool
+	state           state
+	setUpAt         time.Time // when the setup has last got an object
+	// uids has the uid that the API server has chosen for each one that is written in the setup. Only requests have
+	// the real ones, so that the results of a step stay the same when its setup is created again.
+	uids map[string]string
+}
+
+// state is what steps have stored on the API server, besides the manifests.
+type state struct {
+	setup      []Object
+	object     Object      // at most one, so that inputs do not affect each other
+	stored     Object      // as the API server has answered
+	user       *check.User // of the step, or nil
+	isDeleting bool
+	isChanged  bool // by a real request, so object is only good for its name
+	// gap says why a valid object could not be stored.
+	gap reports.Gap
+}
+
+// hasSetup reports whether the API server has the setup of a step.
+func (s *storage) hasSetup(step check.Step) bool {
+	return slices.EqualFunc(step.Setup, s.state.setup, func(a, b Object) bool { return reflect.DeepEqual(a, b) })
+}
+
+// isArranged reports whether the API server has the state that a step needs.
+func (s *storage) isArranged(step check.Step) bool {
+	return s.hasSetup(step) && !s.state.isChanged && reflect.DeepEqual(step.Old, s.state.object) &&
+		step.IsDeleting == s.state.isDeleting
+}
+
+// arrange gives the API server the state that a step needs. It reports whether that is possible: the
+// API server may reject the objects.
+func (s *storage) arrange(ctx context.Context, step check.Step) bool {
+	if s.isArranged(step) {
+		return true
+	}
+	s.removeObject(ctx)
+	isArranged := s.hasSetup(step) || s.replaceSetup(ctx, step.Setup) == nil
+	if step.Old != nil && isArranged {
+		isArranged = s.store(ctx, step.Old, step.IsDeleting)
+	}
+	return isArranged && s.api.Err() == nil
+}
+
+// store stores the object of a step, and reports whether the API server has accepted it.
+func (s *storage) store(ctx context.Context, object Object, isDeleting bool) bool {
+	answer := s.api.Create(ctx, s.withRealUIDs(check.AsInCluster(object)))
+	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
+		s.state.gap = reports.Gap{
+			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
+			Remedy: "Give the sample another name, or leave the other object out.",
+		}
+		return false
+	}
+	if answer.Code >= http.StatusInternalServerError {
+		s.state.gap = reports.Gap{
+			Key: "store", Reason: "the API server fails to store an object that a request needs",
+			Remedy: "Check the conversions of its kind.",
+		}
+	}
+	s.state.stored = answer.Fields()
+	if answer.Err() == nil && isDeleting {
+		answer = s.api.Do(ctx, http.MethodDelete, s.api.PathOf(object), apiclient.DeleteNow())
+	}
+	s.state.object, s.state.isDeleting, s.state.isChanged = object, isDeleting, answer.Err() != nil
+	return answer.Err() == nil
+}
+
+// removeObject removes the object that the last step has stored.
+func (s *storage) removeObject(ctx context.Context) {
+	if object := s.state.object; object != nil {
+		if s.needsRealWrites && !s.state.isDeleting { // the webhook may have to undo its side effects
+			s.deleteAsUser(ctx, object)
+		}
+		s.api.Fail(s.api.Remove(ctx, object))
+	}
+	s.state = state{setup: s.state.setup}
+}
+
+// replaceSetup replaces the objects to which samples may refer.
+func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
+	contains := func(list []Object, object Object) bool {
+		return slices.ContainsFunc(list, func(other Object) bool { return reflect.DeepEqual(object, other) })
+	}
+	for _, object := range slices.Backward(s.state.setup) {
+		if !contains(setup, object) {
+			delete(s.uids, edit.UIDOf(object))
+			s.api.Fail(s.api.Remove(ctx, object))
+		}
+	}
+	var errs []error
+	var installed []Object
+	for _, object := range setup {
+		var err error
+		if !contains(s.state.setup, object) {
+			err = s.install(ctx, object)
+			s.setUpAt = s.clock.Now()
+		}
+		if err == nil {
+			installed = append(installed, object)
+		}
+		errs = append(errs, err)
+	}
+	s.state.setup = installed
+	return errors.Join(errs...)
+}
+
+// install creates an object of the setup, and remembers its uid if others can refer to it.
+func (s *storage) install(ctx context.Context, object Object) error {
+	err := s.api.Install(ctx, s.withRealUIDs(object))
+	if err != nil || uuid.Validate(edit.UIDOf(object)) != nil {
+		return err
+	}
+	if stored, err := s.api.Read(ctx, object); err == nil {
+		s.uids[edit.UIDOf(object)] = edit.UIDOf(stored)
+	}
+	return nil
+}
+
+// withRealUIDs returns an object that refers to the setup by the uids that the API server has chosen.
+func (s *storage) withRealUIDs(object Object) Object { return edit.ReplaceTexts(object, s.uids) }
+
+// withWrittenUIDs is the opposite of withRealUIDs.
+func (s *storage) withWrittenUIDs(object Object) Object {
+	written := map[string]string{}
+	for own, chosen := range s.uids {
+		written[chosen] = own
+	}
+	return edit.ReplaceTexts(object, written)
+}
