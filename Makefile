@@ -159,5 +159,5 @@ release: ## Build the files of a release into out/release. VERSION=v0.1.0 also c
 	hack/release/run $(VERSION)
 
 .PHONY: ci
-ci: ## Run all CI stages.
+ci: ## Run all CI stages. .ci/run STAGE... runs some of them.
 	.ci/run

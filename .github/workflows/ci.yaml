@@ -1,4 +1,4 @@
-# Runs .ci/run, which also works on any machine with Go.
+# Runs the stages of .ci/run in parallel jobs. The script also works on any machine with Go.
 name: ci
 on:
   pull_request:
@@ -10,19 +10,32 @@ jobs:
   ci:
     runs-on: ubuntu-latest
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [lint, race, test, fakeapi, envtest] # test includes build
     steps:
     - uses: actions/checkout@v4
-    - uses: actions/setup-go@v5
+    - id: go
+      uses: actions/setup-go@v5
       with:
         go-version-file: go.mod
-        cache-dependency-path: "**/go.sum"
+        cache: false # all jobs would share one key, but they compile different packages
+    - name: Cache the modules and the compiled packages of the stage
+      uses: actions/cache@v4
+      with:
+        path: |
+          ~/go/pkg/mod
+          ~/.cache/go-build
+        key: go-${{ matrix.stage }}-${{ runner.os }}-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum', 'hack/go') }}
     - name: Cache the real kube-apiserver
+      if: matrix.stage == 'test' || matrix.stage == 'envtest'
       uses: actions/cache@v4
       with:
         path: ~/.cache/gatehouse/envtest
         key: envtest-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('hack/envtest-assets/**') }}
-    - name: Run all stages
-      run: .ci/run
+    - name: Run the stage
+      run: .ci/run ${{ matrix.stage }}
   # The two commands of README.md. This job has never run, and nobody has tried them on macOS.
   macos:
     runs-on: macos-latest
