@@ -83,6 +83,8 @@ func (o *openAPI) current() (documents, error) {
 }
 
 // serveV2 serves the OpenAPI 2.0 document. It compresses the document if the client supports that.
+// It uses gziphandler, as upstream does. gzhttp, which is faster for lists, would not compress the
+// response to a range request.
 func (o *openAPI) serveV2(w http.ResponseWriter, req *http.Request) {
 	gziphandler.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		current, err := o.current()
