@@ -191,17 +191,23 @@ func TestGinkgoEndsEarly(t *testing.T) {
 		signal syscall.Signal
 		pid    func(*ginkgoRun) int
 		want   string
+		// hasSurvivor means that one of Ginkgo's processes runs the remaining cases.
+		hasSurvivor bool
 	}{
-		"Ctrl-C":                  {syscall.SIGINT, group, interrupted},
-		"SIGTERM to make":         {syscall.SIGTERM, onlyMake, interrupted},
-		"SIGTERM to all":          {syscall.SIGTERM, group, interrupted},
-		"the first process dies":  {syscall.SIGKILL, with("--ginkgo.parallel.process=1"), lost},
-		"the second process dies": {syscall.SIGKILL, with("--ginkgo.parallel.process=2"), lost},
-		"Ginkgo dies":             {syscall.SIGKILL, with("--succinct"), lost},
-		"all die":                 {syscall.SIGKILL, group, reports.NotEnded},
+		"Ctrl-C":          {signal: syscall.SIGINT, pid: group, want: interrupted},
+		"SIGTERM to make": {signal: syscall.SIGTERM, pid: onlyMake, want: interrupted},
+		"SIGTERM to all":  {signal: syscall.SIGTERM, pid: group, want: interrupted},
+		"the first process dies": {
+			signal: syscall.SIGKILL, pid: with("--ginkgo.parallel.process=1"), want: lost, hasSurvivor: true,
+		},
+		"the second process dies": {
+			signal: syscall.SIGKILL, pid: with("--ginkgo.parallel.process=2"), want: lost, hasSurvivor: true,
+		},
+		"Ginkgo dies": {signal: syscall.SIGKILL, pid: with("--succinct"), want: lost},
+		"all die":     {signal: syscall.SIGKILL, pid: group, want: reports.NotEnded},
 	} {
 		var creates atomic.Int32
-		hasBegun := make(chan struct{})
+		hasBegun, mayContinue := make(chan struct{}), make(chan struct{})
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			if isCreateOfConfigMap(r) && creates.Add(1) == 5 {
 				close(hasBegun)
@@ -209,9 +215,9 @@ func TestGinkgoEndsEarly(t *testing.T) {
 			if isCreateOfConfigMap(r) && creates.Load() >= 5 {
 				body, _ := io.ReadAll(r.Body) // only then does the server notice that the client is gone
 				r.Body = io.NopCloser(bytes.NewReader(body))
-				select { // until the signal has arrived
+				select { // so that the run cannot end before the signal has its effect
 				case <-r.Context().Done():
-				case <-time.After(3 * time.Second):
+				case <-mayContinue:
 				}
 			}
 			next.ServeHTTP(w, r)
@@ -225,6 +231,9 @@ func TestGinkgoEndsEarly(t *testing.T) {
 			t.Error("no case has begun")
 		}
 		check(t, syscall.Kill(test.pid(r), test.signal))
+		if test.hasSurvivor {
+			close(mayContinue)
+		}
 		status := r.command.Wait()
 		got, err := output.Read(out)
 		check(t, err)

@@ -49,6 +49,15 @@ func (i testImage) containers(t *testing.T, flags ...string) string {
 	return mustRun(t, append([]string{i.engine, "ps", "--quiet", "--filter=label=test=" + i.name}, flags...)...)
 }
 
+// waitForReview waits until the webhook in the image's container has received a review.
+func (i testImage) waitForReview(t *testing.T) {
+	t.Helper()
+	readMarker := func() error {
+		return exec.Command(i.engine, "exec", i.containers(t), "/app/webhook", "copy", "/certs/review", "/dev/null").Run()
+	}
+	gomega.NewWithT(t).Eventually(readMarker, time.Minute).Should(gomega.Succeed())
+}
+
 // imageRun is a run of gatehouse webhook --image.
 type imageRun struct {
 	name, flags string
@@ -179,11 +188,7 @@ func TestImage(t *testing.T) {
 		output := gbytes.NewBuffer()
 		cmd.Stdout, cmd.Stderr = output, output
 		check(t, cmd.Start())
-		hasReview := func() error {
-			return exec.Command(image.engine, "exec", image.containers(t), "/app/webhook", "copy", "/certs/review",
-				"/dev/null").Run()
-		}
-		g.Eventually(hasReview, time.Minute).Should(gomega.Succeed())
+		image.waitForReview(t)
 		mustRun(t, image.engine, "pause", image.containers(t))
 		g.Expect(cmd.Wait()).To(gomega.MatchError("exit status 3"))
 		g.Expect(output).To(gbytes.Say("the container does not answer"))
@@ -192,13 +197,14 @@ func TestImage(t *testing.T) {
 		if !strings.Contains(mustRun(t, image.engine, "--version"), "podman") {
 			t.Skip("no client can end the wait of a daemon")
 		}
-		cmd := image.blockEngine(t).command(t, imageRun{})
+		g, cmd := gomega.NewWithT(t), image.blockEngine(t).command(t, imageRun{})
+		marker := "TEST_IMAGE=" + image.name
+		cmd.Env = append(cmd.Env, marker)
 		check(t, cmd.Start())
-		time.Sleep(5 * time.Second)
+		g.Eventually(isBlockedByPipe, time.Minute, 100*time.Millisecond).WithArguments(marker).Should(gomega.BeTrue())
 		check(t, cmd.Process.Kill())
 		_ = cmd.Wait() // it was killed
-		gomega.NewWithT(t).Eventually(func() string { return image.containers(t, "--all") }, time.Minute).
-			Should(gomega.BeEmpty())
+		g.Eventually(func() string { return image.containers(t, "--all") }, time.Minute).Should(gomega.BeEmpty())
 	})
 	for name, end := range map[string]func(*testing.T, *os.Process){
 		"Ctrl-C":          func(t *testing.T, p *os.Process) { check(t, p.Signal(os.Interrupt)) },
@@ -209,7 +215,7 @@ func TestImage(t *testing.T) {
 			g, cmd := gomega.NewWithT(t), image.command(t, imageRun{replace: withBugs("stays stale")})
 			check(t, cmd.Start())
 			g.Eventually(func() string { return image.containers(t) }, time.Minute).ShouldNot(gomega.BeEmpty())
-			time.Sleep(time.Second)
+			image.waitForReview(t)
 			end(t, cmd.Process)
 			g.Expect(cmd.Wait()).To(gomega.MatchError(gomega.BeElementOf("exit status 3", "signal: killed")))
 			g.Eventually(func() string { return image.containers(t, "--all") }, time.Minute).Should(gomega.BeEmpty())
@@ -225,6 +231,22 @@ func (i testImage) blockEngine(t *testing.T) testImage {
 	mustRun(t, i.engine, "build", "--network=none", "-f", file, "-t", blocking.name, dir)
 	t.Cleanup(func() { mustRun(t, i.engine, "rmi", blocking.name) })
 	return blocking
+}
+
+// isBlockedByPipe reports whether a process with an environment variable waits to open a named pipe.
+func isBlockedByPipe(variable string) bool {
+	files, _ := filepath.Glob("/proc/[0-9]*/task/*/wchan") // the pattern is valid
+	for _, file := range files {
+		kernelFunction, _ := os.ReadFile(file) // the thread may have ended
+		if name := string(kernelFunction); name != "wait_for_partner" && name != "fifo_open" {
+			continue
+		}
+		environment, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "environ"))
+		if strings.Contains(string(environment), variable) {
+			return true
+		}
+	}
+	return false
 }
 
 func TestImageWithoutAnEngine(t *testing.T) {

@@ -168,7 +168,7 @@ func apply(t *testing.T, config *rest.Config, path string) map[manifest.ID]error
 	results, isPending := map[manifest.ID]error{}, false
 	for _, o := range objects {
 		if isPending && !slow.Has(o.GetKind()) {
-			waitForControllers(t, config)
+			waitForCaches(t, config)
 		}
 		isPending = slow.Has(o.GetKind())
 		if !strings.HasSuffix(o.GetKind(), "WebhookConfiguration") {
@@ -177,11 +177,18 @@ func apply(t *testing.T, config *rest.Config, path string) map[manifest.ID]error
 			results[o.ID()] = err
 		}
 	}
-	waitForControllers(t, config)
+	waitForCaches(t, config)
 	return results
 }
 
-// waitForControllers waits until all quotas have their usage, and for the API server's caches.
+// waitForCaches waits for the controllers, and then for the API server. That takes a fixed time,
+// because no request shows whether arbitrary policies, limits and quotas are in effect.
+func waitForCaches(t *testing.T, config *rest.Config) {
+	waitForControllers(t, config)
+	time.Sleep(2 * time.Second) // the API server compiles policies once a second
+}
+
+// waitForControllers waits until all namespaces have their service account, and all quotas their usage.
 func waitForControllers(t *testing.T, config *rest.Config) {
 	client := kubernetes.NewForConfigOrDie(config).CoreV1()
 	poll(t, func() (pending []string) {
@@ -199,7 +206,6 @@ func waitForControllers(t *testing.T, config *rest.Config) {
 		}
 		return pending
 	})
-	time.Sleep(2 * time.Second) // the API server compiles policies once a second
 }
 
 func poll(t *testing.T, pending func() []string) {

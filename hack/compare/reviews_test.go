@@ -17,6 +17,7 @@ import (
 	"github.com/onsi/gomega"
 	"gomodules.xyz/jsonpatch/v2"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -39,6 +40,13 @@ webhooks:
   rules: [{operations: [CREATE], apiGroups: ["", apps], apiVersions: [v1], resources: [pods, deployments]}]
   sideEffects: None
   admissionReviewVersions: [v1]
+`
+
+const probeDeployment = `
+metadata: {name: probe}
+spec:
+  selector: {matchLabels: {app: probe}}
+  template: {metadata: {labels: {app: probe}}, spec: {containers: [{name: a, image: a}]}}
 `
 
 // recorder is a webhook that changes the template of Deployments, and keeps a review of the pod of each workload.
@@ -112,4 +120,10 @@ func register(t *testing.T, config *rest.Config, handler http.Handler) {
 	configurations := client.AdmissionregistrationV1().MutatingWebhookConfigurations()
 	g.Expect(configurations.Create(t.Context(), &configuration, metav1.CreateOptions{})).NotTo(gomega.BeNil())
 	waitForControllers(t, config)
+	var probe appsv1.Deployment
+	g.Expect(yaml.Unmarshal([]byte(probeDeployment), &probe)).To(gomega.Succeed())
+	dryRun := metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}
+	g.Eventually(func() (*appsv1.Deployment, error) {
+		return client.AppsV1().Deployments(metav1.NamespaceDefault).Create(t.Context(), &probe, dryRun)
+	}, time.Minute).Should(gomega.HaveField("Spec.Template.Spec.Hostname", "patched"))
 }

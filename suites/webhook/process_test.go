@@ -384,7 +384,7 @@ func TestTraceOfAControllerIsNotThatOfACall(t *testing.T) {
 func TestConfigurationsOneAfterAnother(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "tests: [test.yaml]"})
-	newHandler := o.Handler
+	newHandler, clock := o.Handler, newFakeClock()
 	o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
 		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
 		register := func(name string) {
@@ -395,10 +395,10 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 			}
 		}
 		register("first")
-		time.AfterFunc(300*time.Millisecond, func() { register("second") })
+		clock.AfterFunc(300*time.Millisecond, func() { register("second") })
 		return newHandler(config)
 	}
-	if got := text(check(t, o)); !strings.Contains(got, "2 of 2 webhooks") {
+	if got := text(checkWithClock(t, o, clock)); !strings.Contains(got, "2 of 2 webhooks") {
 		t.Errorf("got\n%s", got)
 	}
 }

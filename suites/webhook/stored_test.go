@@ -44,6 +44,7 @@ subjects: [{kind: Group, name: "system:serviceaccounts"}]
 type program struct {
 	t      *testing.T
 	client *kubernetes.Clientset
+	clock  *fakeClock
 }
 
 // patch writes fields, as YAML, into the webhook of a configuration.
@@ -66,7 +67,7 @@ func (p program) delete(configuration string) {
 const copyOfColors = "gatehouse-check-b0000"
 
 func TestStoredConfiguration(t *testing.T) {
-	skipIfShort(t, "it waits until programs have written their configurations")
+	skipIfShort(t, "it runs the whole check for many programs")
 	t.Parallel()
 	other, err := certs.NewAuthority("injector")
 	if err != nil {
@@ -96,8 +97,10 @@ spec:
 	}{
 		"writes its rules": {
 			manifests: []string{colorsRules, ""},
-			atStart:   func(p program) { time.AfterFunc(300*time.Millisecond, func() { p.patch("colors", colorsRules) }) },
-			verdict:   reports.VerdictPassed, want: "the program has written rules",
+			atStart: func(p program) {
+				p.clock.AfterFunc(300*time.Millisecond, func() { p.patch("colors", colorsRules) })
+			},
+			verdict: reports.VerdictPassed, want: "the program has written rules",
 		},
 		"adds a selector": {
 			cases:   "{name: exempt, create: red.yaml, merge: {metadata: {labels: {a: b}}}, expect: skipped}",
@@ -175,7 +178,7 @@ spec:
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := program{t: t}
+			p := program{t: t, clock: newFakeClock()}
 			var reviews atomic.Int32
 			o := project(t, func(c corev1.ConfigMap) {
 				if test.inReview != nil && c.Name == "sky" {
@@ -194,7 +197,7 @@ spec:
 				}
 				return newHandler(config)
 			}
-			report, _ := webhook.Check(t.Context(), o) // the report has the error
+			report, _ := webhook.CheckWithClock(t.Context(), o, p.clock) // the report has the error
 			got := strings.Join(strings.Fields(text(report)), " ")
 			if report.Verdict != test.verdict || !strings.Contains(got, test.want) {
 				t.Errorf("want %s with %q, got:\n%s", test.verdict, test.want, text(report))
@@ -312,7 +315,7 @@ func TestCaseRunsWithTheLastConfiguration(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report := check(t, rewriting(t, test.cases, test.before, test.after))
+			report := checkWithClock(t, rewriting(t, test.cases, test.before, test.after), newFakeClock())
 			if report.Cases[0].Outcome != test.want || slices.Contains(gapKeys(report), "gap "+report.Cases[0].Key()) {
 				t.Errorf("want the outcome %s without a gap:\n%s", test.want, text(report))
 			}
@@ -336,9 +339,11 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", "colors.yaml": colors + administrator,
 		"test.yaml": "cases: [" + redIsDenied + ", " + withSecret + "]",
 	})
+	clock := newFakeClock()
+	clock.isSlow.Store(true) // until the program has got the last event
 	newHandler := o.Handler
 	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
-		p := program{t, kubernetes.NewForConfigOrDie(config)}
+		p := program{t: t, client: kubernetes.NewForConfigOrDie(config)}
 		secrets, err := p.client.CoreV1().Secrets("").Watch(t.Context(), metav1.ListOptions{})
 		if err != nil {
 			return nil, err
@@ -349,13 +354,14 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 				case watch.Added:
 					p.patch("colors", onlyLabeled)
 				case watch.Deleted:
-					time.AfterFunc(2*time.Second, func() { p.patch("colors", allObjects) })
+					clock.AfterFunc(2*time.Second, func() { p.patch("colors", allObjects) })
+					clock.isSlow.Store(false)
 				}
 			}
 		}()
 		return newHandler(config)
 	}
-	if report := check(t, o); report.Verdict != reports.VerdictPassed || reviews.Load() != 1 {
+	if report := checkWithClock(t, o, clock); report.Verdict != reports.VerdictPassed || reviews.Load() != 1 {
 		t.Errorf("got %d reviews, want one and a pass:\n%s", reviews.Load(), text(report))
 	}
 }

@@ -102,12 +102,17 @@ func check(t *testing.T, o webhook.Options) reports.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
+	wantRemedies(t, report)
+	return report
+}
+
+func wantRemedies(t *testing.T, report reports.Report) {
+	t.Helper()
 	for _, gap := range report.Gaps {
 		if gap.Remedy == "" {
 			t.Errorf("%s has no remedy", gap.Key)
 		}
 	}
-	return report
 }
 
 // keys returns the keys of the findings with some levels that the baseline does not accept.

@@ -1,0 +1,42 @@
+package webhook_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	testingclock "k8s.io/utils/clock/testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// fakeClock advances only when the check waits, and ends each wait at once. The function of an
+// AfterFunc runs during that wait, so the load of the machine cannot change the order of events.
+type fakeClock struct {
+	*testingclock.FakeClock
+	// isSlow makes the waits take real time, which a program needs to get the events of a watch.
+	isSlow atomic.Bool
+}
+
+func newFakeClock() *fakeClock { return &fakeClock{FakeClock: testingclock.NewFakeClock(time.Now())} }
+
+// After implements clock.Clock.
+func (c *fakeClock) After(d time.Duration) <-chan time.Time {
+	if c.isSlow.Load() {
+		time.Sleep(d)
+	}
+	c.Step(max(d, 0))
+	return time.After(0)
+}
+
+// checkWithClock is like check, with a fake clock.
+func checkWithClock(t *testing.T, o webhook.Options, clock *fakeClock) reports.Report {
+	t.Helper()
+	report, err := webhook.CheckWithClock(t.Context(), o, clock)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantRemedies(t, report)
+	return report
+}
