@@ -1,26 +1,30 @@
 package preflight
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 
+	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
-	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
 	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
+	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -35,6 +39,8 @@ type api struct {
 	client     *client.Client
 	loader     *manifest.Loader
 	evaluators quota.Registry
+	// serviceAddresses has the addresses of the webhooks that the server calls.
+	serviceAddresses map[string]string
 
 	// transport is that of the loader.
 	transport http.RoundTripper
@@ -44,60 +50,17 @@ type api struct {
 	auditID string
 }
 
-func (c *checker) serverOptions() fakeapi.Options {
-	options := fakeapi.Options{
-		InMemory: true, History: 16, ServiceAddresses: c.ServiceAddresses,
-		Admission: fakeapi.Admission{
-			EnablePlugins: []string{"ServiceAccount"},
-			// Without a controller, its finalizer would keep a claim that a hook replaces.
-			DisablePlugins:       []string{"StorageObjectInUseProtection"},
-			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !c.Explain,
-			TraceExpressions: c.Explain,
-		},
-		API:     fakeapi.API{ServiceClusterIPRanges: serviceRanges(c.manifests)},
-		Audit:   fakeapi.Audit{Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}},
-		Storage: fakeapi.Storage{Raw: true},
-	}
-	if len(c.Cluster) == 0 { // the storage classes are unknown
-		options.Admission.DisablePlugins = append(options.Admission.DisablePlugins, "PersistentVolumeClaimResize")
-	}
-	if !c.needsRoles() { // to authorize and to aggregate takes longer with each role
-		options.Access.Authorizer = authorizerfactory.NewAlwaysAllowAuthorizer()
-		options.API.WithoutControllerManager = true
-	}
-	return options
-}
-
 func startAPI(ctx context.Context, options fakeapi.Options) (*api, error) {
 	server, err := fakeapi.Start(ctx, options)
 	if err != nil {
 		return nil, fmt.Errorf("start the API server: %w", err)
 	}
-	a := &api{server: server}
+	a := &api{server: server, serviceAddresses: options.ServiceAddresses}
 	if err := a.connect(); err != nil {
 		server.Stop()
 		return nil, fmt.Errorf("create a client: %w", err)
 	}
 	return a, nil
-}
-
-// serviceRanges returns the ranges of cluster IPs. Those of the cluster are unknown, so these contain
-// the addresses that Services ask for.
-func serviceRanges(manifests []manifest.Object) []net.IPNet {
-	ranges := []net.IPNet{
-		{IP: net.IP{10, 96, 0, 0}, Mask: net.CIDRMask(12, 32)},
-		{IP: net.ParseIP("fd00:10:96::"), Mask: net.CIDRMask(112, 128)},
-	}
-	for _, o := range manifests {
-		address, _, _ := unstructured.NestedString(o.Object, "spec", "clusterIP")
-		if ip := net.ParseIP(address); ip.To4() != nil {
-			ranges[0].IP = ip.Mask(ranges[0].Mask)
-		} else if ip != nil {
-			ranges[1].IP = ip.Mask(ranges[1].Mask)
-			return []net.IPNet{ranges[1], ranges[0]}
-		}
-	}
-	return ranges
 }
 
 func (a *api) connect() (err error) {
@@ -156,13 +119,11 @@ func (a *api) load(ctx context.Context, o manifest.Object, method manifest.Metho
 }
 
 // as returns the answer to the last write that a function sends as a user.
-func (a *api) as(user transport.ImpersonationConfig, send func() (warnings []string, err error)) answer {
+func (a *api) as(user transport.ImpersonationConfig, send func() (manifest.Result, error)) (manifest.Result, answer) {
 	a.user, a.auditID = user, ""
 	defer func() { a.user = transport.ImpersonationConfig{} }()
-	var result answer
-	result.warnings, result.err = send()
-	result.record = a.recordOf(a.auditID)
-	return result
+	result, err := send()
+	return result, answer{err: err, warnings: result.Warnings, record: a.recordOf(a.auditID)}
 }
 
 // create creates a child in a dry run, as its controller. It returns the admitted object, or else a
@@ -211,6 +172,54 @@ func (a *api) store(ctx context.Context, object any) error {
 	return a.server.StoreRaw(ctx, data)
 }
 
+// storeUnchecked stores an object without validation and admission.
+func (a *api) storeUnchecked(ctx context.Context, o manifest.Object) (result manifest.Result, err error) {
+	if result.Resource, err = a.loader.Locate(ctx, o); err != nil {
+		return result, err
+	}
+	content := o.DeepCopy()
+	content.SetResourceVersion("")
+	if o.GetKind() == "ResourceQuota" {
+		delete(content.Object, "status") // it takes effect after all existing objects
+	}
+	if result.JSON, err = json.Marshal(content); err != nil {
+		return result, err
+	}
+	return result, a.server.StoreRaw(ctx, result.JSON)
+}
+
+// bind marks a claim as bound, because only such a claim can grow.
+func (a *api) bind(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
+	claim.ResourceVersion = ""
+	claim.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim"))
+	claim.Status = corev1.PersistentVolumeClaimStatus{
+		Phase: corev1.ClaimBound, Capacity: claim.Spec.Resources.Requests,
+	}
+	return a.store(ctx, claim)
+}
+
+func (a *api) isMissing(ctx context.Context, ref reference) bool {
+	resource := client.Resource{
+		GroupVersionResource: ref.WithVersion("v1").GroupVersion().WithResource(ref.resource), IsNamespaced: true,
+	}
+	response, err := a.client.Do(ctx,
+		&client.Request{Method: http.MethodGet, Path: resource.Path(ref.Namespace, ref.Name, "")})
+	return err == nil && response.Code == http.StatusNotFound
+}
+
+func (a *api) hasAddress(config *apiextensionsv1.WebhookClientConfig) bool {
+	if config == nil {
+		return false
+	}
+	if service := config.Service; service != nil {
+		name := service.Namespace + "/" + service.Name
+		port := strconv.Itoa(int(ptr.Deref(service.Port, 443)))
+		return a.serviceAddresses[name] != "" || a.serviceAddresses[name+":"+port] != ""
+	}
+	u, err := url.Parse(ptr.Deref(config.URL, ""))
+	return err == nil && a.serviceAddresses[u.Hostname()+":"+cmp.Or(u.Port(), "443")] != ""
+}
+
 // newObject returns an object in the version v1 of its group.
 func newObject(id manifest.ID, fields map[string]any) manifest.Object {
 	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: fields}}
@@ -218,4 +227,12 @@ func newObject(id manifest.ID, fields map[string]any) manifest.Object {
 	o.SetNamespace(id.Namespace)
 	o.SetName(id.Name)
 	return o
+}
+
+func coreID(kind, namespace, name string) manifest.ID {
+	return manifest.ID{GroupKind: schema.GroupKind{Kind: kind}, Namespace: namespace, Name: name}
+}
+
+func clusterID(group, kind, name string) manifest.ID {
+	return manifest.ID{GroupKind: schema.GroupKind{Group: group, Kind: kind}, Name: name}
 }

@@ -15,7 +15,8 @@ import (
 // This file selects what the manifests need of the cluster. To install all of a large cluster
 // would take most of the time of a check.
 
-// ids is a set of objects. Until a Loader has located them, those of kinds without namespaces have a wrong one.
+// ids is a set of objects. Until a Loader has located them, those of kinds without namespaces have
+// a wrong one.
 type ids sets.Set[manifest.ID]
 
 func idsOf(objects []manifest.Object) ids {
@@ -29,7 +30,8 @@ func idsOf(objects []manifest.Object) ids {
 // has reports whether the set has an object, which a Loader should have located.
 func (all ids) has(o manifest.Object) bool { return sets.Set[manifest.ID](all).Has(sharedID(o)) }
 
-// sharedID returns the ID of an object, without a namespace if it is of a shared kind that has none.
+// sharedID returns the ID of an object, without a namespace if it is of a shared kind that has
+// none.
 func sharedID(o manifest.Object) manifest.ID {
 	if isShared(o) && o.GetKind() != "ServiceAccount" {
 		return withoutNamespace(o.ID())
@@ -57,11 +59,12 @@ func definedKind(o manifest.Object) (kind schema.GroupKind, isCRD bool) {
 	return kind, o.GetKind() == "CustomResourceDefinition"
 }
 
-// selectExisting sets existing.
-func (c *checker) selectExisting() error {
-	own := slices.Concat(c.manifests, c.old)
-	isOwn, params, needsRoles := idsOf(own), manifest.ParamsOf(slices.Concat(c.cluster, own)), c.needsRoles()
-	namespaces := sets.New("", c.namespace())
+// selectExisting returns the objects of the cluster that the manifests need.
+func selectExisting(p *plan) ([]manifest.Object, error) {
+	own := slices.Concat(p.manifests, p.input.old)
+	isOwn, needsRoles := idsOf(own), p.needsRoles()
+	params := manifest.ParamsOf(slices.Concat(p.input.cluster, own))
+	namespaces := sets.New("", p.options.namespace())
 	for _, o := range own {
 		namespaces.Insert(o.GetNamespace())
 	}
@@ -80,10 +83,10 @@ func (c *checker) selectExisting() error {
 		return namespaces.Has(o.GetNamespace())
 	}
 	isCRD := func(o manifest.Object) bool { return o.GetKind() == "CustomResourceDefinition" }
-	c.existing = only(without(c.cluster, isCRD), isNeeded)
+	existing := only(without(p.input.cluster, isCRD), isNeeded)
 
 	kinds := sets.New[string]() // in lower case, so that advice can name the right spelling
-	for _, o := range slices.Concat(own, c.existing) {
+	for _, o := range slices.Concat(own, existing) {
 		kinds.Insert(strings.ToLower(o.ID().GroupKind.String()))
 	}
 	for kind := range params {
@@ -93,15 +96,15 @@ func (c *checker) selectExisting() error {
 		kind, _ := definedKind(o)
 		return kinds.Has(strings.ToLower(kind.String()))
 	}
-	for i, o := range c.cluster {
+	for i, o := range p.input.cluster {
 		if !isCRD(o) || (!definesUsedKind(o) && !isOwn.has(o)) {
 			continue
 		}
-		whole, err := o.WithSchemas()
+		whole, err := p.input.readSchemas(i)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		c.cluster[i], c.existing = whole, append(c.existing, whole)
+		existing = append(existing, whole)
 	}
-	return nil
+	return existing, nil
 }

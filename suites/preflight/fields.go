@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"encoding/json"
 	"fmt"
 	"go/token"
 	"maps"
@@ -11,20 +10,23 @@ import (
 	"strconv"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // This file finds the field of a finding, and the file in which it is written.
 
+// locator finds the place of a finding. It remembers where the charts are.
+type locator struct {
+	options Options
+	// charts has the directories of charts by their names, or is nil until they are needed.
+	charts map[string][]string
+}
+
 // locate returns the place to change for a finding, and what was generated from it.
-func (j *job) locate(o manifest.Object, f finding) (at manifest.Position, generated string) {
+func (l *locator) locate(o manifest.Object, f finding) (at manifest.Position, generated string) {
 	at = o.Position
 	if path := fieldOf(o, f); path != nil || source.Kustomization(o) != "" {
 		at = source.Locate(o, path...)
@@ -32,29 +34,33 @@ func (j *job) locate(o manifest.Object, f finding) (at manifest.Position, genera
 	switch {
 	case o.Origin == nil || o.Origin.File() == at.File:
 		return at, ""
-	case isFromHelm(o) && (at.IsGenerated() || j.directoryOf(chartOf(o)) != ""):
-		return j.locateTemplate(o, at)
+	case isFromHelm(o) && (at.IsGenerated() || l.directoryOf(chartOf(o)) != ""):
+		return l.locateTemplate(o, at)
 	}
 	return at, o.Origin.File()
 }
 
-// locateTemplate is like locate for the output of Helm. A template in an archive has the position of the chart.
-func (j *job) locateTemplate(o manifest.Object, rendered manifest.Position) (at manifest.Position, generated string) {
+// locateTemplate is like locate for the output of Helm. A template in an archive has the position
+// of the chart.
+func (l *locator) locateTemplate(
+	o manifest.Object, rendered manifest.Position,
+) (at manifest.Position, generated string) {
 	generated = manifest.Position{File: rendered.File, Line: rendered.Line}.String()
-	template, dir := source.Template(o), j.directoryOf(chartOf(o))
+	template, dir := source.Template(o), l.directoryOf(chartOf(o))
 	if dir == "" {
 		return manifest.Position{File: template}, generated
 	}
 	file := filepath.Join(dir, strings.TrimPrefix(template, chartOf(o)))
-	if _, err := j.Sandbox.Stat(file); err != nil {
+	if _, err := l.options.Sandbox.Stat(file); err != nil {
 		return manifest.Position{File: filepath.Join(dir, "Chart.yaml")}, template + ", " + generated
 	}
 	return manifest.Position{File: file}, generated
 }
 
-// directoryOf returns the directory of the only chart with a name, or "". Options.Charts come first.
-func (j *job) directoryOf(chart string) string {
-	if j.charts == nil {
+// directoryOf returns the directory of the only chart with a name, or "". Options.Charts come
+// first.
+func (l *locator) directoryOf(chart string) string {
+	if l.charts == nil {
 		var nearby []string
 		for _, pattern := range []string{"Chart.yaml", "*/Chart.yaml", "*/*/Chart.yaml"} {
 			files, _ := filepath.Glob(pattern) // the pattern is valid
@@ -62,37 +68,23 @@ func (j *job) directoryOf(chart string) string {
 				nearby = append(nearby, filepath.Dir(file))
 			}
 		}
-		j.charts = j.byChartName(nearby)
-		maps.Copy(j.charts, j.byChartName(j.Charts))
+		l.charts = l.byChartName(nearby)
+		maps.Copy(l.charts, l.byChartName(l.options.Charts))
 	}
-	if len(j.charts[chart]) != 1 {
+	if len(l.charts[chart]) != 1 {
 		return ""
 	}
-	return j.charts[chart][0]
+	return l.charts[chart][0]
 }
 
-func (j *job) byChartName(directories []string) map[string][]string {
+func (l *locator) byChartName(directories []string) map[string][]string {
 	byName := map[string][]string{}
 	for _, dir := range directories {
-		if name, err := j.chartName(dir); err == nil {
+		if name, err := l.options.chartName(dir); err == nil {
 			byName[name] = append(byName[name], dir)
 		}
 	}
 	return byName
-}
-
-// chartName returns the name of the chart in a directory.
-func (o Options) chartName(dir string) (string, error) {
-	file := filepath.Join(dir, "Chart.yaml")
-	data, err := o.Sandbox.ReadFile(file)
-	if err == nil {
-		err = manifest.CheckYAML(file, data)
-	}
-	var chart struct{ Name string }
-	if err == nil && yaml.Unmarshal(data, &chart) != nil {
-		err = fmt.Errorf("%s is not valid YAML", file)
-	}
-	return chart.Name, err
 }
 
 var (
@@ -103,8 +95,8 @@ var (
 	itemKey = regexp.MustCompile(`(\w+)="?([^",\]]*)`)
 )
 
-// fieldOf returns the path of the field in an object that a finding is about, or nil. Only an error without
-// causes, such as that of a decoder, needs a search in its message.
+// fieldOf returns the path of the field in an object that a finding is about, or nil. Only an error
+// without causes, such as that of a decoder, needs a search in its message.
 func fieldOf(o manifest.Object, f finding) (longest []string) {
 	texts := []string{f.field}
 	if f.field == "" {
@@ -127,8 +119,8 @@ func fieldOf(o manifest.Object, f finding) (longest []string) {
 	return longest
 }
 
-// follow returns the part of a path that a value has. In the errors of a decoder, the path lacks the indexes of
-// lists, and has the names of Go types.
+// follow returns the part of a path that a value has. In the errors of a decoder, the path lacks
+// the indexes of lists, and has the names of Go types.
 func follow(value any, steps []string) []string {
 	if len(steps) == 0 {
 		return nil
@@ -147,7 +139,8 @@ func follow(value any, steps []string) []string {
 	return nil
 }
 
-// followItems is like follow for a list. Without an index or a key, it takes the first item that has the field.
+// followItems is like follow for a list. Without an index or a key, it takes the first item that
+// has the field.
 func followItems(items []any, steps []string) []string {
 	name := strings.Trim(steps[0], "[]")
 	for i, item := range items {
@@ -166,51 +159,4 @@ func followItems(items []any, steps []string) []string {
 func hasKeys(item any, text string) bool {
 	key := itemKey.FindStringSubmatch(text)
 	return key != nil && fmt.Sprint(edit.Path{key[1]}.Get(item)) == key[2]
-}
-
-// describeProblem returns the message of a problem with a field, without a long value. For an update, it says what
-// changes in the field instead.
-func (c *checker) describeProblem(s *submission, rule string, p problem) string {
-	const maxValue, maxChanges = 100, 3
-	message, _, _ := strings.Cut(p.message, "\n") // a diff may follow
-	var value json.RawMessage
-	_, rest, _ := strings.Cut(message, ": ")
-	_ = json.NewDecoder(strings.NewReader(rest)).Decode(&value) // not each message has a value
-	detail, hasValue := strings.CutPrefix(rest, string(value)+": ")
-	changes := c.changesIn(s, p)
-	if rule != ruleObjects {
-		changes = nil
-	}
-	if hasValue && (len(value) > maxValue || changes != nil) {
-		message = detail
-	}
-	if changes == nil {
-		return message
-	}
-	return message + " (" + reports.Some(changes, maxChanges) + ")"
-}
-
-// changesIn describes how the field of a problem differs from that in the old manifest.
-func (c *checker) changesIn(s *submission, p problem) (changes []string) {
-	old := c.replaced[s.ID()]
-	if old == nil || old.GetUID() != "" || secrets.Is(old.Unstructured.Object) { // an API server has added defaults
-		return nil
-	}
-	var others []string
-	for _, change := range c.redactor.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
-		inside, isInside := strings.CutPrefix(change.Path.String()+".", p.cause)
-		if !isInside || !strings.ContainsAny(inside[:min(1, len(inside))], ".[") {
-			continue
-		}
-		// Some messages list the fields that may change.
-		if name := pathStep.FindString(inside); name != "" && strings.Contains(p.message, "'"+name+"'") {
-			others = append(others, change.String())
-		} else {
-			changes = append(changes, change.String())
-		}
-	}
-	if changes == nil {
-		return others
-	}
-	return changes
 }

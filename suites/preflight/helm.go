@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -13,7 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// This file has the order in which Helm installs a chart. See https://helm.sh/docs/topics/charts_hooks/.
+// This file has the order in which Helm installs a chart. See
+// https://helm.sh/docs/topics/charts_hooks/.
 
 // phase is a part of an installation or an upgrade.
 type phase int
@@ -36,16 +39,31 @@ func chartOf(o manifest.Object) string {
 	return name
 }
 
-// isKeptByHelm reports whether an object stays in the cluster if a new version of its chart lacks it.
+// isKeptByHelm reports whether an object stays in the cluster if a new version of its chart
+// lacks it.
 func isKeptByHelm(o manifest.Object) bool {
 	policy := strings.TrimSpace(o.GetAnnotations()["helm.sh/resource-policy"])
 	return o.IsReplaced || source.IsInCRDs(o) || strings.EqualFold(policy, "keep")
 }
 
-func (c *checker) isUpgrade() bool { return len(c.old) > 0 }
+// release says when Helm creates each manifest of a part. It does not change.
+type release struct {
+	manifests []manifest.Object
+	isUpgrade bool
+	// knowsCRDs means that the input says what an earlier installation took from crds/. The
+	// manifest of a release lacks that.
+	knowsCRDs bool
+}
+
+func newRelease(manifests, old []manifest.Object, snapshot snapshotInfo) release {
+	return release{
+		manifests: manifests, isUpgrade: len(old) > 0,
+		knowsCRDs: snapshot.hasAllCRDs() || slices.ContainsFunc(old, source.IsInCRDs),
+	}
+}
 
 // phaseOf returns when Helm creates an object. Other objects are in the main phase.
-func (c *checker) phaseOf(o manifest.Object) phase {
+func (r release) phaseOf(o manifest.Object) phase {
 	if source.IsInCRDs(o) {
 		return phaseFirst
 	}
@@ -54,7 +72,7 @@ func (c *checker) phaseOf(o manifest.Object) phase {
 	}
 	events := strings.Split(strings.ToLower(strings.ReplaceAll(o.GetAnnotations()["helm.sh/hook"], " ", "")), ",")
 	command := "install"
-	if c.isUpgrade() {
+	if r.isUpgrade {
 		command = "upgrade"
 	}
 	switch {
@@ -68,69 +86,55 @@ func (c *checker) phaseOf(o manifest.Object) phase {
 	return phaseLast
 }
 
-// compareForHelm orders objects by their phases, and hooks by their weights and then by their names.
-func (c *checker) compareForHelm(a, b manifest.Object) int {
+// compare orders objects by their phases, and hooks by their weights and then by their names.
+func (r release) compare(a, b manifest.Object) int {
 	weight := func(o manifest.Object) int {
 		n, _ := strconv.Atoi(o.GetAnnotations()["helm.sh/hook-weight"]) // Helm also ignores the error
 		return n
 	}
-	first, second := c.phaseOf(a), c.phaseOf(b)
+	first, second := r.phaseOf(a), r.phaseOf(b)
 	if first != second || (first != phaseBefore && first != phaseAfter) {
 		return cmp.Compare(first, second)
 	}
 	return cmp.Or(cmp.Compare(weight(a), weight(b)), cmp.Compare(a.GetName(), b.GetName()))
 }
 
-// inHelmOrder moves the hooks among sorted objects to their places. Namespaces and CRDs stay first: see
-// checkHelm. It records the objects that hooks may lack.
-func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
+// inOrder moves the hooks among sorted objects to their places. Namespaces and CRDs stay first: see
+// release.check. It also returns the objects that may come too late for a hook that needs them.
+func (r release) inOrder(sorted []manifest.Object) (ordered, late []manifest.Object) {
 	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsReplaced }) {
-		return sorted
+		return sorted, nil
 	}
 	isFirst := func(o manifest.Object) bool { return o.HoldsObjects() || (isShared(o) && !isFromHelm(o)) }
 	others := without(sorted, isFirst)
-	slices.SortStableFunc(others, c.compareForHelm)
-	for _, o := range only(others, isShared) {
-		c.absent[sharedID(o)] = "Helm creates it later: make it a hook with a lower weight"
-	}
-	return slices.Concat(only(sorted, isFirst), others)
+	slices.SortStableFunc(others, r.compare)
+	return slices.Concat(only(sorted, isFirst), others), only(others, isShared)
 }
 
-// isLeftUnchanged reports whether an object is in crds/ and exists, so that Helm does not apply it.
-func (c *checker) isLeftUnchanged(o manifest.Object) bool {
-	kind, _ := definedKind(o)
-	return source.IsInCRDs(o) && c.isDefined[kind]
-}
-
-// knowsCRDs reports whether the input says what an earlier installation has taken from crds/. The manifest of a
-// release lacks that.
-func (c *checker) knowsCRDs() bool {
-	return c.snapshot.hasAllCRDs() || slices.ContainsFunc(c.old, source.IsInCRDs)
-}
-
-// checkHelm adds what depends on the order of Helm, but what the order of the check does not show.
-func (c *checker) checkHelm(s *submission) {
-	c.checkHelmCRD(s)
-	if source.IsInCRDs(s.Object) && c.isUpgrade() && !c.knowsCRDs() {
+// check adds what depends on the order of Helm, but what the order of the check does not show.
+func (r release) check(s *submission, initial initialState, inventory *inventory) {
+	r.checkCRD(s, initial.definedKinds)
+	if source.IsInCRDs(s.Object) && r.isUpgrade && !r.knowsCRDs {
 		s.omit(kindCondition, "crds", "Helm does not upgrade crds/, but the old CRDs are unknown",
 			"Add them to --from or to --cluster.")
 	}
 	id := coreID("Namespace", "", s.GetNamespace())
-	namespace, isStored := c.stored[id]
-	isNew := isStored && c.replaced[id] == nil && isFromHelm(namespace) && c.phaseOf(namespace) > phaseBefore
-	if c.phaseOf(s.Object) == phaseBefore && isNew && chartOf(namespace) == chartOf(s.Object) {
-		s.warn(ruleReferences, id.String(), "it is rejected unless the cluster has the %s: Helm creates that later", id)
+	namespace, isStored := inventory.manifests[id]
+	isNew := isStored && initial.replaced[id] == nil && isFromHelm(namespace) && r.phaseOf(namespace) > phaseBefore
+	if r.phaseOf(s.Object) == phaseBefore && isNew && chartOf(namespace) == chartOf(s.Object) {
+		s.warn(ruleReferences, id.String(),
+			"it is rejected unless the cluster has the %s: Helm creates that later", id)
 	}
 }
 
-// checkHelmCRD denies a custom resource if Helm needs its CRD before it creates that. Helm looks up
+// checkCRD denies a custom resource if Helm needs its CRD before it creates that. Helm looks up
 // the kinds of all ordinary objects first, and those of a hook when it runs.
-func (c *checker) checkHelmCRD(s *submission) {
+func (r release) checkCRD(s *submission, definedKinds sets.Set[schema.GroupKind]) {
 	kind := s.ID().GroupKind
-	if !isFromHelm(s.Object) || c.isDefined[kind] || scheme.Scheme.IsGroupRegistered(kind.Group) {
+	if !isFromHelm(s.Object) || definedKinds.Has(kind) || scheme.Scheme.IsGroupRegistered(kind.Group) {
 		return
 	}
-	crds := only(c.manifests, func(o manifest.Object) bool {
+	crds := only(r.manifests, func(o manifest.Object) bool {
 		defined, isCRD := definedKind(o)
 		return isCRD && defined == kind
 	})
@@ -141,9 +145,9 @@ func (c *checker) checkHelmCRD(s *submission) {
 		case chartOf(crd) != chartOf(s.Object):
 			return !hasOwn || !isFromHelm(crd) || source.IsInCRDs(crd)
 		case source.IsInCRDs(crd):
-			return !c.isUpgrade() || !c.knowsCRDs()
+			return !r.isUpgrade || !r.knowsCRDs
 		}
-		return c.phaseOf(s.Object) != phaseMain && c.compareForHelm(crd, s.Object) < 0
+		return r.phaseOf(s.Object) != phaseMain && r.compare(crd, s.Object) < 0
 	}
 	switch {
 	case len(crds) == 0 || slices.ContainsFunc(crds, isInTime):

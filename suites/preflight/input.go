@@ -1,24 +1,17 @@
 package preflight
 
 import (
-	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -31,7 +24,8 @@ type input struct {
 	parts        []part
 	old, cluster []manifest.Object
 	snapshot     snapshotInfo
-	// invalid are the mistakes in the files of the manifests. skipped also has what --from and --cluster skip.
+	// invalid are the mistakes in the files of the manifests. skipped also has what --from and
+	// --cluster skip.
 	invalid []*manifest.InvalidError
 	skipped []*source.SkippedError
 	// encrypted has the objects that SOPS has encrypted.
@@ -44,131 +38,97 @@ type part struct {
 	// name is the path for Options.Each, or else "".
 	name string
 	source.Content
-	// isComplete means that all files for this server were read, so what they lack is really missing.
+	// isComplete means that all files for this server were read, so what they lack is really
+	// missing.
 	isComplete bool
 }
 
-func (j *job) read(*driver.Baseline) error {
-	paths := slices.Concat(j.Manifests, j.Cluster, j.From)
+// readInput checks the options, and reads their files.
+func readInput(o Options) (*input, error) {
+	paths := slices.Concat(o.Manifests, o.Cluster, o.From)
 	if i := slices.Index(paths, "-"); i >= 0 && slices.Contains(paths[i+1:], "-") {
-		return errors.New(`"-" is given twice, but standard input can be read only once`)
+		return nil, errors.New(`"-" is given twice, but standard input can be read only once`)
 	}
-	problems := []error{j.checkOptions()}
-	j.encrypted = sets.New[manifest.Object]()
-	if j.Each {
-		for _, path := range j.Manifests {
-			problems = append(problems, j.readPart(filepath.Clean(path), path))
+	problems := []error{o.validate()}
+	focus, err := regexp.Compile(o.Focus)
+	if err != nil {
+		problems = append(problems, fmt.Errorf("--focus: %w", err))
+	}
+	in := &input{encrypted: sets.New[manifest.Object](), focus: focus}
+	if o.Each {
+		for _, path := range o.Manifests {
+			problems = append(problems, in.readPart(o, filepath.Clean(path), path))
 		}
 	} else {
-		problems = append(problems, j.readPart("", j.Manifests...))
+		problems = append(problems, in.readPart(o, "", o.Manifests...))
 	}
-	old, oldErr := j.collect(source.Options{Excludes: j.excludes, Command: command + " ... --from"}, j.From)
-	cluster, clusterErr := j.collect(
-		source.Options{Parser: manifest.Parser{OmitsSchemas: true}, Command: command + " ... --cluster"}, j.Cluster)
+	old, oldErr := in.collect(o, source.Options{Excludes: o.excludes, Command: command + " ... --from"}, o.From)
+	cluster, clusterErr := in.collect(o,
+		source.Options{Parser: manifest.Parser{OmitsSchemas: true}, Command: command + " ... --cluster"}, o.Cluster)
 	invalid, err := manifest.Extract[*manifest.InvalidError](errors.Join(oldErr, clusterErr))
 	problems = append(problems, err)
 	for _, mistake := range invalid { // these files are not under test
 		problems = append(problems, errors.New(mistake.Error()))
 	}
-	for i, p := range j.parts {
-		j.parts[i].isComplete = p.isComplete && old.isComplete && cluster.isComplete
+	for i, p := range in.parts {
+		in.parts[i].isComplete = p.isComplete && old.isComplete && cluster.isComplete
 	}
-	j.old = old.Objects
-	j.snapshot, j.cluster, err = cutSnapshotInfo(cluster.Objects)
-	return errors.Join(append(problems, err)...)
+	in.old = old.Objects
+	in.snapshot, in.cluster, err = cutSnapshotInfo(cluster.Objects)
+	return in, errors.Join(append(problems, err)...)
 }
 
 const command = "gatehouse preflight"
 
-func (j *job) readPart(name string, paths ...string) error {
-	p, err := j.collect(source.Options{Excludes: j.excludes, Command: command}, paths)
+func (in *input) readPart(o Options, name string, paths ...string) error {
+	p, err := in.collect(o, source.Options{Excludes: o.excludes, Command: command}, paths)
 	p.name = name
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
-	j.parts, j.invalid = append(j.parts, p), append(j.invalid, invalid...)
+	in.parts, in.invalid = append(in.parts, p), append(in.invalid, invalid...)
 	return err
 }
 
 // collect reads files, and gives the objects their namespace.
-func (j *job) collect(options source.Options, paths []string) (part, error) {
-	options.Stdin = j.Stdin
-	content, err := j.Sandbox.Collect(options, paths...)
-	if err == nil && len(paths) > 0 && len(content.Objects) == 0 && !slices.ContainsFunc(paths, j.excludes) {
+func (in *input) collect(o Options, options source.Options, paths []string) (part, error) {
+	options.Stdin = o.Stdin
+	content, err := o.Sandbox.Collect(options, paths...)
+	if err == nil && len(paths) > 0 && len(content.Objects) == 0 && !slices.ContainsFunc(paths, o.excludes) {
 		return part{}, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
 	}
-	for _, o := range content.Objects {
-		_ = o.DefaultNamespace(j.namespace()) // its request gets the same error
-		if decrypt(o) {
-			j.encrypted.Insert(o)
+	for _, object := range content.Objects {
+		_ = object.DefaultNamespace(o.namespace()) // its request gets the same error
+		if decrypt(object) {
+			in.encrypted.Insert(object)
 		}
 	}
 	skipped, err := manifest.Extract[*source.SkippedError](err)
-	j.skipped = append(j.skipped, skipped...)
+	in.skipped = append(in.skipped, skipped...)
 	return part{Content: content, isComplete: err == nil && len(skipped) == 0}, err
 }
 
-func (j *job) checkOptions() (err error) {
-	var problems []error
-	if text := validation.IsDNS1123Label(j.namespace()); len(text) > 0 {
-		problems = append(problems, fmt.Errorf("--namespace: %q is invalid: %s", j.Namespace, text[0]))
+// readSchemas returns the CRD at an index of cluster with its schemas. It keeps the result for the
+// other parts.
+func (in *input) readSchemas(index int) (manifest.Object, error) {
+	whole, err := in.cluster[index].WithSchemas()
+	if err != nil {
+		return manifest.Object{}, err
 	}
-	for _, service := range slices.Sorted(maps.Keys(j.ServiceAddresses)) {
-		if _, _, err := net.SplitHostPort(j.ServiceAddresses[service]); err != nil {
-			problems = append(problems, fmt.Errorf("--service %s: want HOST:PORT: %w", service, err))
-		}
-	}
-	if j.User == "" && len(j.Groups) > 0 {
-		problems = append(problems, errors.New("--as-group needs --as"))
-	}
-	if j.Each && len(j.From) > 0 {
-		problems = append(problems, errors.New("--each cannot be used with --from: check each upgrade in a run of its own"))
-	}
-	if j.Prune && len(j.From) == 0 {
-		problems = append(problems, errors.New("--prune needs --from"))
-	}
-	if !slices.Contains([]string{"", ServerSide, ClientSide}, j.Apply) {
-		problems = append(problems, fmt.Errorf("--apply is %q: want %s or %s", j.Apply, ServerSide, ClientSide))
-	}
-	for _, pattern := range j.Exclude {
-		if _, err := path.Match(pattern, ""); err != nil {
-			problems = append(problems, fmt.Errorf("--exclude %q: %w", pattern, err))
-		}
-	}
-	for _, dir := range j.Charts {
-		if _, err := j.chartName(dir); err != nil {
-			problems = append(problems, fmt.Errorf("--chart: want the directory of a chart: %w", err))
-		}
-	}
-	if len(j.Manifests) == 0 {
-		problems = append(problems, errors.New("no manifests: name a file or directory, or - for standard input"))
-	}
-	if j.focus, err = regexp.Compile(j.Focus); err != nil {
-		problems = append(problems, fmt.Errorf("--focus: %w", err))
-	}
-	return errors.Join(problems...)
+	in.cluster[index] = whole
+	return whole, nil
 }
 
-func (o Options) namespace() string { return cmp.Or(o.Namespace, metav1.NamespaceDefault) }
-
-// excludes reports whether a pattern of Exclude matches some consecutive parts of a path.
-func (o Options) excludes(name string) bool {
-	parts := strings.Split(filepath.ToSlash(filepath.Clean(name)), "/")
-	for _, pattern := range o.Exclude {
-		pattern = strings.TrimSuffix(strings.TrimPrefix(path.Clean(pattern), "**/"), "/**")
-		length := strings.Count(pattern, "/") + 1
-		for i := 0; i+length <= len(parts); i++ {
-			if matches, _ := path.Match(pattern, strings.Join(parts[i:i+length], "/")); matches {
-				return true
-			}
-		}
+func (in *input) allManifests() (all []manifest.Object) {
+	for _, p := range in.parts {
+		all = append(all, p.Objects...)
 	}
-	return false
+	return all
 }
 
 // ciphertext begins each value that SOPS has encrypted.
 const ciphertext = "ENC["
 
-// decrypt removes the metadata of SOPS from an object, and reports whether it had them. It gives a Secret values
-// that are valid for each type.
+// decrypt removes the metadata of SOPS from an object, and reports whether it had them. It gives a
+// Secret values that are valid for each type.
 func decrypt(o manifest.Object) bool {
 	if _, isEncrypted := o.Object["sops"].(map[string]any); !isEncrypted {
 		return false

@@ -5,24 +5,30 @@
 // It applies the manifests, sends what controllers would create for them, and reports each
 // denial with its position. [Snapshot] reads from a real cluster what Check needs to know about it.
 //
-// Start reading at Check, then input.go, install.go and admit.go.
+// Start reading at checker.check in checker.go. It runs the steps for one API server. The comment
+// of checker introduces the other types.
 package preflight
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"net"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/sets"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -103,140 +109,78 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	}, driver.Job{Read: j.read, Run: j.run})
 }
 
-// job is the state of Check.
-type job struct {
-	Options
-	input
-	// checkers has one for each part.
-	checkers []*checker
-	// version is that of the API servers.
-	version string
-	// charts has the directories of charts by their names, or is nil until they are needed.
-	charts map[string][]string
-	shown  *progress.Display
-}
-
-// run checks the parts, and adds what it finds to a result.
-func (j *job) run(ctx context.Context, result *reports.Result) error {
-	j.shown = progress.New(j.Progress)
-	defer j.shown.End()
-	for _, p := range j.parts {
-		j.checkers = append(j.checkers, newChecker(j, p))
+// validate returns the problems of all options except Focus, which readInput compiles.
+func (o Options) validate() error {
+	var problems []error
+	if text := validation.IsDNS1123Label(o.namespace()); len(text) > 0 {
+		problems = append(problems, fmt.Errorf("--namespace: %q is invalid: %s", o.Namespace, text[0]))
 	}
-	defer j.report(result)
-	if j.snapshot.Version != "" && j.UseVersion != nil {
-		if err := j.UseVersion(j.snapshot.Version); err != nil {
-			return fmt.Errorf("use the version %s of the snapshot: %w", j.snapshot.Version, err)
+	for _, service := range slices.Sorted(maps.Keys(o.ServiceAddresses)) {
+		if _, _, err := net.SplitHostPort(o.ServiceAddresses[service]); err != nil {
+			problems = append(problems, fmt.Errorf("--service %s: want HOST:PORT: %w", service, err))
 		}
 	}
-	for _, c := range j.checkers {
-		if err := c.check(ctx); err != nil {
-			return err
+	if o.User == "" && len(o.Groups) > 0 {
+		problems = append(problems, errors.New("--as-group needs --as"))
+	}
+	if o.Each && len(o.From) > 0 {
+		problems = append(problems,
+			errors.New("--each cannot be used with --from: check each upgrade in a run of its own"))
+	}
+	if o.Prune && len(o.From) == 0 {
+		problems = append(problems, errors.New("--prune needs --from"))
+	}
+	if !slices.Contains([]string{"", ServerSide, ClientSide}, o.Apply) {
+		problems = append(problems, fmt.Errorf("--apply is %q: want %s or %s", o.Apply, ServerSide, ClientSide))
+	}
+	for _, pattern := range o.Exclude {
+		if _, err := path.Match(pattern, ""); err != nil {
+			problems = append(problems, fmt.Errorf("--exclude %q: %w", pattern, err))
 		}
 	}
-	return j.writeObjects()
-}
-
-// checker is the state of the check of one part.
-type checker struct {
-	*job
-	*api
-	// name, manifests and isComplete are those of the part.
-	name       string
-	manifests  []manifest.Object
-	isComplete bool
-
-	// existing are the objects of the cluster that the manifests need.
-	existing []manifest.Object
-	// stored has the manifests of the objects on the API server.
-	stored map[manifest.ID]manifest.Object
-	// converted has the storage versions of the kinds whose conversion webhook is not called.
-	converted map[schema.GroupKind]string
-	// limitRanges are by namespace.
-	limitRanges map[string][]manifest.ID
-	// created are the namespaces that no file contains.
-	created []string
-	// assumed has the error for each object that a pod needs but that the input lacks.
-	assumed map[manifest.ID]string
-	// absent says why an object that the input has does not exist at this point.
-	absent map[manifest.ID]string
-	// isDefined has the custom kinds that the API server served before the manifests were applied.
-	isDefined map[schema.GroupKind]bool
-	// rejectedKinds are those whose CRD the API server has rejected.
-	rejectedKinds sets.Set[schema.GroupKind]
-	// budgets are by namespace.
-	budgets map[string]*budget
-	// replaced has the objects that the manifests update.
-	replaced map[manifest.ID]*submission
-
-	// submissions has one for each manifest, and deletions one for each object that the upgrade deletes.
-	submissions, deletions []*submission
-	// isLacking has the results of lacksGroup.
-	isLacking map[string]bool
-	// withPods are the custom kinds whose schema has a pod template.
-	withPods sets.Set[schema.GroupVersionKind]
-	// omissions are what was not checked, in addition to those of the submissions.
-	omissions []omission
-	redactor  secrets.Redactor
-}
-
-func newChecker(j *job, p part) *checker {
-	c := &checker{
-		job: j, name: p.name, manifests: p.Objects, isComplete: p.isComplete,
-		rejectedKinds: sets.New[schema.GroupKind](),
-		stored:        map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
-		limitRanges: map[string][]manifest.ID{}, assumed: map[manifest.ID]string{}, absent: map[manifest.ID]string{},
-		isDefined: map[schema.GroupKind]bool{}, budgets: map[string]*budget{}, replaced: map[manifest.ID]*submission{},
-		withPods: sets.New[schema.GroupVersionKind](), isLacking: map[string]bool{},
-	}
-	for _, o := range p.Objects {
-		c.submissions = append(c.submissions, newSubmission(o))
-	}
-	return c
-}
-
-// check applies the manifests to a new API server.
-func (c *checker) check(ctx context.Context) (err error) {
-	var objects []map[string]any
-	for _, o := range slices.Concat(c.manifests, c.cluster, c.old) {
-		if secrets.Is(o.Object) {
-			objects = append(objects, o.Object)
+	for _, dir := range o.Charts {
+		if _, err := o.chartName(dir); err != nil {
+			problems = append(problems, fmt.Errorf("--chart: want the directory of a chart: %w", err))
 		}
 	}
-	c.redactor = secrets.NewRedactor(objects...)
-	if err := c.selectExisting(); err != nil {
-		return &reports.InputError{Err: err}
+	if len(o.Manifests) == 0 {
+		problems = append(problems, errors.New("no manifests: name a file or directory, or - for standard input"))
 	}
-	if c.api, err = startAPI(ctx, c.serverOptions()); err != nil {
-		return err
+	return errors.Join(problems...)
+}
+
+func (o Options) namespace() string { return cmp.Or(o.Namespace, metav1.NamespaceDefault) }
+
+// excludes reports whether a pattern of Exclude matches some consecutive parts of a path.
+func (o Options) excludes(name string) bool {
+	parts := strings.Split(filepath.ToSlash(filepath.Clean(name)), "/")
+	for _, pattern := range o.Exclude {
+		pattern = strings.TrimSuffix(strings.TrimPrefix(path.Clean(pattern), "**/"), "/**")
+		length := strings.Count(pattern, "/") + 1
+		for i := 0; i+length <= len(parts); i++ {
+			if matches, _ := path.Match(pattern, strings.Join(parts[i:i+length], "/")); matches {
+				return true
+			}
+		}
 	}
-	defer func() {
-		c.stop()
-		c.api = nil // so that its memory is freed
-	}()
-	c.version = c.server.Version()
-	if err := c.installExisting(ctx); err != nil {
-		return err
+	return false
+}
+
+// chartName returns the name of the chart in a directory.
+func (o Options) chartName(dir string) (string, error) {
+	file := filepath.Join(dir, "Chart.yaml")
+	data, err := o.Sandbox.ReadFile(file)
+	if err == nil {
+		err = manifest.CheckYAML(file, data)
 	}
-	if err := c.admitManifests(ctx); err != nil {
-		return err
+	var chart struct{ Name string }
+	if err == nil && yaml.Unmarshal(data, &chart) != nil {
+		err = fmt.Errorf("%s is not valid YAML", file)
 	}
-	c.checkRollingUpdates()
-	return c.lintWebhooks()
+	return chart.Name, err
 }
 
 // begin records that the work on an object begins.
-func (c *checker) begin(o manifest.Object) (end func()) {
-	return c.Sandbox.Begin(fmt.Sprintf("%s (%s)", o.ID(), o.Position))
-}
-
-func (c *checker) showProgress(what string, done, total int) {
-	c.shown.Show(strings.TrimPrefix(fmt.Sprintf("%s: %d of %d %s", c.name, done, total, what), ": "))
-}
-
-func (c *checker) budgetOf(namespace string) *budget {
-	if c.budgets[namespace] == nil {
-		c.budgets[namespace] = newBudget()
-	}
-	return c.budgets[namespace]
+func (o Options) begin(object manifest.Object) (end func()) {
+	return o.Sandbox.Begin(fmt.Sprintf("%s (%s)", object.ID(), object.Position))
 }

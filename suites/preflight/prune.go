@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,73 +13,53 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// This file deletes the objects that only the old manifests have. Tools do that after they have applied the new
-// ones. The check does it before, because each later pod meets the cluster without these objects.
-
-// dropped returns the objects that only the old manifests have, except those that Helm keeps.
-func (c *checker) dropped() (objects []manifest.Object) {
-	isListed := idsOf(c.manifests)
-	for _, o := range c.old {
-		if !isListed.has(o) && !isKeptByHelm(o) && o.GetName() != "" {
-			objects = append(objects, o)
-			maps.Copy(isListed, idsOf([]manifest.Object{o}))
-		}
-	}
-	return objects
+// pruner deletes the objects that only the old manifests have. Tools do that after they have
+// applied the new ones. The check does it before, because each later pod meets the cluster without
+// these objects. A pruner has no state of its own.
+type pruner struct {
+	plan        *plan
+	api         *api
+	inventory   *inventory
+	missing     *missingReferences
+	interpreter *interpreter
 }
 
-func (c *checker) isPruned(o manifest.Object) bool { return c.Prune || isFromHelm(o) }
-
-// staying returns the names of the objects that only Options.Prune would delete.
-func (c *checker) staying() (names []string) {
-	for _, o := range without(c.dropped(), c.isPruned) {
-		names = append(names, o.ID().String())
-	}
-	return names
-}
-
-// prune deletes objects, in the opposite order of their creation.
-func (c *checker) prune(ctx context.Context) error {
-	objects := only(c.dropped(), c.isPruned)
+// run deletes the objects in the opposite order of their creation. It returns a submission for each
+// deletion that it tried, also with an error.
+func (p *pruner) run(ctx context.Context) (deletions []*submission, _ error) {
+	objects := only(p.plan.dropped(), p.plan.isPruned)
 	manifest.Sort(objects)
 	for _, o := range slices.Backward(objects) {
 		s := newSubmission(o)
-		c.deletions = append(c.deletions, s)
-		if err := cmp.Or(c.admitDeletion(ctx, s), ctx.Err()); err != nil {
-			return fmt.Errorf("%s: delete %s: %w", place(o), o.ID(), err)
+		deletions = append(deletions, s)
+		if err := cmp.Or(p.admitDeletion(ctx, s), ctx.Err()); err != nil {
+			return deletions, fmt.Errorf("%s: delete %s: %w", place(o), o.ID(), err)
 		}
 	}
-	return nil
+	return deletions, nil
 }
 
-func (c *checker) admitDeletion(ctx context.Context, s *submission) error {
-	defer c.begin(s.Object)()
-	_, a := c.asUser(func() (manifest.Result, error) { return c.loader.Delete(ctx, s.Object) })
+func (p *pruner) admitDeletion(ctx context.Context, s *submission) error {
+	defer p.plan.options.begin(s.Object)()
+	_, a := p.api.as(p.plan.user(), func() (manifest.Result, error) { return p.api.loader.Delete(ctx, s.Object) })
 	isUnknown := errors.Is(a.err, manifest.ErrNoCRD) || errors.Is(a.err, manifest.ErrNotServed)
 	if isUnknown || (apierrors.IsNotFound(a.err) && len(denials(a.record)) == 0) {
-		s.gap = reports.Gap{Reason: "the old object could not be installed"}
+		s.setGap(reports.Gap{Reason: "the old object could not be installed"})
 		return nil
 	}
 	if err := a.environmentError(); err != nil {
 		return err
 	}
-	s.state = answered
+	s.reach(answered)
 	a.warnings = nil // nobody corrects an object that is gone
-	if !c.evaluate(s, ruleObjects, "its deletion is", a) {
+	if !p.interpreter.evaluate(s, ruleObjects, "its deletion is", a) {
 		return nil
 	}
-	id, budget := s.ID(), c.budgetOf(s.GetNamespace())
+	id := s.ID()
 	if id == coreID("ServiceAccount", id.Namespace, "default") { // a controller creates it again
-		return c.store(ctx, newObject(id, nil))
+		return p.api.store(ctx, newObject(id, nil))
 	}
-	delete(c.stored, id)
-	c.absent[id] = "only the old manifests have it"
-	c.limitRanges[id.Namespace] = slices.DeleteFunc(c.limitRanges[id.Namespace], func(other manifest.ID) bool {
-		return other == id
-	})
-	budget.setCharges(id)
-	if id == coreID("ResourceQuota", id.Namespace, id.Name) {
-		delete(budget.quotas, id.Name)
-	}
+	p.inventory.remove(id)
+	p.missing.setAbsent(id, "only the old manifests have it")
 	return nil
 }

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,85 +15,52 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// This file turns what the check has found into a result.
-
-// The rules.
-const (
-	ruleObjects       = "preflight.objects"
-	rulePods          = "preflight.pods"
-	ruleCRDs          = "preflight.definitions"
-	ruleReferences    = "preflight.references"
-	ruleRollingUpdate = "preflight.rolling-update"
-	ruleUnique        = "preflight.unique"
-	ruleKustomize     = "preflight.kustomize"
-	ruleOperators     = "preflight.operators"
-	ruleWarnings      = "preflight.warnings"
-	ruleAssumptions   = "preflight.assumptions"
-)
-
-// Rules returns the rules of the check. It also has the rules of package webhook that need only manifests,
-// but as warnings.
-func Rules() []reports.Rule {
-	const docs = "https://kubernetes.io/docs/"
-	const admission = docs + "reference/access-authn-authz/admission-controllers/"
-	return []reports.Rule{{
-		ID: ruleObjects, Level: reports.LevelFailure, Source: admission,
-		Statement: "The API server admits each object.",
-	}, {
-		ID: rulePods, Level: reports.LevelFailure, Source: admission,
-		Statement: "The API server admits what the controller of a workload creates.",
-		Effect:    "The workload can be applied, but its pods do not start.",
-	}, {
-		ID: ruleCRDs, Level: reports.LevelFailure,
-		Source:    docs + "concepts/extend-kubernetes/api-extension/custom-resources/",
-		Statement: "The cluster or the manifests define the kind of each object.",
-		Change:    "Correct the apiVersion, or install the CustomResourceDefinition first.",
-	}, {
-		ID: ruleReferences, Level: reports.LevelWarning, Source: admission,
-		Statement: "The manifests have the service accounts and the classes that their pods need.",
-		Change:    "Add the object to the manifests, or describe the cluster with --cluster.",
-	}, {
-		ID: ruleRollingUpdate, Level: reports.LevelWarning,
-		Source:    docs + "concepts/workloads/controllers/deployment/#max-surge",
-		Statement: "The quotas allow the additional pods of a rolling update.",
-	}, {
-		ID: ruleUnique, Level: reports.LevelWarning, Source: docs + "concepts/overview/working-with-objects/names/",
-		Statement: "The manifests contain each object once.",
-	}, {
-		ID: ruleWarnings, Level: reports.LevelWarning, Source: admission,
-		Statement: "The API server has no warnings about an object.",
-	}, {
-		ID: ruleKustomize, Level: reports.LevelWarning, Source: "https://kubectl.docs.kubernetes.io/faq/kustomize/",
-		Statement: "Each kustomization reads only the files in and below its directory, and other kustomizations.",
-		Effect:    "kubectl apply -k rejects it. Flux does not.",
-		Change:    "Move the file, or give its directory a kustomization and name that directory.",
-	}, {
-		ID: ruleOperators, Level: reports.LevelNote, Source: "suites/preflight/README.md",
-		Statement: "The manifests have no custom resource from which an operator creates more objects. Gatehouse " +
-			"cannot check those objects.",
-	}, {
-		ID: ruleAssumptions, Level: reports.LevelNote, Source: "suites/preflight/README.md",
-		Statement: "The check uses the same Kubernetes version and namespaces as the cluster, and applies " +
-			"all of the manifests.",
-	}}
+// job is the state of Check. It runs a checker for each part, and turns what they find into a
+// result.
+type job struct {
+	Options
+	*input
+	// checkers has one for each part.
+	checkers []*checker
+	// version is that of the API servers.
+	version string
 }
 
-// The kinds of the items that only this check has.
-const (
-	kindWorkload reports.ItemKind = "workload"
-	kindDeletion reports.ItemKind = "deletion"
-	// kindCondition is something in the cluster that can deny objects.
-	kindCondition reports.ItemKind = "cluster condition"
-)
+func (j *job) read(*driver.Baseline) (err error) {
+	j.input, err = readInput(j.Options)
+	return err
+}
+
+// run checks the parts, and adds what it finds to a result.
+func (j *job) run(ctx context.Context, result *reports.Result) error {
+	shown := progress.New(j.Progress)
+	defer shown.End()
+	for _, p := range j.parts {
+		j.checkers = append(j.checkers, newChecker(newPlan(j.Options, j.input, p), shown))
+	}
+	defer j.report(result)
+	if j.snapshot.Version != "" && j.UseVersion != nil {
+		if err := j.UseVersion(j.snapshot.Version); err != nil {
+			return fmt.Errorf("use the version %s of the snapshot: %w", j.snapshot.Version, err)
+		}
+	}
+	for _, c := range j.checkers {
+		err := c.check(ctx)
+		j.version = cmp.Or(c.version, j.version)
+		if err != nil {
+			return err
+		}
+	}
+	return j.writeObjects()
+}
 
 // report adds the findings and the checklist to a result.
 func (j *job) report(result *reports.Result) {
@@ -106,8 +74,9 @@ func (j *job) report(result *reports.Result) {
 	}
 	var list reports.Checklist
 	j.listFiles(result, &list, rules)
+	locator := &locator{options: j.Options}
 	for _, c := range j.checkers {
-		c.report(result, &list, rules)
+		j.reportPart(c, locator, result, &list, rules)
 	}
 	result.Tests = append(result.Tests, reports.Test{Rule: ruleKustomize})
 	j.listConditions(&list)
@@ -122,10 +91,12 @@ func (j *job) report(result *reports.Result) {
 	result.Target.Version, result.Statistics = j.version, j.statistics()
 }
 
-// report adds the findings and the items of a part.
-func (c *checker) report(result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule) {
+// reportPart adds the findings and the items of a part.
+func (j *job) reportPart(
+	c *checker, locator *locator, result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule,
+) {
 	for i, s := range slices.Concat(c.submissions, c.deletions) {
-		if !c.selects(s.Object) {
+		if !j.selects(s.Object) {
 			continue
 		}
 		item := objectItem(s.Object)
@@ -142,32 +113,26 @@ func (c *checker) report(result *reports.Result, list *reports.Checklist, rules 
 				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Change: f.change,
 				Cause: f.shared,
 			}
-			if c.Each {
-				reported.Key += " in " + filepath.ToSlash(c.name)
+			if j.Each {
+				reported.Key += " in " + filepath.ToSlash(c.plan.name)
 			}
-			reported.Position, reported.Source = c.locate(s.Object, f)
+			reported.Position, reported.Source = locator.locate(s.Object, f)
 			result.Add(rules[f.rule], reported)
 		}
 		result.Explanations = append(result.Explanations, s.explain()...)
 	}
-	for _, o := range c.omissions {
+	for _, o := range c.initial.omissions {
 		list.Add(o.item, o.gap)
 	}
 }
 
-func (j *job) allManifests() (all []manifest.Object) {
-	for _, p := range j.parts {
-		all = append(all, p.Objects...)
-	}
-	return all
-}
-
-// kindsOfOperators returns the kinds of the manifests that stand for other manifests, or have a pod template.
+// kindsOfOperators returns the kinds of the manifests that stand for other manifests, or have a pod
+// template.
 func (j *job) kindsOfOperators() []string {
 	kinds := sets.New[string]()
 	for _, c := range j.checkers {
-		for _, o := range c.manifests {
-			if installsManifests(o.ID().GroupKind) || c.withPods.Has(o.GroupVersionKind()) {
+		for _, o := range c.plan.manifests {
+			if installsManifests(o.ID().GroupKind) || c.inventory.withPods.Has(o.GroupVersionKind()) {
 				kinds.Insert(o.GetKind())
 			}
 		}
@@ -179,8 +144,8 @@ func (j *job) kindsOfOperators() []string {
 func (j *job) statistics() []string {
 	ways := sets.New[string]()
 	for _, c := range j.checkers {
-		for _, o := range c.manifests {
-			if c.methodOf(o) == manifest.ServerSide {
+		for _, o := range c.plan.manifests {
+			if c.plan.methodOf(o) == manifest.ServerSide {
 				ways.Insert(ServerSide)
 			} else {
 				ways.Insert(ClientSide)
@@ -209,31 +174,6 @@ func (j *job) selects(o manifest.Object) bool {
 
 func objectItem(o manifest.Object) reports.Item {
 	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
-}
-
-// list puts an object, its pods and what could also deny them on a list.
-func (s *submission) list(list *reports.Checklist, object reports.Item) {
-	s.listAnswer(list, object)
-	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
-	if s.state == podsAnswered {
-		list.Check(pods)
-	} else if workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod" {
-		list.Add(pods, reports.Gap{Reason: "its pods were not sent, because it is not admitted"})
-	}
-}
-
-// listAnswer puts the item of the request on a list, with what could also deny it.
-func (s *submission) listAnswer(list *reports.Checklist, item reports.Item) {
-	list.Add(item, s.gap)
-	if s.state >= answered {
-		list.Check(item)
-	}
-	for _, o := range s.omissions {
-		list.Add(o.item, o.gap)
-	}
-	for _, name := range s.calledWebhooks {
-		list.Check(reports.Item{Kind: reports.KindWebhook, Name: name, Requests: 1})
-	}
 }
 
 // listFiles puts the files on a list.
@@ -269,7 +209,7 @@ func (j *job) listFiles(result *reports.Result, list *reports.Checklist, rules m
 		}
 	}
 	isLeftOut := func(invalid *manifest.InvalidError) bool { return !j.focus.MatchString(invalid.Position.File) }
-	driver.AddInvalid(result, slices.DeleteFunc(j.invalid, isLeftOut)...)
+	driver.AddInvalid(result, slices.DeleteFunc(slices.Clone(j.invalid), isLeftOut)...)
 }
 
 // listConditions puts on a list what the cluster has, but the check does not evaluate.
@@ -288,19 +228,6 @@ func (j *job) listConditions(list *reports.Checklist) {
 	}
 }
 
-// explain returns the decisions on the requests for an object.
-func (s *submission) explain() []reports.Evidence {
-	var lines []string
-	for _, record := range s.decisions {
-		record.AuditID = "" // it is different in each run
-		lines = append(lines, decision.Explain(record))
-	}
-	if len(lines) == 0 {
-		return nil
-	}
-	return []reports.Evidence{{Title: place(s.Object) + ": " + s.ID().String(), Text: strings.Join(lines, "\n")}}
-}
-
 // assumptions returns notes on where the check differs from the cluster.
 func (j *job) assumptions() (notes []reports.Finding) {
 	if j.snapshot.Version != "" && j.version != "" {
@@ -314,7 +241,7 @@ func (j *job) assumptions() (notes []reports.Finding) {
 	const maxNames = 5
 	var created, staying []string
 	for _, c := range j.checkers {
-		created, staying = append(created, c.created...), append(staying, c.staying()...)
+		created, staying = append(created, c.initial.createdNamespaces...), append(staying, c.plan.staying()...)
 	}
 	if len(j.Cluster) > 0 && len(created) > 0 && !j.snapshot.hasAll("namespaces") { // or else they are findings
 		message := "these namespaces are in no file, and were created without labels: " +

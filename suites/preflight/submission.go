@@ -1,0 +1,210 @@
+package preflight
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+)
+
+// submission is a manifest with the results of its requests.
+type submission struct {
+	manifest.Object
+	// stored is nil until the object is admitted.
+	stored *storedObject
+
+	state state
+	// gap says why the state is unchecked or undefined.
+	gap      reports.Gap
+	findings []finding
+	// omissions are what else could deny the object or its children.
+	omissions      []omission
+	calledWebhooks []string
+	// skippedMutation names a mutating webhook that was not called for the object or its children.
+	skippedMutation string
+	// isUnconverted means that the object replaces one that was stored without its conversion
+	// webhook.
+	isUnconverted bool
+
+	// decisions are kept for Options.Explain, json and pod for Options.WriteDir.
+	decisions []decision.Record
+	json      []byte
+	pod       *corev1.Pod
+}
+
+// state says how far a submission has come. It is zero if the answer of the cluster is unknown.
+// Each state from answered on includes the one before it.
+type state int
+
+const (
+	// undefined means that the answer is unknown because the kind has no CRD.
+	undefined state = iota + 1
+	// answered means that the API server has answered for the object, or that it is known what it
+	// would answer.
+	answered
+	// admitted means that the API server has the object.
+	admitted
+	// podsAnswered means that the API server has also answered for the pods of the workload.
+	podsAnswered
+)
+
+// omission is an item that is not checked, and the reason.
+type omission struct {
+	item reports.Item
+	gap  reports.Gap
+}
+
+// finding is a problem of a submission.
+type finding struct {
+	rule string
+	// cause distinguishes the findings of a rule in a baseline. It has only ids and paths.
+	cause   string
+	message string
+	// field is the path of the field, as in the cause of a Status. Without it, the message may name
+	// one.
+	field string
+	// shared names a cause that the findings of other objects can have too.
+	shared string
+	// change replaces the advice of the rule.
+	change string
+	// level replaces that of the rule.
+	level reports.Level
+}
+
+func newSubmission(o manifest.Object) *submission {
+	return &submission{Object: o, gap: reports.Gap{Key: "run", Reason: "the run has ended early"}}
+}
+
+// reach records how far the submission has come.
+func (s *submission) reach(next state) { s.state = next }
+
+func (s *submission) setGap(gap reports.Gap) { s.gap = gap }
+
+// setAdmitted records that the API server has the object.
+func (s *submission) setAdmitted(stored *storedObject) { s.state, s.stored = admitted, stored }
+
+func (s *submission) keepDecision(record decision.Record) { s.decisions = append(s.decisions, record) }
+
+func (s *submission) keepJSON(data []byte) { s.json = data }
+
+func (s *submission) keepPod(pod *corev1.Pod) { s.pod = pod }
+
+func (s *submission) omit(kind reports.ItemKind, name, reason, remedy string) {
+	item, gap := reports.Item{Kind: kind, Name: name}, reports.Gap{Reason: reason, Remedy: remedy}
+	s.omissions = append(s.omissions, omission{item, gap})
+}
+
+const callWebhook = "Start the webhook and name its address with --service, or accept the gap in a baseline."
+
+// omitConversion records that the conversion webhook of the kind is not called. old is the object
+// that the manifest replaces, or nil.
+func (s *submission) omitConversion(old *storedObject) {
+	kind := s.GroupVersionKind().GroupKind()
+	s.omit(reports.KindWebhook, kind.String()+" (conversion)", "it is not called", callWebhook)
+	s.isUnconverted = old != nil
+}
+
+// addWebhooks records which webhooks were called for a request, and which would have been.
+func (s *submission) addWebhooks(record decision.Record) {
+	for _, step := range record.Steps {
+		switch {
+		case step.Unreachable:
+			s.omit(reports.KindWebhook, step.Name, "it matches objects, but is not called", callWebhook)
+			if step.Phase == decision.Mutating {
+				s.skippedMutation = cmp.Or(s.skippedMutation, step.Name)
+			}
+		case step.Call != nil:
+			s.calledWebhooks = append(s.calledWebhooks, step.Name)
+		}
+	}
+}
+
+func (s *submission) add(f finding) { s.findings = append(s.findings, f) }
+
+// warn adds a finding of a rule with the level warning.
+func (s *submission) warn(rule, cause, format string, args ...any) {
+	s.add(finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)})
+}
+
+// deny adds a failure. Few mutating webhooks repair an object, so one that was not called is only
+// named.
+func (s *submission) deny(rule, cause, format string, args ...any) {
+	f := finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)}
+	if s.skippedMutation != "" {
+		f.message += " (the mutating webhook " + s.skippedMutation +
+			" was not called: if its changes prevent this denial, accept the finding in a baseline)"
+	}
+	if s.isUnconverted { // the cause may be the old object, which the cluster has in another form
+		f.level = reports.LevelWarning
+		f.message += " (the conversion webhook was not called for the old object, and might change this)"
+	}
+	s.add(f)
+}
+
+// dropWarnings removes the warnings of the API server that begin with a prefix.
+func (s *submission) dropWarnings(prefix string) {
+	s.findings = slices.DeleteFunc(s.findings, func(f finding) bool {
+		return f.rule == ruleWarnings && strings.HasPrefix(f.message, prefix)
+	})
+}
+
+// isDenied reports whether the API server has denied the object or one of its children.
+func (s *submission) isDenied() bool {
+	return slices.ContainsFunc(s.findings, func(f finding) bool { return f.rule == ruleObjects || f.rule == rulePods })
+}
+
+func (s *submission) lastFinding() *finding { return &s.findings[len(s.findings)-1] }
+
+// advise sets the advice of the last finding.
+func (s *submission) advise(change string) { s.lastFinding().change = change }
+
+// setField sets the field of the last finding.
+func (s *submission) setField(path string) { s.lastFinding().field = path }
+
+// shareCause names a cause of the last finding that the findings of other objects can have too.
+func (s *submission) shareCause(name string) { s.lastFinding().shared = name }
+
+// list puts an object, its pods and what could also deny them on a list.
+func (s *submission) list(list *reports.Checklist, object reports.Item) {
+	s.listAnswer(list, object)
+	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
+	if s.state == podsAnswered {
+		list.Check(pods)
+	} else if workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod" {
+		list.Add(pods, reports.Gap{Reason: "its pods were not sent, because it is not admitted"})
+	}
+}
+
+// listAnswer puts the item of the request on a list, with what could also deny it.
+func (s *submission) listAnswer(list *reports.Checklist, item reports.Item) {
+	list.Add(item, s.gap)
+	if s.state >= answered {
+		list.Check(item)
+	}
+	for _, o := range s.omissions {
+		list.Add(o.item, o.gap)
+	}
+	for _, name := range s.calledWebhooks {
+		list.Check(reports.Item{Kind: reports.KindWebhook, Name: name, Requests: 1})
+	}
+}
+
+// explain returns the decisions on the requests for an object.
+func (s *submission) explain() []reports.Evidence {
+	var lines []string
+	for _, record := range s.decisions {
+		record.AuditID = "" // it is different in each run
+		lines = append(lines, decision.Explain(record))
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return []reports.Evidence{{Title: place(s.Object) + ": " + s.ID().String(), Text: strings.Join(lines, "\n")}}
+}
