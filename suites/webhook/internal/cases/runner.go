@@ -247,7 +247,7 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
 	for _, request := range result.Requests {
 		r.counts.AddForCase(request)
 		if result.Outcome == reports.Pass && request.FailedCall() != nil {
-			request.Assessment = check.ExpectedByCase
+			request.Circumstance = check.InPassingCase
 			r.forwarder.Record(request)
 		}
 	}

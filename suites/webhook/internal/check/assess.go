@@ -50,8 +50,29 @@ func (r *Result) MayBeWrong() bool {
 	return r.Broken != nil || r.FailsInConversion() || hasRejectedPatch
 }
 
+// Assessment returns what follows from the circumstance of a request, or else what [Pass.Assess] has
+// found. It is "" if neither is known.
+func (r *Result) Assessment() Assessment {
+	switch r.Circumstance {
+	case FromProgram:
+		return OwnRequest
+	case FromDisturbedProgram:
+		return Disturbed
+	case FromOtherClient:
+		return OutsideSteps
+	case InPassingCase:
+		return ExpectedByCase
+	case BeforeNewIssuer:
+		return NewIssuer
+	}
+	if r.IsDirect && r.Broken != nil { // no API server stores the object
+		return InvalidInput
+	}
+	return r.assessment
+}
+
 // IsExcused reports whether a webhook has failed for a request, but that is no finding.
-func (r *Result) IsExcused() bool { return r.Assessment.excuse() != "" }
+func (r *Result) IsExcused() bool { return r.Assessment().excuse() != "" }
 
 // HasCrashed reports whether a call has no valid answer, and nothing excuses that.
 func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsExcused() }
@@ -61,19 +82,19 @@ func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsExcused() }
 func (r *Result) HasLastingFailure() bool {
 	isOfAddress := func(c *Call) bool { return c.Code == http.StatusNotFound || c.IsUntrusted() }
 	hasCrashed := func(c *Call) bool { return c.Crash != "" || (c.Problem() != "" && !isOfAddress(c)) }
-	isWrong := r.MayBeWrong() && r.Assessment != Correct
+	isWrong := r.MayBeWrong() && r.Assessment() != Correct
 	return slices.ContainsFunc(r.Calls, hasCrashed) || (isWrong && !slices.ContainsFunc(r.Calls, isOfAddress))
 }
 
 // Assess returns the assessment of a result, by the object that was sent. The first call may make
 // control requests.
 func (p *Pass) Assess(r *Result) Assessment {
-	if r.Assessment == "" {
+	if r.Assessment() == "" {
 		own := *p
 		own.Input = p.SentInput(r)
-		r.Assessment = own.assess(r)
+		r.assessment = own.assess(r)
 	}
-	return r.Assessment
+	return r.Assessment()
 }
 
 // SentInput returns the object of a request as a sample with edits. It differs from r.Input if a

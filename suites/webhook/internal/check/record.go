@@ -39,7 +39,7 @@ type failure struct {
 
 func failureOf(r *Result) failure {
 	switch {
-	case r.Assessment == OwnRequest:
+	case r.Assessment() == OwnRequest:
 		return failure{webhook: r.Broken.Webhook, isCrash: true, ownStep: r.ID}
 	case r.Broken != nil:
 		return failure{webhook: r.Broken.Webhook, isCrash: true, defect: r.Defect, code: r.Broken.Code}
@@ -77,14 +77,14 @@ func (a *account) add(r *Result) {
 	switch {
 	case r.IsExcused():
 		i := slices.IndexFunc(a.excused, func(e *excusedCalls) bool {
-			return e.first.Assessment == r.Assessment && failureOf(e.first).webhook == failureOf(r).webhook
+			return e.first.Assessment() == r.Assessment() && failureOf(e.first).webhook == failureOf(r).webhook
 		})
 		if i < 0 {
 			a.excused = append(a.excused, &excusedCalls{first: r, count: 1})
 		} else {
 			a.excused[i].count++
 		}
-	case r.Assessment == Wrong, r.Assessment == OwnRequest:
+	case r.Assessment() == Wrong, r.Assessment() == OwnRequest:
 		differs := func(other *Result) bool { return !other.showsFailureOf(r) }
 		if alike := slices.DeleteFunc(slices.Clone(a.wrong), differs); len(alike) < maxWrong {
 			a.wrong = append(a.wrong, r)
@@ -111,6 +111,7 @@ func (r *run) readLateTraces() {
 	p := r.newPass(nil, Input{}, r.newAttempt())
 	var crashes []*Result
 	for _, late := range r.tested.LateTraces(r.ctx) {
+		late.assessment = "" // it was made without the stack trace
 		if late.Input.Sample == nil {
 			late.Input = p.inputOf(late.Step)
 		}
@@ -155,7 +156,7 @@ func (r *run) closeAccount() Summary {
 	for i := 0; i < len(r.account.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
 		wrong := r.account.wrong[i]
 		confirmed := func(s *Summary) []Finding { return s.Findings }
-		if wrong.Assessment == Wrong && replaysLeft > 0 && !r.hasFinding(wrong, confirmed) {
+		if wrong.Assessment() == Wrong && replaysLeft > 0 && !r.hasFinding(wrong, confirmed) {
 			replaysLeft--
 			r.replay(wrong)
 			r.readRecord()
@@ -171,7 +172,7 @@ func (r *run) closeAccount() Summary {
 	}
 	for _, e := range r.account.excused {
 		message := fmt.Sprintf("%s failed, but %s; the first one: %s",
-			reports.Count(e.count, "call"), e.first.Assessment.excuse(), e.first.Failure())
+			reports.Count(e.count, "call"), e.first.Assessment().excuse(), e.first.Failure())
 		rest.Findings = append(rest.Findings, callFinding(rest.Check, e.first, message))
 	}
 	return rest
@@ -209,7 +210,7 @@ func (r *run) replay(wrong *Result) {
 func callWarning(c *Check, wrong *Result) Finding {
 	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
 	f.Level, f.Change = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
-	if wrong.Assessment == OwnRequest {
+	if wrong.Assessment() == OwnRequest {
 		f.Message, f.Change = "the webhook crashes for a request of its own process: "+wrong.Failure(), ""
 	}
 	return f
@@ -217,7 +218,7 @@ func callWarning(c *Check, wrong *Result) Finding {
 
 func callFinding(c *Check, r *Result, message string) Finding {
 	h := failureOf(r).webhook
-	key := h.String() + " " + string(r.Assessment)
+	key := h.String() + " " + string(r.Assessment())
 	return Finding{
 		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
 		Key: key, Fault: key, Traces: r.failedTraces(),

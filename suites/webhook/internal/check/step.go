@@ -134,9 +134,10 @@ type Result struct {
 	Broken  *Call
 	Problem string
 	Defect  Defect
-	// Assessment is empty until it is known; see [Pass.Assess].
-	Assessment Assessment
+	// Circumstance says how the request differs from an ordinary step.
+	Circumstance Circumstance
 
+	assessment Assessment  // empty until Pass.Assess has set it
 	operations []Operation // nil until they are needed
 	// Output is what the webhook's process wrote during the request.
 	Output string
@@ -150,6 +151,25 @@ type Result struct {
 	// RawMessage is Message with the values of Secrets. Do not show it.
 	RawMessage string
 }
+
+// Circumstance is what the sender of a request knows beyond its calls. [Result.Assessment] says what
+// follows from it.
+type Circumstance int
+
+const (
+	// Ordinary means a step, or a request of a case that has failed.
+	Ordinary Circumstance = iota
+	// FromProgram means that the webhook's process made the request.
+	FromProgram
+	// FromDisturbedProgram means that it did so while a check or a restart disturbed the webhook.
+	FromDisturbedProgram
+	// FromOtherClient means that neither a step nor that process made the request.
+	FromOtherClient
+	// InPassingCase means that the request belongs to a case that has passed.
+	InPassingCase
+	// BeforeNewIssuer means that the same step trusted the certificate after the caBundle was read again.
+	BeforeNewIssuer
+)
 
 // Defect is a special reason for which a call has no valid answer. It is zero for other reasons.
 type Defect int

@@ -10,6 +10,7 @@
 package crash
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -27,7 +28,7 @@ type Functions struct {
 	Pause func() (resume func())
 }
 
-// Detector finds the calls that have crashed.
+// Detector says how the calls of a program have ended. Only InspectCall is safe for concurrent use.
 type Detector struct {
 	// isProcess is false for a Handler and a URL. Gatehouse does not have all of their output.
 	isProcess bool
@@ -45,8 +46,8 @@ func NewDetector(p *project.Project, f Functions) *Detector {
 	}
 }
 
-// InspectStep sets Crash and Traces in the calls of a step. output returns what the program has
-// printed since the step began.
+// InspectStep sets Denial, or Broken and Problem, in the result of a step, and Crash and Traces in
+// its calls. output returns what the program has printed since the step began.
 func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	for _, c := range r.Calls {
 		d.expected.notice(c)
@@ -55,26 +56,32 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 			c.Traces = traces.Find(output())
 		}
 	}
-	if !d.isProcess {
-		return
+	if d.isProcess {
+		d.tracer.findAll(ctx, r, d.expected.needingTraces(r), output, p)
 	}
-	d.tracer.findAll(ctx, r, d.expected.needingTraces(r), output, p)
 	for _, c := range r.Calls {
 		d.expected.setCrash(c)
 	}
+	classify(r)
 }
 
-// InspectOther sets Crash in a call that belongs to no step. It reports whether InspectOwn may find more.
-func (d *Detector) InspectOther(r *check.Result) (needsTrace bool) {
+// InspectCall is like InspectStep for a result with one call that belongs to no step. It looks for a
+// stack trace only if the undisturbed program has made the request, because other failures are only
+// counted. It is safe for concurrent use, also during a step.
+func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	c := r.Calls[0]
 	d.expected.setCrash(c)
-	return d.isProcess && isSuspicious(r, c) && d.expected.needsTrace(c)
-}
-
-// InspectOwn sets Crash and Traces in a call for a request of the program.
-func (d *Detector) InspectOwn(ctx context.Context, c *check.Call, output func() string, p Patience) {
-	c.Traces = d.tracer.attribute(ctx, c, d.tracer.await(ctx, c, output, p), p)
-	d.expected.setCrash(c)
+	if d.isProcess && r.Circumstance == check.FromProgram && isSuspicious(r, c) && d.expected.needsTrace(c) {
+		c.Traces = d.tracer.attribute(ctx, c, d.tracer.await(ctx, c, output, p), p)
+		d.expected.setCrash(c)
+	}
+	r.Problem = cmp.Or(c.Problem(), c.Crash)
+	switch {
+	case r.Problem != "":
+		r.Broken = c
+	case c.Denies():
+		r.Denial = c
+	}
 }
 
 // Watch keeps the calls of an inspected step for FindLate. output is that of InspectStep.
@@ -89,7 +96,9 @@ func (d *Detector) Watch(r *check.Result, output func() string) {
 func (d *Detector) FindLate(ctx context.Context, prepare func(check.Step)) (results []*check.Result) {
 	for _, c := range d.late.find(ctx, prepare) {
 		d.expected.setCrash(c.Call)
-		results = append(results, new(*c.result))
+		r := *c.result
+		classify(&r)
+		results = append(results, &r)
 	}
 	return results
 }

@@ -1,7 +1,6 @@
 package forwarder
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -11,6 +10,7 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/crash"
@@ -25,58 +25,66 @@ type ownRequests struct {
 	detector *crash.Detector
 	waits    project.Waits
 
-	// These count the searches for stack traces, each of which delays a result.
-	searchesBegun, searchesEnded atomic.Int64
 	// disturbances counts the checks and the restarts that disturb the webhook now.
 	disturbances atomic.Int32
 
 	mu sync.Mutex
+	// inspected has the results that the detector is working on. A search for a stack trace takes seconds.
+	inspected sets.Set[*check.Result]
 	// failed has the crashes and the denials for the program's requests, while a check wants them.
 	failed   []*check.Result
 	isWanted bool
 }
 
 func newOwnRequests(username string, detector *crash.Detector, waits project.Waits) *ownRequests {
-	return &ownRequests{username: username, detector: detector, waits: waits}
+	return &ownRequests{username: username, detector: detector, waits: waits, inspected: sets.New[*check.Result]()}
 }
 
-// observe makes a call, and returns its result with an assessment. output returns what the
-// program prints from now on.
+// observe makes a call, and returns its result. output returns what the program prints from now on.
 func (o *ownRequests) observe(ctx context.Context, output func() string, call func() *check.Call) *check.Result {
 	wasDisturbed := o.disturbances.Load() > 0
 	c := call()
-	r := &check.Result{Calls: []*check.Call{c}, Problem: c.Problem(), Assessment: check.OwnRequest}
+	r := &check.Result{Calls: []*check.Call{c}, Circumstance: check.FromProgram}
 	switch {
 	case c.Err != nil && (ctx.Err() != nil || !c.HasConnected()): // the process starts or ends
 		return r
 	case c.Request.UserInfo.Username != o.username:
-		r.Assessment = check.OutsideSteps
+		r.Circumstance = check.FromOtherClient
 	case wasDisturbed || o.disturbances.Load() > 0:
-		r.Assessment = check.Disturbed
+		r.Circumstance = check.FromDisturbedProgram
 	}
-	if o.detector.InspectOther(r) && r.Assessment == check.OwnRequest {
-		o.searchesBegun.Add(1)
-		defer o.searchesEnded.Add(1)
-		p := crash.LearnedPatience
-		if o.isCollecting() {
-			p = crash.FullPatience
-		}
-		o.detector.InspectOwn(ctx, c, output, p)
-	}
-	r.Problem = cmp.Or(r.Problem, c.Crash)
-	switch {
-	case r.Problem != "":
-		r.Broken = c
-	case c.Denies():
-		r.Denial = c
-	default:
-		return r
-	}
-	if r.Assessment == check.OwnRequest {
+	patience := o.beginInspection(r)
+	defer o.endInspection(r)
+	o.detector.InspectCall(ctx, r, output, patience)
+	if r.Circumstance == check.FromProgram && (r.Broken != nil || r.Denied()) {
 		r.Step, r.Output = ownStep(c.Request), traces.Excerpt(output())
 		o.add(r)
 	}
 	return r
+}
+
+// beginInspection lets take wait for a result, and returns the patience for its stack trace.
+func (o *ownRequests) beginInspection(r *check.Result) crash.Patience {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.inspected.Insert(r)
+	if o.isWanted {
+		return crash.FullPatience
+	}
+	return crash.LearnedPatience
+}
+
+func (o *ownRequests) endInspection(r *check.Result) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.inspected.Delete(r)
+}
+
+// inspectedNow returns the results that the detector is working on.
+func (o *ownRequests) inspectedNow() sets.Set[*check.Result] {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.inspected.Clone()
 }
 
 // ownStep describes a request of the program.
@@ -101,16 +109,10 @@ func (o *ownRequests) add(r *check.Result) {
 	}
 }
 
-func (o *ownRequests) isCollecting() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.isWanted
-}
-
-// take waits for the searches that have begun, and removes the failed requests so far.
+// take waits for the inspections that have begun, and removes the failed requests so far.
 func (o *ownRequests) take(ctx context.Context) []*check.Result {
-	begun := o.searchesBegun.Load()
-	o.waits.Until(ctx, o.waits.Answer, func() bool { return o.searchesEnded.Load() >= begun })
+	begun := o.inspectedNow()
+	o.waits.Until(ctx, o.waits.Answer, func() bool { return len(begun.Intersection(o.inspectedNow())) == 0 })
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	failed := o.failed

@@ -223,7 +223,7 @@ func (s *Server) resend(ctx context.Context, first *check.Call) *check.Call {
 	c := s.Post(ctx, first, first.Review)
 	if c.Problem() != "" && first.Problem() == "" && c.HasConnected() && ctx.Err() == nil {
 		s.record.add(&check.Result{
-			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OutsideSteps,
+			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Circumstance: check.FromOtherClient,
 		})
 	}
 	return c

@@ -115,7 +115,7 @@ func TestCrashesOutsideStepsAreRecorded(t *testing.T) {
 	end()
 	var got []check.Assessment
 	for _, r := range f.TakeRecord() {
-		got = append(got, r.Assessment)
+		got = append(got, r.Assessment())
 	}
 	if want := []check.Assessment{check.OwnRequest, check.OutsideSteps, check.Disturbed}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

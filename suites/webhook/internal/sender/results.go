@@ -3,14 +3,11 @@ package sender
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"path"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -52,55 +49,10 @@ func sortValidating(calls []*check.Call) {
 	}
 }
 
-// classify finds the call that ended the request. It lets the API server decide which answers are
-// valid: its error names the webhook.
-func (s *Sender) classify(r *check.Result) {
-	for _, c := range slices.Backward(r.Calls) {
-		if c.Webhook.IsConversion {
-			continue
-		}
-		name := fmt.Sprintf("webhook %q", c.Webhook.Name)
-		problem := c.Problem()
-		switch {
-		case problem != "":
-		case c.Crash != "":
-			problem = c.Crash
-		case strings.Contains(r.RawMessage, name+" denied the request"):
-			if !c.Response.Allowed {
-				r.Denial = c
-			}
-		case strings.Contains(r.RawMessage, name) && !meansNamesake(r, c):
-			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
-			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
-		}
-		if problem != "" {
-			r.Denial, r.Broken, r.Problem = nil, c, problem
-			r.Defect = s.defectOf(c)
-			return
-		}
-	}
-}
-
-// meansNamesake reports whether an error that names the webhook of a call is about another webhook.
-// API servers do not name the configuration.
-func meansNamesake(r *check.Result, c *check.Call) bool {
-	return looksValid(c) && slices.ContainsFunc(r.Calls, func(other *check.Call) bool {
-		return other.Webhook.Name == c.Webhook.Name && !looksValid(other)
-	})
-}
-
-// looksValid reports whether a response has the fields that API servers require.
-func looksValid(c *check.Call) bool {
-	var sent, received metav1.TypeMeta
-	_ = utiljson.Unmarshal(c.Review, &sent)   // the API server has encoded it
-	_ = utiljson.Unmarshal(c.Body, &received) // another body has no kind
-	hasPatch := len(c.Response.Patch) > 0
-	return c.Problem() == "" && sent == received && c.Response.UID == c.Request.UID &&
-		hasPatch == (c.Response.PatchType != nil) && (c.Webhook.Mutating || !hasPatch)
-}
-
+// defectOf returns the special reason for which a call has no valid response. broken may be nil.
 func (s *Sender) defectOf(broken *check.Call) check.Defect {
 	switch {
+	case broken == nil:
 	case broken.IsUntrusted():
 		return check.Untrusted
 	case broken.Code == http.StatusNotFound && !s.counts.HasAnswered(broken.Webhook):
@@ -128,8 +80,7 @@ func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 func (s *Sender) LateTraces(ctx context.Context) []*check.Result {
 	results := s.detector.FindLate(ctx, func(step check.Step) { s.arrangeFor(ctx, step) })
 	for _, r := range results {
-		r.Assessment = ""
-		s.classify(r)
+		r.Defect = s.defectOf(r.Broken)
 		s.forwarder.Record(r)
 	}
 	return results

@@ -92,7 +92,7 @@ func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 	s.api.Fail(s.registration.Connect(ctx))
 	second := s.sendOnce(ctx, r.Step)
 	if !slices.ContainsFunc(second.Calls, (*check.Call).IsUntrusted) && second.HasReached() {
-		r.Assessment = check.NewIssuer
+		r.Circumstance = check.BeforeNewIssuer
 	}
 	return second
 }
@@ -188,7 +188,7 @@ func (s *Sender) roundTrip(ctx context.Context, r *check.Result, request *client
 	sortValidating(r.Calls)
 	s.fill(r, request.Line(), answer)
 	s.detector.InspectStep(ctx, r, output, p)
-	s.classify(r)
+	r.Defect = s.defectOf(r.Broken)
 	s.findDropped(r)
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
@@ -259,7 +259,7 @@ func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 		r.Code = http.StatusOK
 		return r
 	}
-	r.Broken, r.Problem, r.Assessment = c, cmp.Or(c.Problem(), "the conversion fails"), check.InvalidInput
+	r.Broken, r.Problem = c, cmp.Or(c.Problem(), "the conversion fails")
 	if c.Err != nil {
 		r.Problem = cmp.Or(s.registration.Recover(ctx), r.Problem)
 	}

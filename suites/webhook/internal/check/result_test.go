@@ -1,0 +1,38 @@
+package check
+
+import (
+	"crypto/tls"
+	"testing"
+
+	admissionv1 "k8s.io/api/admission/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+)
+
+func TestHasLastingFailure(t *testing.T) {
+	h := &manifests.Webhook{Mutating: true}
+	failed := func(answer deploy.Answer) *Result {
+		c := &Call{Webhook: h, Answer: answer}
+		return &Result{Calls: []*Call{c}, Broken: c}
+	}
+	patched := func(code int, assessment Assessment) *Result {
+		c := &Call{Webhook: h, Response: admissionv1.AdmissionResponse{Patch: []byte("[{}]")}}
+		return &Result{Calls: []*Call{c}, Code: code, assessment: assessment}
+	}
+	for name, test := range map[string]struct {
+		result *Result
+		want   bool
+	}{
+		"a crash":                  {failed(deploy.Answer{Code: 500}), true},
+		"a rejected patch":         {patched(422, Wrong), true},
+		"an invalid object":        {patched(422, Correct), false},
+		"an accepted patch":        {patched(201, ""), false},
+		"a 404":                    {failed(deploy.Answer{Code: 404}), false},
+		"an untrusted certificate": {failed(deploy.Answer{Err: &tls.CertificateVerificationError{}}), false},
+	} {
+		if got := test.result.HasLastingFailure(); got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package crash
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// newDetector returns a detector for a slowLogger that Gatehouse has started as a process.
+func newDetector(p *slowLogger, expected ...string) *Detector {
+	described := project.New()
+	described.Config = &config.File{Run: &config.Run{}}
+	t := p.late.tracer
+	d := NewDetector(described, Functions{Follow: t.follow, Resend: t.resend, Pause: t.pause})
+	d.expected.texts = expected
+	return d
+}
+
+func TestStepsAndOwnRequestsEndAlike(t *testing.T) {
+	for _, test := range []struct {
+		review   string
+		expected []string // by cases
+		want     string
+	}{
+		{review: allowed, want: "allowed"},
+		{review: swallowed, want: "allowed"},
+		{review: deliberate, want: "denied"},
+		{review: crashing, want: "crashed"},
+		{review: crashing, expected: []string{"internal"}, want: "denied"},
+	} {
+		for _, circumstance := range []check.Circumstance{check.Ordinary, check.FromProgram} {
+			synctest.Test(t, func(t *testing.T) {
+				p := newSlowLogger(t, 80*time.Millisecond)
+				d, output := newDetector(p, test.expected...), p.output.Follow()
+				r := &check.Result{Calls: []*check.Call{p.respond(test.review)}, Circumstance: circumstance}
+				if circumstance == check.FromProgram {
+					d.InspectCall(t.Context(), r, output, LearnedPatience)
+				} else {
+					r.RawMessage = messageFor(r.Calls[0])
+					d.InspectStep(t.Context(), r, output, LearnedPatience)
+				}
+				if got := endOf(r); got != test.want {
+					t.Errorf("%+v, circumstance %d: got %s", test, circumstance, got)
+				}
+			})
+		}
+	}
+}
+
+// messageFor returns the error of an API server for a call.
+func messageFor(c *check.Call) string {
+	if c.Response.Allowed {
+		return ""
+	}
+	return `admission webhook "" denied the request: ` + c.Status().Message
+}
+
+func endOf(r *check.Result) string {
+	switch {
+	case r.Broken != nil && !r.Denied():
+		return "crashed"
+	case r.Denied():
+		return "denied"
+	}
+	return "allowed"
+}
+
+func TestTraceOfAControllerIsNoCrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSlowLogger(t, 0)
+		p.startController(time.Millisecond, 50*time.Millisecond)
+		d, output := newDetector(p), p.output.Follow()
+		r := &check.Result{Calls: []*check.Call{p.respond(deliberate)}}
+		r.RawMessage = messageFor(r.Calls[0])
+		d.InspectStep(t.Context(), r, output, LearnedPatience)
+		if !r.Denied() || d.Background().String() != stackTrace("controller") {
+			t.Errorf("the request is %s, and the background is %q", endOf(r), d.Background())
+		}
+	})
+}
