@@ -1,5 +1,7 @@
 package check
 
+import "slices"
+
 // Recurrence says whether a suspected cause, such as a request, leads to something, such as a finding or a trace.
 type Recurrence int
 
@@ -51,4 +53,20 @@ func (seen Repetitions) Repeat(effort Effort, occurs func() bool) Recurrence {
 		}
 	}
 	return seen.Recurrence(effort)
+}
+
+// Confirm repeats a suspected cause some times, and returns those of some effects that it has each
+// time. repeat makes one repetition, and returns what reports whether that had an effect. Confirm
+// ends early if no effect is left.
+func Confirm[E any](effects []E, times int, repeat func() (hasCaused func(E) bool)) []E {
+	if len(effects) == 0 {
+		return nil
+	}
+	left := slices.Clone(effects)
+	Repetitions{}.Repeat(Effort{Never: 1, Always: times}, func() bool {
+		hasCaused := repeat()
+		left = slices.DeleteFunc(left, func(effect E) bool { return !hasCaused(effect) })
+		return len(left) > 0
+	})
+	return left
 }

@@ -1,6 +1,9 @@
 package check
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestRecurrence(t *testing.T) {
 	effort := Effort{Never: 3, Always: 2}
@@ -18,6 +21,28 @@ func TestRecurrence(t *testing.T) {
 	} {
 		if got := seen.Recurrence(effort); got != want {
 			t.Errorf("%+v: got %d, want %d", seen, got, want)
+		}
+	}
+}
+
+func TestConfirm(t *testing.T) {
+	for _, test := range []struct {
+		// effects has the number of the last repetition in which each one occurs.
+		effects, want   []int
+		wantRepetitions int
+	}{
+		{nil, nil, 0},
+		{[]int{0}, nil, 1},
+		{[]int{1, 2}, nil, 3},
+		{[]int{4, 5, 9}, []int{5, 9}, 5},
+	} {
+		repetitions := 0
+		got := Confirm(test.effects, 5, func() func(int) bool {
+			repetitions++
+			return func(last int) bool { return repetitions <= last }
+		})
+		if !slices.Equal(got, test.want) || repetitions != test.wantRepetitions {
+			t.Errorf("%+v: got %v after %d repetitions", test, got, repetitions)
 		}
 	}
 }

@@ -110,28 +110,28 @@ type writeSearch struct {
 // writers has the webhooks for each kind of write.
 type writers map[string]sets.Set[*manifests.Webhook]
 
+// repetitions is how often a write must follow its suspected cause, after it was first seen.
+const repetitions = 5
+
 // confirm reports the writes that a request has caused. Controllers in the same process write too, so a
 // write counts only if it occurs during each of several calls, and never between them. The pauses are longer
 // than the calls, or a controller that retries at short intervals would seem to write only during slow calls.
 func (s writeSearch) confirm(r *check.Result) check.Outcome {
-	const repetitions = 5
 	ctx, program, writes := s.Context(), s.webhook.Program, writesDuring(r)
 	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.isExplained(r, kind) })
 	pause := s.webhook.Waits.Interval
-	for i := 0; i < repetitions && len(writes) > 0; i++ {
+	kinds := check.Confirm(slices.Sorted(maps.Keys(writes)), repetitions, func() func(string) bool {
 		program.Effects().Undo(ctx)
 		program.WaitUntilIdle(ctx)
-		requests := program.Proxy().Follow()
-		s.webhook.Waits.Sleep(ctx, pause)
-		between := writesIn(requests())
+		between := s.writesAfter(func() {}, pause)
 		release := program.Proxy().HoldEvents() // so that controllers do not react to the stored object
+		defer release()
 		start := time.Now()
 		during := writesDuring(s.Repeat(r.Step))
 		pause = max(pause, 2*time.Since(start))
-		release()
-		maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
-	}
-	return check.Join(check.Passed(r), check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
+		return func(kind string) bool { return during[kind] != "" && between[kind] == "" }
+	})
+	return check.Join(check.Passed(r), check.Each(kinds, func(kind string) check.Outcome {
 		message := "the webhook writes to the API server " + s.when + ": " + writes[kind]
 		f, writers := check.Finding{Result: r, Cause: kind, Message: message}, s.writersOf(r, kind, 0)
 		if len(writers) == 0 { // a write after one response can fall into the call of a slower webhook
@@ -175,21 +175,17 @@ func (s writeSearch) afterAnswers(steps []check.Step, requests func() []apiproxy
 // confirmLater reports the writes that follow each repetition of a request, and occur in no pause between them. The
 // pauses differ, or a controller with a fixed period could stay in step.
 func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
-	const repetitions = 4
-	window := s.webhook.Waits.Idle
-	var writes map[string]string
-	for i := 0; i == 0 || (i < repetitions && len(writes) > 0); i++ {
-		after := s.writesAfter(func() { s.Repeat(r.Step) }, window)
-		if i == 0 {
-			writes = after
-		}
-		maps.DeleteFunc(writes, func(kind, _ string) bool { return after[kind] == "" || s.found[kind] != nil })
-		if len(writes) > 0 {
-			between := s.writesAfter(func() {}, window*time.Duration(1+i%2))
-			maps.DeleteFunc(writes, func(kind, _ string) bool { return between[kind] != "" })
-		}
-	}
-	return check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
+	window, pauses := s.webhook.Waits.Idle, 0
+	repeat := func() { s.Repeat(r.Step) }
+	writes := s.writesAfter(repeat, window)
+	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.found[kind] != nil })
+	kinds := check.Confirm(slices.Sorted(maps.Keys(writes)), repetitions, func() func(string) bool {
+		between := s.writesAfter(func() {}, window*time.Duration(1+pauses%2))
+		pauses++
+		after := s.writesAfter(repeat, window)
+		return func(kind string) bool { return after[kind] != "" && between[kind] == "" }
+	})
+	return check.Each(kinds, func(kind string) check.Outcome {
 		return s.blame(s.writersOf(r, kind, window), kind, check.Finding{
 			Result: r, Cause: kind + " later", Level: reports.LevelWarning,
 			Message: "the process writes to the API server shortly after each dry run: " + writes[kind],
@@ -240,11 +236,12 @@ func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration
 // writesAlone reports whether a kind of write follows each time that only the review of a call is sent.
 func (s writeSearch) writesAlone(c *check.Call, kind string, delay time.Duration) bool {
 	defer s.webhook.Forwarder.Pause()() // the request of a controller could reach the writer
-	writes := func() bool {
+	confirmed := check.Confirm([]string{kind}, repetitions, func() func(string) bool {
 		s.webhook.Program.Effects().Undo(s.Context())
-		return s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != ""
-	}
-	return check.Repetitions{}.Repeat(check.Effort{Never: 1, Always: 3}, writes) == check.Always
+		after := s.writesAfter(func() { resend(s.pass, c) }, delay)
+		return func(kind string) bool { return after[kind] != "" }
+	})
+	return len(confirmed) > 0
 }
 
 func hasOneWebhook(r *check.Result) bool {

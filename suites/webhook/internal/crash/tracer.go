@@ -165,32 +165,44 @@ func (t *tracer) printsSoon(ctx context.Context, c *check.Call) bool {
 // confirm sends the review of a call twice, and returns the stack traces that follow both times.
 // recurs is false if the review gets another response.
 func (t *tracer) confirm(ctx context.Context, c *check.Call) (own traces.List, recurs bool) {
-	const repetitions = 2
 	defer t.pause()()
-	var delay time.Duration
-	for i := range repetitions {
-		t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.Trace)) // for the stack traces of earlier reviews
-		output, isSame := t.repeat(ctx, c)
-		if !isSame {
-			return nil, false
-		}
-		start := t.waits.Clock.Now()
-		printed := t.read(ctx, output, t.waits.Trace)
-		took := t.waits.Clock.Since(start)
-		if len(t.known.noticeUnexplained(printed)) > 0 { // that of the review may still come
-			t.waits.Sleep(ctx, t.waits.Trace-took)
-			printed = t.foregroundIn(output())
-		}
-		if i == 0 {
-			own = printed
-		}
-		own, delay = own.Among(printed), max(delay, took)
-		if len(own) == 0 {
-			return nil, true
-		}
+	first := t.observe(ctx, c)
+	last := first
+	own = check.Confirm(first.printed, 1, func() func(traces.Trace) bool {
+		last = t.observe(ctx, c)
+		return last.printed.Has
+	})
+	if len(own) == 0 {
+		return nil, last.isSame
 	}
-	t.known.addDelay(delay)
+	t.known.addDelay(max(first.delay, last.delay))
 	return own, true
+}
+
+// repetition is what has followed a review that was sent again.
+type repetition struct {
+	// isSame means that the response is equal to the first one. Otherwise, printed is empty.
+	isSame  bool
+	printed traces.List
+	// delay is the time between the response and the stack traces.
+	delay time.Duration
+}
+
+// observe sends the review of a call again, and waits fully for its stack traces.
+func (t *tracer) observe(ctx context.Context, c *check.Call) repetition {
+	t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.Trace)) // for the stack traces of earlier reviews
+	output, isSame := t.repeat(ctx, c)
+	if !isSame {
+		return repetition{}
+	}
+	start := t.waits.Clock.Now()
+	printed := t.read(ctx, output, t.waits.Trace)
+	delay := t.waits.Clock.Since(start)
+	if len(t.known.noticeUnexplained(printed)) > 0 { // that of the review may still come
+		t.waits.Sleep(ctx, t.waits.Trace-delay)
+		printed = t.foregroundIn(output())
+	}
+	return repetition{isSame: true, printed: printed, delay: delay}
 }
 
 // usualDelay returns the time within which this program prints its stack traces, or 0 if that is not known yet.
