@@ -67,13 +67,13 @@ type caseLog []*loggedCase
 type loggedCase struct {
 	loaded *format.LoadedCase
 	result Result
-	// webhooks are those that were stored when the case began.
-	webhooks registration.Generation
+	// generation is that of the webhooks when the case began.
+	generation registration.Generation
 }
 
 // outdated returns the cases that began with other webhooks.
 func (l caseLog) outdated(now registration.Generation) caseLog {
-	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.webhooks == now })
+	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.generation == now })
 }
 
 func (l caseLog) writes() (all []expectedWrite) {
@@ -87,8 +87,8 @@ func (l caseLog) writes() (all []expectedWrite) {
 // pass. Check runs it again only if the program has changed its webhooks.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
-		webhooks := r.registration.AwaitLasting(ctx)
-		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCaseOnce(ctx, c), webhooks: webhooks})
+		generation := r.registration.AwaitLasting(ctx)
+		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCaseOnce(ctx, c), generation: generation})
 	}
 	return r.ResultOf(c.ID)
 }
@@ -116,7 +116,7 @@ func (r *Runner) MayWithdraw(ctx context.Context, c Result) bool {
 // RerunOutdated runs the outdated cases again.
 func (r *Runner) RerunOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
-		c.webhooks = r.registration.AwaitLasting(ctx)
+		c.generation = r.registration.AwaitLasting(ctx)
 		c.result = afterRerun(c.result, r.runCaseOnce(ctx, c.loaded))
 	})
 }

@@ -106,9 +106,7 @@ func (m *Manager) Recover(ctx context.Context) (ending string) {
 
 // Stop ends the watches and the idle connections, for which the program would wait.
 func (m *Manager) Stop() error {
-	if m.history != nil {
-		m.history.stop()
-	}
+	m.reader.stop()
 	m.forwarder.Disconnect()
 	return nil
 }

@@ -44,7 +44,7 @@ type Manager struct {
 	api         *apiclient.Client
 	program     *program.Program
 	forwarder   *forwarder.Server
-	history     *history
+	reader      *reader
 	stored      *storedWebhooks
 	objects     *checkObjects
 	conversions *heldConversions
@@ -74,16 +74,21 @@ const (
 func NewManager(p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server) *Manager {
 	objects := &checkObjects{api: api, byPath: map[string]Object{}}
 	conversions := &heldConversions{byCRD: map[string]*heldConversion{}}
+	reader := &reader{api: api, objects: objects, file: p.Config.Path, rules: map[webhookID][]webhookRule{}}
 	return &Manager{
 		project: p, api: api, program: program, forwarder: forwarder, objects: objects, conversions: conversions,
+		reader: reader,
 		stored: &storedWebhooks{
-			project: p, api: api, conversions: conversions, objects: objects, last: map[webhookID]entry{},
+			project: p, api: api, conversions: conversions, reader: reader, last: map[webhookID]entry{},
 		},
 	}
 }
 
 // Install creates the configurations of the manifests, turned off.
 func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
+
+// Watch begins the History.
+func (m *Manager) Watch(ctx context.Context) error { return m.reader.watch(ctx) }
 
 // Unregistered returns why the API server has rejected some webhooks, or nil. A check reports that too.
 func (m *Manager) Unregistered() error { return m.unregistered }

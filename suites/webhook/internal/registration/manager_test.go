@@ -1,6 +1,7 @@
 package registration_test
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -15,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -127,12 +130,17 @@ func TestHistory(t *testing.T) {
 	w.set("test", "rules/0/resources", "[secrets]")
 	w.set("test", "rules/0/resources", "[configmaps]")
 	create("late")
-	history, err := w.Registration.History(t.Context())
-	checktest.NoError(t, err)
+	var history registration.History
 	var missed []string
-	for _, h := range history.Missed {
-		missed = append(missed, h.Configuration)
+	hasAllEvents := func(ctx context.Context) (_ bool, err error) {
+		history, err = w.Registration.History(ctx)
+		missed = nil
+		for _, h := range history.Missed {
+			missed = append(missed, h.Configuration)
+		}
+		return len(missed) >= 2 && len(history.Rules[w.Manifests.Webhooks[0]]) >= 2, err
 	}
+	checktest.NoError(t, wait.PollUntilContextTimeout(t.Context(), time.Millisecond, time.Minute, true, hasAllEvents))
 	if want := []string{"brief", "late"}; !slices.Equal(missed, want) {
 		t.Errorf("got the missed webhooks %v, want %v", missed, want)
 	}

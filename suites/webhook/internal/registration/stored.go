@@ -14,10 +14,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
@@ -33,7 +31,7 @@ type storedWebhooks struct {
 	project     *project.Project
 	api         *apiclient.Client
 	conversions *heldConversions
-	objects     *checkObjects
+	reader      *reader
 
 	// last has each webhook as Gatehouse last wrote or read it.
 	last map[webhookID]entry
@@ -50,9 +48,8 @@ const (
 	rewrite
 )
 
-func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
-
-// Generation is equal for equal sets of webhooks, whatever their caBundles are.
+// Generation identifies a state of the stored webhooks. It is equal for equal sets of webhooks,
+// whatever their caBundles are, so a change that is taken back leaves no new generation.
 type Generation [sha256.Size]byte
 
 func generationOf(set *manifests.Installation) Generation {
@@ -81,17 +78,6 @@ func turnedOn(e entry) entry {
 	return e
 }
 
-// webhooksIn returns the webhooks of a stored configuration. file stands for their position.
-func webhooksIn(configuration Object, file string) ([]*manifests.Webhook, error) {
-	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: configuration}}
-	o.File = file
-	parsed, err := manifests.New([]manifest.Object{o})
-	if err != nil {
-		return nil, err
-	}
-	return parsed.Webhooks, nil
-}
-
 // install creates the configurations of the manifests, turned off.
 func (s *storedWebhooks) install(ctx context.Context) {
 	for _, written := range s.project.Manifests.Configurations {
@@ -116,23 +102,15 @@ func (s *storedWebhooks) install(ctx context.Context) {
 
 // read returns the stored webhooks of the program.
 func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ error) {
-	for _, empty := range []Object{newConfiguration("", true), newConfiguration("", false)} {
-		resource := s.api.ResourceOf(empty)
-		objects, err := s.api.List(ctx, resource.CollectionPath(empty))
-		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
+	configurations, err := s.reader.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range configurations {
+		if err := s.keepTurnedOff(ctx, c.path, c.webhooks); err != nil {
+			return nil, err
 		}
-		for _, object := range objects {
-			object["apiVersion"], object["kind"] = empty["apiVersion"], empty["kind"]
-			if !s.objects.isOfProgram(object) {
-				continue
-			}
-			webhooks, err := webhooksIn(object, s.project.Config.Path)
-			if err := cmp.Or(err, s.keepTurnedOff(ctx, resource.ObjectPath(object), webhooks)); err != nil {
-				return nil, err
-			}
-			all = append(all, webhooks...)
-		}
+		all = append(all, c.webhooks...)
 	}
 	return append(all, s.conversions.written()...), nil
 }

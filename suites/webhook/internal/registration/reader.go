@@ -1,0 +1,167 @@
+package registration
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"sync"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+)
+
+// webhookID identifies a webhook on the API server.
+type webhookID struct {
+	configuration, name string
+	isMutating          bool
+}
+
+func (a webhookID) compare(b webhookID) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) }
+
+func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
+
+// reader reads the program's webhook configurations, and remembers all that it has seen. It is safe
+// for concurrent use.
+//
+// A list is up to date, but lacks a configuration that the program has removed again. A watch has
+// that one, but lags behind. So both feed decode.
+type reader struct {
+	api     *apiclient.Client
+	objects *checkObjects
+	// file stands for the position of a stored webhook.
+	file string
+
+	watchers []watch.Interface
+	watching sync.WaitGroup
+
+	mu sync.Mutex
+	// rules has each webhook rule that a webhook has had.
+	rules map[webhookID][]webhookRule
+}
+
+// configuration is a stored webhook configuration of the program.
+type configuration struct {
+	path     string
+	webhooks []*manifests.Webhook
+}
+
+// configurationKinds returns the kinds of webhook configurations by their resources.
+func configurationKinds() map[string]string {
+	return map[string]string{
+		"mutatingwebhookconfigurations":   "MutatingWebhookConfiguration",
+		"validatingwebhookconfigurations": "ValidatingWebhookConfiguration",
+	}
+}
+
+// list returns the configurations as they are stored now.
+func (r *reader) list(ctx context.Context) (all []configuration, _ error) {
+	version, kinds := admissionregistrationv1.SchemeGroupVersion.String(), configurationKinds()
+	for _, resource := range slices.Sorted(maps.Keys(kinds)) {
+		path := "/apis/" + version + "/" + resource
+		objects, err := r.api.List(ctx, path)
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", resource, err)
+		}
+		for _, object := range objects {
+			object["apiVersion"], object["kind"] = version, kinds[resource]
+			webhooks, err := r.decode(object)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, configuration{path + "/" + url.PathEscape(edit.NameOf(object)), webhooks})
+		}
+	}
+	return all, nil
+}
+
+// watch reads each change of a configuration, until stop is called.
+func (r *reader) watch(ctx context.Context) error {
+	client, err := dynamic.NewForConfig(r.api.RESTConfig())
+	if err != nil {
+		return err
+	}
+	for name := range configurationKinds() {
+		resource := admissionregistrationv1.SchemeGroupVersion.WithResource(name)
+		watcher, err := client.Resource(resource).Watch(ctx, metav1.ListOptions{})
+		if err != nil {
+			return fmt.Errorf("watch %s: %w", name, err)
+		}
+		r.watchers = append(r.watchers, watcher)
+		r.watching.Go(func() {
+			defer utilruntime.HandleCrash()
+			for event := range watcher.ResultChan() {
+				if event.Type != watch.Error {
+					_, _ = r.decode(event.Object.(*unstructured.Unstructured).Object) // list has the same error
+				}
+			}
+		})
+	}
+	return nil
+}
+
+func (r *reader) stop() {
+	for _, watcher := range r.watchers {
+		watcher.Stop()
+	}
+	r.watching.Wait()
+}
+
+// decode returns the webhooks of a stored configuration, and remembers their webhook rules. It
+// returns none unless the configuration belongs to the program.
+func (r *reader) decode(object Object) ([]*manifests.Webhook, error) {
+	if !r.objects.isOfProgram(object) {
+		return nil, nil
+	}
+	webhooks, err := webhooksIn(object, r.file)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, h := range webhooks {
+		known := r.rules[idOf(h)]
+		for _, added := range h.Rules {
+			if !slices.ContainsFunc(known, func(other webhookRule) bool { return reflect.DeepEqual(added, other) }) {
+				known = append(known, added)
+			}
+		}
+		r.rules[idOf(h)] = known
+	}
+	return webhooks, err
+}
+
+// history returns the webhook rules of all webhooks until now. It returns none before watch.
+func (r *reader) history(ctx context.Context) (map[webhookID][]webhookRule, error) {
+	if r.watchers == nil {
+		return nil, nil
+	}
+	_, err := r.list(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	rules := maps.Clone(r.rules)
+	maps.DeleteFunc(rules, func(id webhookID, _ []webhookRule) bool { // an event can come before the response to a case
+		return !r.objects.isOfProgram(newConfiguration(id.configuration, id.isMutating))
+	})
+	return rules, err
+}
+
+// webhooksIn returns the webhooks of a stored configuration. file stands for their position.
+func webhooksIn(configuration Object, file string) ([]*manifests.Webhook, error) {
+	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: configuration}}
+	o.File = file
+	parsed, err := manifests.New([]manifest.Object{o})
+	if err != nil {
+		return nil, err
+	}
+	return parsed.Webhooks, nil
+}
