@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,8 +86,16 @@ func startEtcd(t *testing.T, assets string) *envtest.Etcd {
 
 // startAPIServer starts a server with flags of the form NAME=VALUE, and returns its administrator.
 func startAPIServer(t *testing.T, assets string, etcd *envtest.Etcd, flags string) *envtest.AuthenticatedUser {
+	log, err := os.Create(filepath.Join(t.TempDir(), "kube-apiserver.log"))
+	check(t, err)
+	t.Cleanup(func() {
+		check(t, log.Close())
+		if t.Failed() {
+			t.Logf("kube-apiserver has printed:\n%s", excerptOfLog(t, log.Name()))
+		}
+	})
 	server := &envtest.APIServer{
-		Path: filepath.Join(assets, "kube-apiserver"), EtcdURL: etcd.URL, StartTimeout: time.Minute,
+		Path: filepath.Join(assets, "kube-apiserver"), EtcdURL: etcd.URL, StartTimeout: time.Minute, Out: log, Err: log,
 	}
 	for flag := range strings.FieldsSeq(flags + " advertise-address=127.0.0.1 endpoint-reconciler-type=none") {
 		name, value, _ := strings.Cut(flag, "=")
@@ -97,6 +107,19 @@ func startAPIServer(t *testing.T, assets string, etcd *envtest.Etcd, flags strin
 	user, err := plane.AddUser(envtest.User{Name: "admin", Groups: []string{"system:masters"}}, nil)
 	check(t, err)
 	return user
+}
+
+// excerptOfLog returns the first lines of a crash in a server's log, or else its last lines.
+func excerptOfLog(t *testing.T, path string) string {
+	const maxLines = 12 // CI shows only the end of a failed test
+	text, err := os.ReadFile(path)
+	check(t, err)
+	lines := slices.Collect(strings.Lines(string(text)))
+	start := slices.IndexFunc(lines, regexp.MustCompile(`^(panic: |fatal error: |F\d{4} )`).MatchString)
+	if start < 0 {
+		start = max(len(lines)-maxLines, 0)
+	}
+	return strings.Join(lines[start:min(start+maxLines, len(lines))], "")
 }
 
 // startHardened starts the programs of envtest in a directory with flags, and returns the kubeconfig when the rules
