@@ -124,8 +124,9 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 // Undo leaves the webhooks paused, so that they cannot keep the namespace of the case.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
 	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // it ends with its CRD
+	hasSideEffects := slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects)
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
-		if slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
+		if hasSideEffects { // the webhook may undo them
 			c.runner.sender.DeleteAsUser(ctx, object)
 		}
 		err = errors.Join(err, c.runner.api.Remove(ctx, object))

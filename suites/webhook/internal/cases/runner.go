@@ -84,7 +84,7 @@ func (l caseLog) writes() (all []expectedWrite) {
 }
 
 // Run runs a case, unless it has run: with a second timing, opposite expectations could both
-// pass. Check runs it again only if the program has changed its webhooks.
+// pass. RerunOutdated runs it again only if the program has changed its webhooks.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
 		generation := r.registration.AwaitLasting(ctx)
@@ -107,7 +107,7 @@ func (r *Runner) ResultOf(id string) Result {
 	return c
 }
 
-// MayWithdraw reports whether Check can still withdraw the failure of a case, because the program
+// MayWithdraw reports whether RerunOutdated can still withdraw the failure of a case, because the program
 // has the permission to change its webhooks.
 func (r *Runner) MayWithdraw(ctx context.Context, c Result) bool {
 	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && r.program.MayWriteWebhooks(ctx)

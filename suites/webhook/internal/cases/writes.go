@@ -44,7 +44,8 @@ func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.
 		write.Whole = c.runner.api.Do(ctx, http.MethodGet, request.Object, nil).Fields()
 	}
 	if name, _ := edit.Get(write.Whole, "metadata", "namespace").(string); name != "" {
-		write.namespace, _ = c.runner.api.Read(ctx, edit.NewNamespace(name, nil)) // without it, the case settles nothing
+		// Without its namespace, the case explains no finding.
+		write.namespace, _ = c.runner.api.Read(ctx, edit.NewNamespace(name, nil))
 		write.isInOwnNamespace = strings.Contains(name, request.Case)
 	}
 	c.writes = append(c.writes, write)

@@ -6,7 +6,8 @@
 // again, shrinks its input, and returns a [Summary] for each check.
 //
 // Start reading at Check and Step. The checks themselves are in package properties, and
-// package undertest has the webhook.
+// package undertest has the webhook. Package crash says whether a call has crashed. Only this
+// package decides whether the webhook is at fault for that; see [Pass.Assess].
 package check
 
 import (

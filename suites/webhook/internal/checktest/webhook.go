@@ -158,7 +158,8 @@ func (f Fault) handler(s *Server) http.Handler {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		received["response"] = object{
-			"uid": edit.Get(received, "request", "uid"), "result": object{"status": "Success"}, "convertedObjects": converted,
+			"uid": edit.Get(received, "request", "uid"), "result": object{"status": "Success"},
+			"convertedObjects": converted,
 		}
 		_ = json.NewEncoder(w).Encode(received)
 	})

@@ -13,7 +13,8 @@ import (
 func ownRequestFaults() []Fault {
 	// Only the controller of the project adds this annotation.
 	isReconciling := func(r *Review) bool {
-		return r.Get("metadata", "annotations", "reconciled") != edit.Get(r.Old, "metadata", "annotations", "reconciled") &&
+		reconciled := edit.Path{"metadata", "annotations", "reconciled"}
+		return reconciled.Get(r.Object) != reconciled.Get(r.Old) &&
 			r.Operation == "UPDATE"
 	}
 	return []Fault{

@@ -67,11 +67,11 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 	}
 	for _, w := range p.project.Manifests.Workloads {
 		if w.Object != server.Object {
-			p.info.Container.Omitted = append(p.info.Container.Omitted, fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
+			p.omit(fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
 		}
 	}
 	if !p.info.Images.Engine.LimitsMemory || !p.info.Images.Engine.LimitsProcesses {
-		p.info.Container.Omitted = append(p.info.Container.Omitted, "this engine cannot limit the memory or the processes")
+		p.omit("this engine cannot limit the memory or the processes")
 	}
 	command.Images = p.info.Images
 	endpoint, err := deploy.Start(ctx, command)
@@ -80,6 +80,11 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 		return nil, errors.New(p.explainStart((*deploy.StartError)(failed)).Error())
 	}
 	return endpoint, err
+}
+
+// omit records a way in which the program does not run as in its pod.
+func (p *Program) omit(difference string) {
+	p.info.Container.Omitted = append(p.info.Container.Omitted, difference)
 }
 
 // readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
@@ -115,8 +120,8 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	p.info.Container = *read(ctx, own, container, ports, source)
 	for _, secret := range p.ownSecrets {
 		if !isRequested(secret) {
-			p.info.Container.Omitted = append(p.info.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
-				secret.Name+"; the manifests do not fill it, so in a cluster another program must fill it")
+			p.omit("Gatehouse has put a certificate into the Secret " +
+				secret.Name + "; the manifests do not fill it, so in a cluster another program must fill it")
 		}
 	}
 	return nil

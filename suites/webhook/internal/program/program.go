@@ -122,7 +122,8 @@ func (p *Program) startProxy(ctx context.Context) error {
 	p.api.KeepDefault(p.api.PathOf(object)) // the token would end with the account
 	if len(p.project.Config.Manifests) == 0 {
 		subject := Object{"kind": "ServiceAccount", "name": account.Name, "namespace": account.Namespace}
-		err = errors.Join(err, p.api.Install(ctx, apiclient.NewBinding("cluster-admin", subject)), p.api.WaitUntilInEffect(ctx))
+		binding := apiclient.NewBinding("cluster-admin", subject)
+		err = errors.Join(err, p.api.Install(ctx, binding), p.api.WaitUntilInEffect(ctx))
 	}
 	answer := p.api.Do(ctx, http.MethodPost, p.api.PathOf(object)+"/token",
 		Object{"spec": Object{"expirationSeconds": 24 * 60 * 60}})

@@ -52,7 +52,8 @@ func TestUndoRevertsOnlyWritesDuringReviews(t *testing.T) {
 	secrets := kubernetes.NewForConfigOrDie(p.Proxy().RESTConfig()).CoreV1().Secrets("default")
 	for _, name := range []string{"between", "during"} {
 		isReviewing.Store(name == "during")
-		_, err := secrets.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		_, err := secrets.Create(t.Context(), secret, metav1.CreateOptions{})
 		checktest.NoError(t, err)
 	}
 	exists := func(name string) bool {

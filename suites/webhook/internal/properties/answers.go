@@ -208,7 +208,8 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 		return debugging(old, object{"name": "debugger", "image": "busybox"}), true
 	case "resize":
 		resources, _ := edit.Get(old, "spec", "containers", edit.Index(0), "resources").(object)
-		if edit.Get(resources, "requests", "cpu") != nil && edit.Get(resources, "limits") == nil { // the QoS class must stay
+		if edit.Get(resources, "requests", "cpu") != nil && edit.Get(resources, "limits") == nil {
+			// The QoS class must stay.
 			resources = edit.With(resources, "150m", "requests", "cpu")
 		}
 		return resizing(old, resources), true

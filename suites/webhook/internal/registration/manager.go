@@ -71,7 +71,9 @@ const (
 
 // NewManager returns a manager that has installed nothing yet. Call HoldConversions, Install, Watch
 // and Activate in this order, and Stop in any case.
-func NewManager(p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server) *Manager {
+func NewManager(
+	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
+) *Manager {
 	objects := &checkObjects{api: api, byPath: map[string]Object{}}
 	conversions := &heldConversions{byCRD: map[string]*heldConversion{}}
 	reader := &reader{api: api, objects: objects, file: p.Config.Path, rules: map[webhookID][]webhookRule{}}

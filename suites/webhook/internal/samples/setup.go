@@ -156,7 +156,8 @@ func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup) (seeds []*check.S
 	for _, object := range set.Objects {
 		switch {
 		case s.api.ResourceOf(object) == nil: // the case reports it
-		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(place(object)): // steps would remove it
+		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(place(object)):
+			// Steps would remove it.
 		case object["kind"] == "Namespace":
 			_ = s.api.Install(ctx, object) // the case reports an error
 		default:

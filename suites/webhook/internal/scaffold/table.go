@@ -90,7 +90,7 @@ func (t *Table) header() string {
 // caseOf returns the text of a case.
 func (t *Table) caseOf(r request, expect any) string {
 	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf, Base: r.base}
-	known := sets.New("", check.Namespace)
+	set, known := t.webhook.Samples(), sets.New("", check.Namespace)
 	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
 		if o["kind"] == "Namespace" {
 			known.Insert(format.Object(o).Unstructured().GetName())
@@ -99,7 +99,7 @@ func (t *Table) caseOf(r request, expect any) string {
 	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
 		for _, path := range edit.Leaves(o) { // any field can refer to a namespace
 			name, _ := path.Get(o).(string)
-			namespace := edit.Without(t.webhook.Samples().Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
+			namespace := edit.Without(set.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
 			// Tables add these themselves.
 			isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"])
 			if !known.Has(name) && !isPlain {
@@ -109,7 +109,7 @@ func (t *Table) caseOf(r request, expect any) string {
 		}
 	}
 	for _, o := range r.Setup {
-		c.Setup = append(c.Setup, t.webhook.Samples().AsSample(o))
+		c.Setup = append(c.Setup, set.AsSample(o))
 	}
 	return c.Case(r.name, r.Step, expect)
 }

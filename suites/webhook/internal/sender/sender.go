@@ -60,7 +60,8 @@ type Sender struct {
 
 // New returns a sender that has stored nothing, and makes dry runs by default.
 func New(
-	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server, registration *registration.Manager, counts *reach.Counts,
+	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
+	registration *registration.Manager, counts *reach.Counts,
 ) *Sender {
 	s := &Sender{
 		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
@@ -85,13 +86,14 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 // repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its caBundle.
 func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
 	const maxReconnects = 3
-	if !slices.ContainsFunc(r.Calls, (*check.Call).IsUntrusted) || !s.project.StartsProcess() || s.reconnects == maxReconnects {
+	isUntrusted := (*check.Call).IsUntrusted
+	if !slices.ContainsFunc(r.Calls, isUntrusted) || !s.project.StartsProcess() || s.reconnects == maxReconnects {
 		return r
 	}
 	s.reconnects++
 	s.api.Fail(s.registration.Connect(ctx))
 	second := s.sendOnce(ctx, r.Step)
-	if !slices.ContainsFunc(second.Calls, (*check.Call).IsUntrusted) && second.HasReached() {
+	if !slices.ContainsFunc(second.Calls, isUntrusted) && second.HasReached() {
 		r.Circumstance = check.BeforeNewIssuer
 	}
 	return second
@@ -179,7 +181,9 @@ func (s *Sender) SendForCase(ctx context.Context, r *check.Result, request *clie
 	return s.roundTrip(ctx, r, request, crash.FullPatience)
 }
 
-func (s *Sender) roundTrip(ctx context.Context, r *check.Result, request *client.Request, p crash.Patience) *client.Response {
+func (s *Sender) roundTrip(
+	ctx context.Context, r *check.Result, request *client.Request, p crash.Patience,
+) *client.Response {
 	output, requests := s.program.Follow(), s.program.Proxy().Follow()
 	stop := s.forwarder.Collect(r, *request.User)
 	answer := s.api.Send(ctx, request)
@@ -314,7 +318,8 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 		query.Set("dryRun", metav1.DryRunAll)
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
-	answer := s.exchange(ctx, r, apiclient.NewRequest(*cmp.Or(step.User, s.api.User()), method, path, s.storage.withRealUIDs(body)))
+	user := cmp.Or(step.User, s.api.User())
+	answer := s.exchange(ctx, r, apiclient.NewRequest(*user, method, path, s.storage.withRealUIDs(body)))
 	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
 		*object = s.storage.withWrittenUIDs(*object)
 	}

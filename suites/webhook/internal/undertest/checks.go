@@ -156,7 +156,8 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 		return w.Program.LacksServer()
 	}
 	all := w.Manifests.Webhooks
-	if w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
+	isReached := w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached)
+	if isReached && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
 		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Remedy: check.CorrectFirst}
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {

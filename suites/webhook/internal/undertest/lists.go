@@ -167,7 +167,9 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 // kindResource is the kind of the item for a resource in the rules of a webhook.
 const kindResource reports.ItemKind = "resource"
 
-func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, rules []admissionregistrationv1.RuleWithOperations) (unserved []reports.Item) {
+func (w *Webhook) listResources(
+	list *reports.Checklist, h *manifests.Webhook, rules []admissionregistrationv1.RuleWithOperations,
+) (unserved []reports.Item) {
 	for _, named := range resourcesIn(rules) {
 		item := reports.Item{
 			Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position,

@@ -81,7 +81,10 @@ type Webhook struct {
 
 // NewWebhook returns the webhook of a project, which must be complete before Start.
 func NewWebhook(p *project.Project) *Webhook {
-	return &Webhook{Project: p, Program: &program.Program{}, Cases: &cases.Runner{}, API: &apiclient.Client{}, Counts: reach.NewCounts()}
+	return &Webhook{
+		Project: p, API: &apiclient.Client{}, Program: &program.Program{}, Counts: reach.NewCounts(),
+		Cases: &cases.Runner{},
+	}
 }
 
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process
