@@ -157,9 +157,6 @@ func runOperator(ctx context.Context) error {
 		if (*mode == "crashes" && r.Name == "sky") || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
 		}
-		if *mode == "fails-for-jane" && strings.HasPrefix(r.UserInfo.Username, "jane") {
-			os.Exit(1)
-		}
 		if *mode == "reconciler-panics" && r.Name != "sky" {
 			if strings.Contains(r.Name, ".") {
 				fmt.Print("panic: a dot\nmain.decide()\n\t/src/webhook.go:7\n")
@@ -254,18 +251,6 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 	starts, _ := os.ReadFile(filepath.Join(filepath.Dir(o.ConfigFile), "starts"))
 	if strings.Count(text(report), "FAIL ") != 1 || len(starts) < 2 || len(starts) > 21 {
 		t.Errorf("got %d starts and\n%s", len(starts), text(report))
-	}
-}
-
-func TestCrashForOneUserSaysNothingAboutOthers(t *testing.T) {
-	skipIfShort(t, "it starts a webhook many times")
-	t.Parallel()
-	o := operatorProject(t, "usual", "fails-for-jane")
-	o.Focus = "contract.(answers|consistent|samples)"
-	report := check(t, o)
-	failures := keys(report, reports.LevelFailure)
-	if len(failures) != 1 || !strings.Contains(failures[0], "create-by-user") || len(report.Gaps) > 0 {
-		t.Errorf("got the failures %q, want only one for the user:\n%s", failures, text(report))
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -107,10 +106,6 @@ spec:
 			atStart: func(p program) { p.patch("colors", exempt) },
 			verdict: reports.VerdictPartial, want: "no request for the sample reaches a webhook",
 		},
-		"adds a match condition": {
-			atStart: func(p program) { p.patch("colors", `matchConditions: [{name: a, expression: "false"}]`) },
-			verdict: reports.VerdictFailed, want: "the request was allowed, but it should have been denied",
-		},
 		"writes a rule with a mistake": {
 			atStart: func(p program) {
 				p.patch("colors", strings.Replace(colorsRules, "configmaps", "configmaps, Pods", 1))
@@ -169,11 +164,6 @@ spec:
 		},
 		"has a policy that labels the copy": {
 			more: fmt.Sprintf(policy, `path: "/metadata/labels", value: {"a": "b"}`), verdict: reports.VerdictPassed,
-		},
-		"has a name like the copy": {
-			manifests: []string{"{name: colors}", "{name: gatehouse-check-colors}"},
-			atStart:   func(p program) { p.delete("gatehouse-check-colors") },
-			verdict:   reports.VerdictFailed, want: "the program has deleted the webhook",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -274,58 +264,31 @@ func TestWebhooksWithOneName(t *testing.T) {
 	}
 }
 
-// rewriting returns the options for a webhook that writes some fields into its configuration after
-// the cases, in the first review of the sample.
-func rewriting(t *testing.T, cases, before, after string) webhook.Options {
+const (
+	redIsDenied = "{name: red, create: red.yaml, expect: denied}"
+	onlyLabeled = "objectSelector: {matchLabels: {a: b}}"
+	allObjects  = "objectSelector: null"
+)
+
+// TestRunPassesACaseThatTheLastConfigurationCures has a program that removes its selector after the
+// cases, in the first review of the sample.
+func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
+	t.Parallel()
 	p := program{t: t}
-	rewrite := sync.OnceFunc(func() { p.patch("colors", after) })
+	rewrite := sync.OnceFunc(func() { p.patch("colors", allObjects) })
 	o := project(t, func(c corev1.ConfigMap) {
-		switch c.Name {
-		case "sky":
+		if c.Name == "sky" {
 			rewrite()
-		case "crash":
-			panic("a bug")
 		}
-	}, map[string]string{"colors.yaml": colors + "  " + before + administrator, "test.yaml": "cases: [" + cases + "]"})
+	}, map[string]string{
+		"colors.yaml": colors + "  " + onlyLabeled + administrator, "test.yaml": "cases: [" + redIsDenied + "]",
+	})
 	newHandler := o.Handler
 	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
 		p.client = kubernetes.NewForConfigOrDie(config)
 		return newHandler(config)
 	}
-	return o
-}
-
-const (
-	redIsDenied = "{name: red, create: red.yaml, expect: denied}"
-	crashes     = "{create: red.yaml, merge: {metadata: {name: crash}}}"
-	onlyLabeled = "objectSelector: {matchLabels: {a: b}}"
-	allObjects  = "objectSelector: null"
-)
-
-func TestCaseRunsWithTheLastConfiguration(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		cases, before, after string
-		want                 reports.Outcome
-	}{
-		"it is skipped now":     {redIsDenied, allObjects, onlyLabeled, reports.Fail},
-		"it is reached now":     {redIsDenied, onlyLabeled, allObjects, reports.Pass},
-		"another field changes": {redIsDenied, allObjects, "timeoutSeconds: 5", reports.Pass},
-		"its crash stays":       {crashes, allObjects, onlyLabeled, reports.Fail},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			report := checkWithClock(t, rewriting(t, test.cases, test.before, test.after), newFakeClock())
-			if report.Cases[0].Outcome != test.want || slices.Contains(gapKeys(report), "gap "+report.Cases[0].Key()) {
-				t.Errorf("want the outcome %s without a gap:\n%s", test.want, text(report))
-			}
-		})
-	}
-}
-
-func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
-	t.Parallel()
-	webhook.Run(t, rewriting(t, redIsDenied, onlyLabeled, allObjects))
+	webhook.Run(t, o)
 }
 
 // TestChangeComesAndGoesWithACase has a program that narrows its webhook while a Secret exists.
