@@ -2,8 +2,8 @@
 // served resources, the default objects of namespaces, the times of Gatehouse's writes, and the first
 // error of the environment.
 //
-// [Client.Send] sends the request of a user. All other requests are those of [SetupUser], which no
-// webhook sees, unless their comments name another user.
+// [Client.Send] and [Client.CreateAsUser] send requests that webhooks get. All other methods send
+// theirs as [SetupUser], for which no webhook is called.
 package apiclient
 
 import (

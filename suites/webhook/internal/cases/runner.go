@@ -1,9 +1,9 @@
 // Package cases runs the author's cases against the webhook. A [Runner] owns their results, and the
 // list of the objects that they have created. It runs a case again if the program has changed its
-// webhooks since.
+// webhooks since the case ran.
 //
-// Start reading at [Runner.Run]. Package runner interprets the tables, and package sender sends the
-// requests.
+// Start reading at [Runner.Run]. Package suites/internal/cases/runner interprets the tables, and
+// package sender sends the requests.
 package cases
 
 import (

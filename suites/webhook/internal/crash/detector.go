@@ -1,10 +1,11 @@
 // Package crash decides whether a call of a webhook was allowed, was denied on purpose, or crashed.
 // It owns what a run has learned about the program's stack traces.
 //
-// A response with the HTTP status 500, or no response, is always a crash. A denial with the code 500
-// is one if it has controller-runtime's prefix for a panic, or if the program prints a stack trace for
-// it, unless a case asks for its text. Whether a crash is a bug of the webhook is decided later, by
-// package check.
+// A call without a response, or with an HTTP status such as 500, is always a crash. The process may
+// still run. A denial (HTTP status 200) with a code of 500 or more is a crash if its message has
+// controller-runtime's prefix for a panic, or if the program prints a stack trace for it. But a denial
+// is never a crash if a case expects its message. Package check decides later whether the webhook is
+// at fault for a crash.
 //
 // Start reading at [Detector.InspectStep], and then denial.crash.
 package crash

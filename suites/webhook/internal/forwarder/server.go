@@ -1,9 +1,9 @@
 // Package forwarder is the webhook server that the API server calls in place of the program. A
 // [Server] passes each review on. It owns the connections to the program, the calls of the current
-// step, and the record of the requests that may have a wrong response.
+// step, and the record of the requests that a webhook may have caused to fail.
 //
 // Start reading at [Server.Forward] and [Server.Collect]. Package registration says which webhooks
-// there are, and package crash what their responses mean.
+// there are. Package crash decides what their responses mean.
 package forwarder
 
 import (

@@ -1,9 +1,9 @@
 // Package program runs the webhook's server: a process, a container, a Handler, or one at a URL. A
 // [Program] owns that server, the proxy through which it reaches the API server, and the number of
-// its restarts. [Effects] knows what it has written.
+// its restarts. [Effects] records its writes to the API server.
 //
-// Start reading at [Program.Start]. Package deploy starts the process itself. Package registration
-// decides when it is started again, because the forwarder must then get new connections.
+// Start reading at [Program.Start]. Package deploy starts the process itself. Only package
+// registration restarts it, with [Program.Restart].
 package program
 
 import (

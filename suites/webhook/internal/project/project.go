@@ -1,9 +1,9 @@
-// Package project has what the user gave: the configuration, the manifests, the samples, the tables
-// and the waits. It sends no request.
+// Package project has what the author gave: the configuration, the manifests, the samples and the
+// tables. It also has the times for which a run waits. It sends no request.
 //
-// Call [New], set Config, and call [Project.Load]. After that, a [Project] does not change, with one
-// exception: the manifests only give the first state of the webhooks. Package registration owns
-// the webhooks and the Services in Manifests, and keeps them as they are stored.
+// Call [New], set Config, and call [Project.Load]. After that, only package registration changes a
+// [Project]: it owns the webhooks and the Services in Manifests, and updates them to match the API
+// server. The manifests only give their first state.
 package project
 
 import (

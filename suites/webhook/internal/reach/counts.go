@@ -1,6 +1,6 @@
 // Package reach counts which webhooks, resources and samples the requests of a run have reached, and
-// what the webhooks have decided. [Counts] owns these numbers. Package undertest turns each zero into
-// a gap.
+// what the webhooks have decided. [Counts] owns these numbers. Package undertest reports what no request
+// has reached as a gap.
 package reach
 
 import (

@@ -1,11 +1,11 @@
 // Package registration knows the webhooks as the API server stores them, with their webhook rules,
 // and lets the API server call them through the forwarder. A [Manager] owns the webhooks in the
-// project's manifests, their history, and the check's copies of them. No other package reads or
-// writes the program's webhook configurations.
+// project's manifests, their history, and the copies of them that lead to the forwarder. No other
+// package reads or updates the program's webhook configurations on the API server.
 //
-// The Manager also restarts the process, because the forwarder must then get new connections.
-// Package sender calls [Manager.Recover] after a call without a response, and so do the checks that
-// can end the process.
+// Only the Manager restarts the process: it calls package program, and then connects the forwarder
+// again. Package sender asks for that with [Manager.Recover] after a call without a response. The
+// checks in package contract ask for it too.
 //
 // Start reading at [Manager.Activate].
 package registration

@@ -1,5 +1,5 @@
-// Package sender makes the steps of the checks. A [Sender] owns the objects that exist on the API
-// server for the current step, and the list of the steps that end the process.
+// Package sender sends the steps of the checks. A [Sender] owns the objects that exist on the API
+// server for the current step, and the list of the steps that have made the process exit.
 //
 // Start reading at [Sender.Send]. It stores the objects of the step, and sends the request while the
 // forwarder collects the calls. Package crash then says how each call has ended. If the process has

@@ -1,9 +1,9 @@
 // Package undertest puts the parts of the webhook check together. A [Webhook] starts and stops them,
 // is the [check.UnderTest] of the engine, and lists what no request has reached.
 //
-// Each part is a package that owns its state, and imports only those above it:
+// Each part is a package that owns its state, and imports only the parts listed before it:
 //
-//	project       what the user gave
+//	project       what the author gave
 //	crash         whether a call has crashed
 //	apiclient     the connection to the API server
 //	program       the webhook's server and its writes
@@ -14,8 +14,11 @@
 //	samples       the objects from which inputs are made
 //	cases         the results of the author's cases
 //
-// A request of a check goes from sender through the API server and the forwarder to the program.
-// Package crash says how each call has ended, and package check whether the webhook is at fault.
+// The program is the server of the webhooks. A step is a request of a check, with the objects that
+// must exist for it (its setup). A case is a test in one of the author's tables.
+//
+// A step goes from sender through the API server and the forwarder to the program. Package crash
+// decides how each call has ended. Package check decides whether the webhook is at fault.
 //
 // Start reading at [Webhook.Start] and [Webhook.Check].
 package undertest
