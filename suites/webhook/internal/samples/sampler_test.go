@@ -32,9 +32,15 @@ func TestRoles(t *testing.T) {
 		"{apiVersion: example.com/v1, kind: Unknown, metadata: {name: unknown-kind}}",
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: unknown-field}, spec: {}}",
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: INVALID}}",
+		"{apiVersion: v1, kind: Pod, metadata: {name: early}, spec: {priorityClassName: late, " +
+			"containers: [{name: a, image: a}]}}",
+		"{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: late}, value: 1}",
 	}
 	p, set := prepare(t, checktest.ConfigMaps, written...)
-	roles := []samples.Role{samples.Usable, samples.OnlySetup, samples.Rejected, samples.Rejected, samples.Usable}
+	roles := []samples.Role{
+		samples.Usable, samples.OnlySetup, samples.Rejected, samples.Rejected, samples.Usable,
+		samples.OnlySetup, samples.OnlySetup,
+	}
 	for i, want := range roles {
 		got := set.Written[i]
 		if got.Role != want || (got.Rejection != nil) != (want == samples.Rejected) {
@@ -46,13 +52,16 @@ func TestRoles(t *testing.T) {
 		if got.IsInvalid != (edit.NameOf(got.Object) == "INVALID") {
 			t.Errorf("%s is invalid: %t", got, got.IsInvalid)
 		}
+		if (got.EarlyRejection != "") != (edit.NameOf(got.Object) == "early") {
+			t.Errorf("%s: got the early rejection %q", got, got.EarlyRejection)
+		}
 		original := check.Sample{Object: checktest.Object(t, written[i]), Source: check.Admitted}
 		if !reflect.DeepEqual(*p.Written[i], original) {
 			t.Errorf("the project's sample has changed to %+v", *p.Written[i])
 		}
 	}
-	if setup := set.Usable[0].Setup; len(setup) != 1 || edit.NameOf(setup[0]) != "setup" {
-		t.Errorf("got the setup %v, want the Secret", setup)
+	if setup := set.Usable[0].Setup; len(setup) != 3 || edit.NameOf(setup[0]) != "setup" {
+		t.Errorf("got the setup %v, want the Secret, the PriorityClass and the Pod", setup)
 	}
 }
 

@@ -67,7 +67,8 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 			return false
 		}
 		if sample.Rejection != nil {
-			sample.EarlyRejection, sample.Rejection = sample.Rejection.Error(), nil
+			sample.EarlyRejection = sample.Rejection.Error()
+			sample.Role, sample.Rejection = OnlySetup, nil
 		}
 		shared = extended
 		return true
