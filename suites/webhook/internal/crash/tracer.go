@@ -129,9 +129,21 @@ func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
 	t.listening.Lock()
 	defer t.listening.Unlock()
 	t.waits.Sleep(ctx, t.waits.Trace) // for the stack traces of earlier reviews
+	unprompted := t.awaitUnprompted(ctx)
+	if len(unprompted) > 0 && len(seen.Among(unprompted)) == 0 { // they may be very late ones of a review
+		seen, unprompted = unprompted, t.awaitUnprompted(ctx)
+	}
+	if len(seen.Among(unprompted)) > 0 {
+		t.known.addBackground(unprompted)
+	}
+}
+
+// awaitUnprompted returns the new stack traces that the program prints in some time. If one has a
+// longer period, it cannot fall into both repetitions of confirm.
+func (t *tracer) awaitUnprompted(ctx context.Context) traces.List {
 	output := t.follow()
-	t.waits.Sleep(ctx, 3*t.waits.Trace) // with a longer period, a stack trace cannot fall into two repetitions
-	t.known.addBackground(traces.Find(output()))
+	t.waits.Sleep(ctx, 3*t.waits.Trace)
+	return t.foregroundIn(output())
 }
 
 // attribute returns the stack traces of a call, if await has seen any.

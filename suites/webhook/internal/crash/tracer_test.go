@@ -112,7 +112,8 @@ func TestWaitForATrace(t *testing.T) {
 			_, took := p.send(review, wait)
 			return took >= project.DefaultWaits().Trace
 		}
-		if isLong(allowed, FullPatience) || !isLong(deliberate, LearnedPatience) || isLong(deliberate, LearnedPatience) {
+		if isLong(allowed, FullPatience) || !isLong(deliberate, LearnedPatience) ||
+			isLong(deliberate, LearnedPatience) {
 			t.Error("want a long wait only for the first denial")
 		}
 		if !isLong(deliberate, FullPatience) {
@@ -146,6 +147,17 @@ func TestTraceIsPrintedLineByLine(t *testing.T) {
 		}
 		if got := p.late.tracer.read(t.Context(), p.output.Follow(), time.Second); got.String() != trace {
 			t.Errorf("got %q", got)
+		}
+	})
+}
+
+func TestOneVeryLateTraceIsNoBackground(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSlowLogger(t, time.Millisecond)
+		time.AfterFunc(time.Second, func() { fmt.Fprintln(&p.output, stackTrace("earlier")) })
+		p.send(crashing, LearnedPatience)
+		if got := p.late.tracer.known.background(); len(got) > 0 {
+			t.Errorf("got the background %q", got)
 		}
 	})
 }
