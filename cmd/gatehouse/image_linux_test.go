@@ -53,7 +53,8 @@ func (i testImage) containers(t *testing.T, flags ...string) string {
 func (i testImage) waitForReview(t *testing.T) {
 	t.Helper()
 	readMarker := func() error {
-		return exec.Command(i.engine, "exec", i.containers(t), "/app/webhook", "copy", "/certs/review", "/dev/null").Run()
+		container := i.containers(t)
+		return exec.Command(i.engine, "exec", container, "/app/webhook", "copy", "/certs/review", "/dev/null").Run()
 	}
 	gomega.NewWithT(t).Eventually(readMarker, time.Minute).Should(gomega.Succeed())
 }

@@ -261,7 +261,8 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 		j.webhook.Cases.Run(ctx, c)
 	}
 	summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
-	if failed := j.webhook.Program.Info().StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
+	failed := j.webhook.Program.Info().StartError
+	if err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
 		err = failed
 	}
 	return summaries, err

@@ -121,7 +121,8 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
-	if server := j.webhook.Program.Endpoint(); server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
+	server := j.webhook.Program.Endpoint()
+	if server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
 		finding.Change = f.Check.Change + " " + f.Check.InGo
 	}
 	return finding

@@ -1,6 +1,6 @@
-// Package apiclient is the webhook check's connection to its API server. A [Client] owns the list of
-// served resources, the default objects of namespaces, the times of Gatehouse's writes, and the first
-// error of the environment.
+// Package apiclient is the webhook check's connection to its API server. A [Client] owns the list
+// of served resources, the default objects of namespaces, the times of Gatehouse's writes, and the
+// first error of the environment.
 //
 // [Client.Send] and [Client.CreateAsUser] send requests that webhooks get. All other methods send
 // theirs as [SetupUser], for which no webhook is called.
@@ -40,7 +40,8 @@ type Client struct {
 	writes    *writeTimes
 	// user makes the requests that name none.
 	user *check.User
-	// defaults has the default objects of namespaces by their paths, and replaced those that a user's object replaces.
+	// defaults has the default objects of namespaces by their paths, and replaced those that a
+	// user's object replaces.
 	defaults, replaced map[string]Object
 	// unconverted are the names of the CRDs whose conversion webhooks are not under test.
 	unconverted []string
@@ -85,8 +86,8 @@ func (c *Client) Send(ctx context.Context, request *client.Request) *client.Resp
 	return c.client.Send(ctx, request)
 }
 
-// NewRequest returns a request of a user. The body of a PATCH request is a merge patch, unless the URL has a
-// field manager.
+// NewRequest returns a request of a user. The body of a PATCH request is a merge patch, unless the
+// URL has a field manager.
 func NewRequest(user check.User, method, path string, body any) *client.Request {
 	var data []byte
 	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
@@ -120,5 +121,6 @@ func (c *Client) WaitUntilInEffect(ctx context.Context) error {
 	return c.target.WaitUntilEffective(ctx, resources...)
 }
 
-// IsIsolated reports whether the API server skips all webhooks but those at the forwarder's address.
+// IsIsolated reports whether the API server skips all webhooks but those at the forwarder's
+// address.
 func (c *Client) IsIsolated() bool { return c.target.Info().Name == target.FakeAPI }

@@ -29,14 +29,15 @@ func (c *Client) IsDefault(path string) bool { return c.defaults[path] != nil }
 // KeepDefault prevents that another object replaces the default object at a path.
 func (c *Client) KeepDefault(path string) { delete(c.defaults, path) }
 
-// RemoveDefault deletes the object at a path if it is a default object, so that a request can create
-// another one. If that has not happened, restore brings the default object back.
+// RemoveDefault deletes the object at a path if it is a default object, so that a request can
+// create another one. If that has not happened, restore brings the default object back.
 func (c *Client) RemoveDefault(ctx context.Context, path string) (restore func()) {
 	c.removeDefault(ctx, path)
 	return func() { c.restoreDefault(ctx, path) }
 }
 
-// removeDefault deletes the object at a path if it is a default object, so that a user's object can replace it.
+// removeDefault deletes the object at a path if it is a default object, so that a user's object can
+// replace it.
 func (c *Client) removeDefault(ctx context.Context, path string) {
 	if object := c.defaults[path]; object != nil {
 		c.Do(ctx, http.MethodDelete, path, nil)

@@ -91,7 +91,8 @@ func (c *Client) Install(ctx context.Context, object Object) error {
 	return c.AddDefaults(ctx, created.Field("metadata", "name"))
 }
 
-// CreateAsUser creates an object with the mutations and the validations of the webhook, as its installer would.
+// CreateAsUser creates an object with the mutations and the validations of the webhook, as its
+// installer would.
 func (c *Client) CreateAsUser(ctx context.Context, object Object) error {
 	path := c.ResourceOf(object).CollectionPath(object)
 	answer := c.Send(ctx, NewRequest(*check.Administrator(), http.MethodPost, path, object))
@@ -170,7 +171,8 @@ func (c *Client) Validate(ctx context.Context, object Object) error {
 	return nil
 }
 
-// Decode returns the error of the API server for an object with unknown fields or wrong types, or nil.
+// Decode returns the error of the API server for an object with unknown fields or wrong types, or
+// nil.
 func (c *Client) Decode(ctx context.Context, object Object) error {
 	if answer := c.tryCreate(ctx, object); answer.Code == http.StatusBadRequest {
 		return answer.Err()
@@ -183,8 +185,8 @@ func (c *Client) tryCreate(ctx context.Context, object Object) *client.Response 
 		edit.Without(object, "metadata", "resourceVersion"))
 }
 
-// Rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError, unless
-// the API server has not answered.
+// Rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError,
+// unless the API server has not answered.
 func (c *Client) Rejection(redactor secrets.Redactor, object Object, at manifest.Position, err error) error {
 	failure, hasAnswered := errors.AsType[*apierrors.StatusError](err)
 	if hasAnswered {

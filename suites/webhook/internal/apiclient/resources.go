@@ -82,8 +82,8 @@ func (c *Client) Serves(named schema.GroupResource) bool {
 	})
 }
 
-// IsInstallable reports whether the API server serves the kind of an object, and can work with it. It could not
-// reach the server of an APIService, without which namespaces are never deleted.
+// IsInstallable reports whether the API server serves the kind of an object, and can work with it.
+// It could not reach the server of an APIService, without which namespaces are never deleted.
 func (c *Client) IsInstallable(object Object) bool {
 	return c.ResourceOf(object) != nil && object["kind"] != "APIService"
 }
@@ -100,6 +100,6 @@ func (c *Client) InNamespace(object Object, fallback string) Object {
 // PathOf returns the URL path of an object whose kind the API server serves.
 func (c *Client) PathOf(object Object) string { return c.ResourceOf(object).ObjectPath(object) }
 
-// IgnoreConversions lets the resources of a CRD seem to have no other versions, from the next Discover
-// on. It is for a conversion webhook that is not under test.
+// IgnoreConversions lets the resources of a CRD seem to have no other versions, from the next
+// Discover on. It is for a conversion webhook that is not under test.
 func (c *Client) IgnoreConversions(crd string) { c.unconverted = append(c.unconverted, crd) }

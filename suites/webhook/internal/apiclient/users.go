@@ -19,7 +19,8 @@ func SetupUser() check.User {
 	return check.User{Username: "gatehouse-setup", Groups: []string{"system:masters"}}
 }
 
-// Unobserved returns the API server with SetupUser as its administrator. LastWrite counts its writes.
+// Unobserved returns the API server with SetupUser as its administrator. LastWrite counts its
+// writes.
 func (c *Client) Unobserved() target.Target { return unobserved{c.target, c.writes} }
 
 type unobserved struct {

@@ -25,7 +25,8 @@ import (
 type caseRun struct {
 	runner *Runner
 	result Result
-	// created are the objects of the case, and originals are other objects before the case has written them.
+	// created are the objects of the case, and originals are other objects before the case has
+	// written them.
 	created, originals []Object
 	writes             []expectedWrite
 	// otherWebhook names the resource of the last step, but is not under test. It may be nil.

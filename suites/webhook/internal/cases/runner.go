@@ -50,7 +50,8 @@ type Runner struct {
 	cleanedUp []string
 }
 
-// NewRunner returns a runner for the cases of a project. tables runs a case on the API server of api.
+// NewRunner returns a runner for the cases of a project. tables runs a case on the API server of
+// api.
 func NewRunner(
 	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
 	registration *registration.Manager, sender *sender.Sender, counts *reach.Counts, tables *runner.UserTables,
@@ -107,8 +108,8 @@ func (r *Runner) ResultOf(id string) Result {
 	return c
 }
 
-// MayWithdraw reports whether RerunOutdated can still withdraw the failure of a case, because the program
-// has the permission to change its webhooks.
+// MayWithdraw reports whether RerunOutdated can still withdraw the failure of a case, because the
+// program has the permission to change its webhooks.
 func (r *Runner) MayWithdraw(ctx context.Context, c Result) bool {
 	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && r.program.MayWriteWebhooks(ctx)
 }

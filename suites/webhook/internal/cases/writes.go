@@ -23,12 +23,14 @@ import (
 type expectedWrite struct {
 	resource schema.GroupVersionResource
 	check.CaseWrite
-	// namespace is that of the object at that time. isInOwnNamespace means that its name was made for the case.
+	// namespace is that of the object at that time. isInOwnNamespace means that its name was made
+	// for the case.
 	namespace        Object
 	isInOwnNamespace bool
 }
 
-// addWrite keeps the result of a step if it is an allowed creation, or an allowed update of an old object.
+// addWrite keeps the result of a step if it is an allowed creation, or an allowed update of an old
+// object.
 func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.Result, old Object) {
 	if !r.Allowed() || request.Method == http.MethodGet || request.Method == http.MethodDelete {
 		return
@@ -67,8 +69,8 @@ func (r *Runner) ExpectedLike(ctx context.Context, step check.Step) (writes []ch
 	return writes
 }
 
-// placesFor returns the namespaces that stand for that of a write. If its name has other labels by now, there is one
-// with the name and one with the labels.
+// placesFor returns the namespaces that stand for that of a write. If its name has other labels by
+// now, there is one with the name and one with the labels.
 func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Place {
 	if write.namespace == nil {
 		return []check.Place{{}}

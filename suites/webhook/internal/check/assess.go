@@ -50,8 +50,8 @@ func (r *Result) MayBeWrong() bool {
 	return r.Broken != nil || r.FailsInConversion() || hasRejectedPatch
 }
 
-// Assessment returns what follows from the circumstance of a request, or else what [Pass.Assess] has
-// found. It is "" if neither is known.
+// Assessment returns what follows from the circumstance of a request, or else what [Pass.Assess]
+// has found. It is "" if neither is known.
 func (r *Result) Assessment() Assessment {
 	switch r.Circumstance {
 	case FromProgram:

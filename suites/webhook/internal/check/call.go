@@ -53,8 +53,8 @@ type Call struct {
 // ErrNotReady means that a call was not made, because the program had not started yet.
 var ErrNotReady = errors.New("the webhook is not ready yet")
 
-// ResponseLimit returns the time after which a call counts as a hang. It is longer than the webhook's
-// timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
+// ResponseLimit returns the time after which a call counts as a hang. It is longer than the
+// webhook's timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
 func ResponseLimit(h *manifests.Webhook) time.Duration {
 	return min(h.Timeout()+5*time.Second, 25*time.Second)
 }

@@ -152,12 +152,12 @@ type Result struct {
 	RawMessage string
 }
 
-// Circumstance is what the sender of a request knows beyond its calls. [Result.Assessment] says what
-// follows from it.
+// Circumstance is what the sender of a request knows beyond its calls. [Result.Assessment] says
+// what follows from it.
 type Circumstance int
 
 const (
-	// Ordinary means a step, or a request of a case that has failed.
+	// Ordinary means a step or a request of a case to which no other circumstance applies.
 	Ordinary Circumstance = iota
 	// FromProgram means that the webhook's process made the request.
 	FromProgram
@@ -165,9 +165,10 @@ const (
 	FromDisturbedProgram
 	// FromOtherClient means that neither a step nor that process made the request.
 	FromOtherClient
-	// InPassingCase means that the request belongs to a case that has passed.
+	// InPassingCase means that a call has failed for a request of a case that has passed.
 	InPassingCase
-	// BeforeNewIssuer means that the same step trusted the certificate after the caBundle was read again.
+	// BeforeNewIssuer means that the same step trusted the certificate after the caBundle was read
+	// again.
 	BeforeNewIssuer
 )
 

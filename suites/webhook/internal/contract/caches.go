@@ -47,7 +47,8 @@ func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
 		original = own
 		step := s.Creation()
 		step.Body = edit.With(s.Object, name, "metadata", "namespace")
-		step.Setup = append(slices.Clone(s.Setup), edit.With(p.webhook.Samples().Namespace(own), name, "metadata", "name"))
+		namespace := edit.With(p.webhook.Samples().Namespace(own), name, "metadata", "name")
+		step.Setup = append(slices.Clone(s.Setup), namespace)
 		steps = append(steps, step)
 	}
 	return beforeEvents(p, "namespace", "its namespace", steps)

@@ -25,8 +25,8 @@ type denial struct {
 	hasTrace bool
 }
 
-// crash describes the panic or the exception that a framework has turned into a denial. It returns "" for a deliberate
-// one.
+// crash describes the panic or the exception that a framework has turned into a denial. It returns
+// "" for a deliberate one.
 func (d denial) crash() string {
 	text, isPanic := strings.CutPrefix(d.Message, panicPrefix)
 	switch {
@@ -59,7 +59,8 @@ func newExpectedDenials(cases []*format.LoadedCase) *expectedDenials {
 	return e
 }
 
-// notice forgets the texts of a denial that is no server error. A word such as "size" also occurs in exceptions.
+// notice forgets the texts of a denial that is no server error. A word such as "size" also occurs
+// in exceptions.
 func (e *expectedDenials) notice(c *check.Call) {
 	if c.Denies() && !c.HasServerError() {
 		e.mu.Lock()
@@ -79,7 +80,8 @@ func (e *expectedDenials) asksFor(c *check.Call) bool {
 	})
 }
 
-// setCrash sets Crash in a call whose denial is not deliberate, by the stack traces that it has so far.
+// setCrash sets Crash in a call whose denial is not deliberate, by the stack traces that it has so
+// far.
 func (e *expectedDenials) setCrash(c *check.Call) {
 	if c.Denies() {
 		c.Crash = denial{Status: c.Status(), isExpected: e.asksFor(c), hasTrace: len(c.Traces) > 0}.crash()

@@ -3,9 +3,9 @@
 //
 // A call without a response, or with an HTTP status such as 500, is always a crash. The process may
 // still run. A denial (HTTP status 200) with a code of 500 or more is a crash if its message has
-// controller-runtime's prefix for a panic, or if the program prints a stack trace for it. But a denial
-// is never a crash if a case expects its message. Package check decides later whether the webhook is
-// at fault for a crash.
+// controller-runtime's prefix for a panic, or if the program prints a stack trace for it. But a
+// denial is never a crash if a case expects its message. Package check decides later whether the
+// webhook is at fault for a crash.
 //
 // Start reading at [Detector.InspectStep], and then denial.crash.
 package crash
@@ -19,7 +19,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
-// Functions are what a Detector needs of the webhook's server. The functions are safe for concurrent use.
+// Functions are what a Detector needs of the webhook's server. The functions are safe for
+// concurrent use.
 type Functions struct {
 	// Follow returns a function that returns the output after this call.
 	Follow func() func() string
@@ -66,9 +67,9 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 	classify(r)
 }
 
-// InspectCall is like InspectStep for a result with one call that belongs to no step. It looks for a
-// stack trace only if the undisturbed program has made the request, because other failures are only
-// counted. It is safe for concurrent use, also during a step.
+// InspectCall is like InspectStep for a result with one call that belongs to no step. It looks for
+// a stack trace only if the undisturbed program has made the request, because other failures are
+// only counted. It is safe for concurrent use, also during a step.
 func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	c := r.Calls[0]
 	d.expected.setCrash(c)
@@ -92,8 +93,9 @@ func (d *Detector) Watch(r *check.Result, output func() string) {
 	}
 }
 
-// FindLate waits for the last stack traces. It returns a new result for each watched step whose stack
-// trace came too late for InspectStep. prepare gives the API server the objects that a step needs.
+// FindLate waits for the last stack traces. It returns a new result for each watched step whose
+// stack trace came too late for InspectStep. prepare gives the API server the objects that a step
+// needs.
 func (d *Detector) FindLate(ctx context.Context, prepare func(check.Step)) (results []*check.Result) {
 	for _, c := range d.late.find(ctx, prepare) {
 		d.expected.setCrash(c.Call)

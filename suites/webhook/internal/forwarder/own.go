@@ -18,8 +18,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
-// ownRequests observes the calls that belong to no step. Controllers in the webhook's process cause most of them.
-// It is safe for concurrent use.
+// ownRequests observes the calls that belong to no step. Controllers in the webhook's process cause
+// most of them. It is safe for concurrent use.
 type ownRequests struct {
 	username string // of the program
 	detector *crash.Detector
@@ -29,11 +29,12 @@ type ownRequests struct {
 	disturbances atomic.Int32
 
 	mu sync.Mutex
-	// inspected has the results that the detector is working on. A search for a stack trace takes seconds.
+	// inspected has the results that the detector is working on. A search for a stack trace takes
+	// seconds.
 	inspected sets.Set[*check.Result]
 	// failed has the crashes and the denials for the program's requests, while a check wants them.
-	failed   []*check.Result
-	isWanted bool
+	failed       []*check.Result
+	isCollecting bool
 }
 
 func newOwnRequests(username string, detector *crash.Detector, waits project.Waits) *ownRequests {
@@ -68,7 +69,7 @@ func (o *ownRequests) beginInspection(r *check.Result) crash.Patience {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.inspected.Insert(r)
-	if o.isWanted {
+	if o.isCollecting {
 		return crash.FullPatience
 	}
 	return crash.LearnedPatience
@@ -104,7 +105,7 @@ func (o *ownRequests) add(r *check.Result) {
 	const maxFailed = 100
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.isWanted && len(o.failed) < maxFailed {
+	if o.isCollecting && len(o.failed) < maxFailed {
 		o.failed = append(o.failed, r)
 	}
 }
@@ -120,17 +121,23 @@ func (o *ownRequests) take(ctx context.Context) []*check.Result {
 	return failed
 }
 
-func (o *ownRequests) setWanted(isWanted bool) {
+func (o *ownRequests) startCollecting() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.failed, o.isWanted = nil, isWanted
+	o.isCollecting = true
+}
+
+func (o *ownRequests) stopCollecting() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.failed, o.isCollecting = nil, false
 }
 
 // CollectOwn collects the program's requests that crash a webhook or are denied, until stop is
 // called. take returns those since its last call.
 func (s *Server) CollectOwn() (take func(context.Context) []*check.Result, stop func()) {
-	s.own.setWanted(true)
-	return s.own.take, func() { s.own.setWanted(false) }
+	s.own.startCollecting()
+	return s.own.take, s.own.stopCollecting
 }
 
 // Disturb says that the program's own requests may fail because of a check, until end is called.

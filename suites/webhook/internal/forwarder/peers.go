@@ -11,8 +11,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// FirstPeer returns where API servers reach the mutating webhook that comes before those under test.
-// It sets Sent in the result of a step, and makes the changes in Before.
+// FirstPeer returns where API servers reach the mutating webhook that comes before those under
+// test. It sets Sent in the result of a step, and makes the changes in Before.
 func (s *Server) FirstPeer() clientConfig {
 	return s.peer(func(step *check.Result) (*Object, edit.Edits) { return &step.Sent, step.Before })
 }
@@ -56,7 +56,8 @@ func (s *Server) Relabeler() clientConfig {
 	})
 }
 
-// Mutator returns where API servers reach a webhook that allows each request with a patch, which may be nil.
+// Mutator returns where API servers reach a webhook that allows each request with a patch, which
+// may be nil.
 func (s *Server) Mutator(patchFor func(*admissionv1.AdmissionRequest) []Object) clientConfig {
 	return s.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		_ *check.Result,
@@ -76,8 +77,9 @@ func allow(w http.ResponseWriter, review *admissionv1.AdmissionReview, patch []O
 	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: response})
 }
 
-// relabel answers a ConversionReview as the strategy None would: it changes only apiVersion. API servers
-// convert an object for admission before they validate it, so that nothing else shows whether it is valid.
+// relabel answers a ConversionReview as the strategy None would: it changes only apiVersion. API
+// servers convert an object for admission before they validate it, so that nothing else shows
+// whether it is valid.
 func relabel(w http.ResponseWriter, body []byte) {
 	var review Object
 	_ = utiljson.Unmarshal(body, &review) // the API server has encoded it

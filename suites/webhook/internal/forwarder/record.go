@@ -6,8 +6,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// record has the results that may have a wrong answer, until the checks account for them. It is safe for
-// concurrent use.
+// record has the results that may have a wrong answer, until the checks account for them. It is
+// safe for concurrent use.
 type record struct {
 	mu      sync.Mutex
 	results []*check.Result
@@ -30,8 +30,8 @@ func (d *record) take() []*check.Result {
 	return results
 }
 
-// Record keeps a result for TakeRecord if it may have a wrong response. The server itself records the
-// calls that belong to no step.
+// Record keeps a result for TakeRecord if it may have a wrong response. The server itself records
+// the calls that belong to no step.
 func (s *Server) Record(r *check.Result) { s.record.add(r) }
 
 // TakeRecord returns the results that were recorded since its last call.

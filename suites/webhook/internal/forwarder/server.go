@@ -51,7 +51,8 @@ type Server struct {
 	detector *crash.Detector
 	// endpoint is the server of the program, which a restart replaces.
 	endpoint atomic.Pointer[deploy.Endpoint]
-	// hasNotFound means that the program has answered a review with 404, and hasOther that it has used another code.
+	// hasNotFound means that the program has answered a review with 404, and hasOther that it has
+	// used another code.
 	hasNotFound, hasOther atomic.Bool
 
 	mu     sync.Mutex
@@ -60,7 +61,8 @@ type Server struct {
 	user   check.User    // of the current step
 }
 
-// route has what a call needs of a webhook. It is a copy, because the webhook can change during a call.
+// route has what a call needs of a webhook. It is a copy, because the webhook can change during a
+// call.
 type route struct {
 	client      *deploy.Client
 	path, query string
@@ -130,7 +132,8 @@ func (s *Server) locked(do func()) {
 	do()
 }
 
-// Pause lets the forwarder allow the requests outside of steps without a call, until resume is called.
+// Pause lets the forwarder allow the requests outside of steps without a call, until resume is
+// called.
 func (s *Server) Pause() (resume func()) {
 	s.pauses.Add(1)
 	return func() { s.pauses.Add(-1) }
@@ -283,6 +286,6 @@ func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.Admiss
 
 type clientConfig = admissionregistrationv1.WebhookClientConfig
 
-// ServiceName is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because programs
-// set their path only in a Service.
+// ServiceName is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because
+// programs set their path only in a Service.
 const ServiceName = "gatehouse-check-forwarder"

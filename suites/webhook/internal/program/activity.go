@@ -14,7 +14,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
-// WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API server.
+// WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API
+// server.
 func (p *Program) WaitUntilIdle(ctx context.Context) {
 	p.project.Waits.Until(ctx, p.project.Waits.Idle, func() bool {
 		requests := p.proxy.Follow()
@@ -23,8 +24,8 @@ func (p *Program) WaitUntilIdle(ctx context.Context) {
 	})
 }
 
-// WaitForCaches waits until the caches of the program can have all that Gatehouse has written. No program says
-// when they have, and a controller may have to work on an object first.
+// WaitForCaches waits until the caches of the program can have all that Gatehouse has written. No
+// program says when they have, and a controller may have to work on an object first.
 func (p *Program) WaitForCaches(ctx context.Context) {
 	if left := p.project.Waits.Caches - p.project.Waits.Clock.Since(p.lastCachedWrite()); left > 0 {
 		p.project.Waits.Sleep(ctx, left)
@@ -32,10 +33,12 @@ func (p *Program) WaitForCaches(ctx context.Context) {
 	}
 }
 
-// lastCachedWrite returns when Gatehouse has last written a resource that the program lists or watches.
+// lastCachedWrite returns when Gatehouse has last written a resource that the program lists or
+// watches.
 func (p *Program) lastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
 
-// ReadsObjects reports whether the program has read anything but webhook configurations and discovery.
+// ReadsObjects reports whether the program has read anything but webhook configurations and
+// discovery.
 func (p *Program) ReadsObjects() bool {
 	return slices.ContainsFunc(p.proxy.Requests(), func(request apiproxy.Request) bool {
 		r := request.GroupResource()
@@ -59,7 +62,8 @@ func (p *Program) MayChange(ctx context.Context, object Object, subresource stri
 	return p.hasAnyVerb(ctx, object, subresource, "update", "patch")
 }
 
-// MayWriteWebhooks reports whether the service account of the program may add, change or delete a webhook.
+// MayWriteWebhooks reports whether the service account of the program may add, change or delete a
+// webhook.
 func (p *Program) MayWriteWebhooks(ctx context.Context) bool {
 	const admission = "admissionregistration.k8s.io/v1"
 	const mutating, validating = "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"

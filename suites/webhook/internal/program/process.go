@@ -31,8 +31,8 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		return nil, err
 	}
 	command := deploy.Command{
-		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig, APIServer: p.proxy.Address(),
-		Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
+		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig,
+		APIServer: p.proxy.Address(), Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
 	}
 	account := p.project.Manifests.WebhookAccount()
 	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
@@ -87,7 +87,8 @@ func (p *Program) omit(difference string) {
 	p.info.Container.Omitted = append(p.info.Container.Omitted, difference)
 }
 
-// readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
+// readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets
+// Container.
 func (p *Program) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
 	own := p.createPod(ctx, workload)
 	index, ports := p.project.Manifests.ServerContainer(workload)
@@ -127,8 +128,8 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	return nil
 }
 
-// createPod creates a running pod of a workload, with its ReplicaSet if it has one. Some operators read these.
-// It returns the pod also if the API server rejects it, which another check reports.
+// createPod creates a running pod of a workload, with its ReplicaSet if it has one. Some operators
+// read these. It returns the pod also if the API server rejects it, which another check reports.
 func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
 	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
 	own.Name, own.Namespace = workload.Name, workload.Namespace
@@ -186,7 +187,8 @@ func (p *Program) newSecret(name string) Object {
 	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 }
 
-// certificateFile returns the usual name of the file that the key of a Secret means, such as tls.key for key.pem.
+// certificateFile returns the usual name of the file that the key of a Secret means, such as
+// tls.key for key.pem.
 func certificateFile(key string) string {
 	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return r == '.' || r == '-' || r == '_' })
 	switch {

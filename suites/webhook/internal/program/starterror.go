@@ -15,10 +15,11 @@ import (
 // StartError says why a process has not become ready.
 type StartError struct {
 	*deploy.StartError
-	// Refused are the requests of the process that the API server has rejected. Last are its last other ones,
-	// which show what a process waits for.
+	// Refused are the requests of the process that the API server has rejected. Last are its last
+	// other ones, which show what a process waits for.
 	Refused, Last []string
-	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely cause.
+	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely
+	// cause.
 	Forbidden string
 	// Cause is the likely cause otherwise, or "".
 	Cause string
@@ -89,7 +90,8 @@ func (p *Program) differencesFromPod() []string {
 	if p.info.Images != nil {
 		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
 	}
-	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
+	isVolume := func(m pod.Mount) bool { return m.Path != pod.AccountDir }
+	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, isVolume)
 	if hasVolume && !p.project.Config.Run.ContainerPaths { // not every program names a missing file
 		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
 	}
@@ -100,7 +102,8 @@ func (p *Program) differencesFromPod() []string {
 	return differences
 }
 
-// causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".
+// causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or
+// "".
 func (p *Program) causeInSetup(output string) string {
 	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
 		return ""

@@ -124,7 +124,8 @@ func (p *Project) readSamples(path string) ([]manifest.Object, error) {
 			"instead, without kustomize", invalid[0].Err)
 		p.Unreadable = append(p.Unreadable, invalid...)
 		var files []string
-		err = p.Sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
+		add := func(file string) { files = append(files, file) }
+		err = p.Sandbox.Walk(path, func(string) bool { return false }, add)
 		if err == nil {
 			found, err = p.Sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
 		}

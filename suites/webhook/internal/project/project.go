@@ -25,8 +25,8 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// Project is a webhook as the user describes it. Set its fields, or set Config and call Load, before
-// any other use.
+// Project is a webhook as the user describes it. Set its fields, or set Config and call Load,
+// before any other use.
 type Project struct {
 	Config *config.File
 	// Sandbox reads the files that Config names. It may be nil.

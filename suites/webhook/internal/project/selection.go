@@ -75,7 +75,8 @@ func (p *Project) selections() (all []Selection) {
 
 // Matches reports whether any rule names a resource or a subresource, with one of the operations.
 func (p *Project) Matches(r *check.Resource, subresource string, operations ...operation) bool {
-	return slices.ContainsFunc(p.selections(), func(s Selection) bool { return s.Matches(r, subresource, operations...) })
+	matches := func(s Selection) bool { return s.Matches(r, subresource, operations...) }
+	return slices.ContainsFunc(p.selections(), matches)
 }
 
 // Mutates reports whether a mutating webhook names a resource or one of its subresources.
@@ -97,7 +98,8 @@ func (p *Project) NewNamespace(name string) Object {
 	return edit.NewNamespace(name, labels)
 }
 
-// NotServed returns the gap for a webhook that does not lead to the program. It has no reason for the others.
+// NotServed returns the gap for a webhook that does not lead to the program. It has no reason for
+// the others.
 func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 	if p.Config.Run == nil {
 		return reports.Gap{}
@@ -135,8 +137,8 @@ func (p *Project) OtherWebhookFor(r *check.Resource) *manifests.Webhook {
 	return nil
 }
 
-// NamespaceFor returns the namespace for a sample of a resource that names none. It is check.Namespace, unless the
-// webhooks for the resource select others by their names.
+// NamespaceFor returns the namespace for a sample of a resource that names none. It is
+// check.Namespace, unless the webhooks for the resource select others by their names.
 func (p *Project) NamespaceFor(r *check.Resource) string {
 	name := check.Namespace
 	for _, s := range p.selections() {

@@ -12,10 +12,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
-// privilegedGroup gives the configured user its permissions, if a binding for its name would also apply to others.
+// privilegedGroup gives the configured user its permissions, if a binding for its name would also
+// apply to others.
 const privilegedGroup = "gatehouse:all-permissions"
 
-// DefaultUser returns the user of the requests that name none, and the subject that must get all permissions.
+// DefaultUser returns the user of the requests that name none, and the subject that must get all
+// permissions.
 func (p *Project) DefaultUser() (*check.User, rbacv1.Subject) {
 	written := cmp.Or(p.Config.User, &config.User{Name: format.DefaultUser})
 	user := &check.User{Username: written.Name, UID: written.UID, Groups: written.Groups, Extra: written.Extra}

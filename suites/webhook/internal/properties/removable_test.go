@@ -65,7 +65,8 @@ func removableFaults() []Fault {
 		{Rule: "removable.protected", Name: "protects all objects, or only some",
 			Key: "validate.example.com Widget", Want: "and of all its variations",
 			Validate: func(r *Review) {
-				r.DenyIf(r.Operation == "DELETE" && (edit.Get(r.Old, "spec", "color") != nil || !r.IsFixed), "it is in use")
+				isInUse := edit.Get(r.Old, "spec", "color") != nil || !r.IsFixed
+				r.DenyIf(r.Operation == "DELETE" && isInUse, "it is in use")
 			}},
 	}
 }

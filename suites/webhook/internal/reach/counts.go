@@ -1,6 +1,6 @@
-// Package reach counts which webhooks, resources and samples the requests of a run have reached, and
-// what the webhooks have decided. [Counts] owns these numbers. Package undertest reports what no request
-// has reached as a gap.
+// Package reach counts which webhooks, resources and samples the requests of a run have reached,
+// and what the webhooks have decided. [Counts] owns these numbers. Package undertest reports what
+// no request has reached as a gap.
 package reach
 
 import (
@@ -91,7 +91,8 @@ func (n *Counts) addDecision(c *check.Call, r *check.Result) {
 // HasAnswered reports whether a webhook has given a valid answer.
 func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
 
-// addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
+// addedWithoutToken returns the containers without a token mount that the webhooks have added to a
+// new pod.
 func addedWithoutToken(r *check.Result) []string {
 	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // the check adds containers too
 		return nil

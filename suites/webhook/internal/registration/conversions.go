@@ -112,8 +112,8 @@ func (c *heldConversions) written() (all []*manifests.Webhook) {
 	return all
 }
 
-// HoldConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
-// Some operators keep writing their own issuer into their CRDs.
+// HoldConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is
+// written there. Some operators keep writing their own issuer into their CRDs.
 func (m *Manager) HoldConversions(ctx context.Context) error {
 	if len(m.project.Manifests.Conversions) == 0 {
 		return nil

@@ -14,8 +14,8 @@ import (
 type History struct {
 	// Rules has the rules that each webhook in Manifests has had on the API server.
 	Rules map[*manifests.Webhook][]webhookRule
-	// Missed are the admission webhooks that the check has never registered, because they were stored
-	// only for a while, or too late. MissedConversions are only in the stored CRDs.
+	// Missed are the admission webhooks that the check has never registered, because they were
+	// stored only for a while, or too late. MissedConversions are only in the stored CRDs.
 	Missed, MissedConversions []*manifests.Webhook
 }
 

@@ -37,8 +37,9 @@ import (
 type Object = edit.Object
 
 // Manager lets the API server call a program through the forwarder. It manages two sets of webhook
-// configurations. Those of the manifests exist for the webhook's process, which may change them, and get no
-// request. Those of the check are copies of what is stored there, and lead to the forwarder.
+// configurations. Those of the manifests exist for the webhook's process, which may change them,
+// and get no request. Those of the check are copies of what is stored there, and lead to the
+// forwarder.
 type Manager struct {
 	project     *project.Project
 	api         *apiclient.Client
@@ -92,13 +93,15 @@ func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
 // Watch begins the History.
 func (m *Manager) Watch(ctx context.Context) error { return m.reader.watch(ctx) }
 
-// Unregistered returns why the API server has rejected some webhooks, or nil. A check reports that too.
+// Unregistered returns why the API server has rejected some webhooks, or nil. A check reports that
+// too.
 func (m *Manager) Unregistered() error { return m.unregistered }
 
 // AddOfCase says that a case has created an object, so that it is no configuration of the program.
 func (m *Manager) AddOfCase(object Object) { m.objects.addOfCase(object) }
 
-// Verify returns an error if anything has changed an object of the check, even if it has taken that back.
+// Verify returns an error if anything has changed an object of the check, even if it has taken that
+// back.
 func (m *Manager) Verify(ctx context.Context) error { return m.objects.verify(ctx) }
 
 // Protection returns the objects of the check, which the program must not change.
@@ -106,8 +109,8 @@ func (m *Manager) Protection() program.Protection {
 	return program.Protection{Has: m.objects.has, OnWrite: m.objects.inspect}
 }
 
-// forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API servers
-// sort it between those of the two other webhooks of steps.
+// forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API
+// servers sort it between those of the two other webhooks of steps.
 func forwardedName(index int) string { return fmt.Sprintf("b%04d", index) }
 
 func newConfiguration(name string, isMutating bool, entries ...entry) Object {
@@ -159,8 +162,8 @@ func (m *Manager) Refresh(ctx context.Context) error {
 	return err
 }
 
-// AwaitComplete is like Refresh, but waits until the program has stopped writing. It reports whether
-// the program has added or changed a webhook.
+// AwaitComplete is like Refresh, but waits until the program has stopped writing. It reports
+// whether the program has added or changed a webhook.
 func (m *Manager) AwaitComplete(ctx context.Context) (isRewritten bool, _ error) {
 	found, err := m.follow(ctx, m.stored.waitUntilComplete)
 	return found == rewrite, err
@@ -182,8 +185,8 @@ func (m *Manager) follow(ctx context.Context, look func(context.Context) (drift,
 	return found, errors.Join(err, m.api.Rediscover(ctx, m.project.Manifests.CRDs))
 }
 
-// AwaitLasting returns the webhooks that the program stores without the objects of a case or a step,
-// which must be gone. If these objects can have caused a change, it waits for that to go too.
+// AwaitLasting returns the webhooks that the program stores without the objects of a case or a
+// step, which must be gone. If these objects can have caused a change, it waits for that to go too.
 func (m *Manager) AwaitLasting(ctx context.Context) Generation {
 	_, err := m.follow(ctx, func(ctx context.Context) (found drift, err error) {
 		m.project.Waits.Until(ctx, m.project.Waits.Rules, func() bool {
@@ -246,8 +249,8 @@ func (m *Manager) register(ctx context.Context) error {
 		}
 	}
 	peer := entry{
-		Name: "peer.gatehouse.example.com", ClientConfig: m.forwarder.FirstPeer(), AdmissionReviewVersions: []string{"v1"},
-		SideEffects: new(admissionregistrationv1.SideEffectClassNone),
+		Name: "peer.gatehouse.example.com", ClientConfig: m.forwarder.FirstPeer(),
+		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
 			Rule: admissionregistrationv1.Rule{
@@ -261,8 +264,8 @@ func (m *Manager) register(ctx context.Context) error {
 	return errors.Join(err, create("c", true, peer), m.api.WaitUntilInEffect(ctx))
 }
 
-// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of its pod has not
-// run, which may load what it serves. Otherwise, it returns the zero value.
+// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of
+// its pod has not run, which may load what it serves. Otherwise, it returns the zero value.
 func (m *Manager) OnlyNotFound() reports.Gap {
 	others := m.program.Info().Container.Others
 	if !m.forwarder.HasOnlyNotFound() || len(others) == 0 {

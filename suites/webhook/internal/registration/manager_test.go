@@ -76,12 +76,12 @@ func TestStoredWebhookCounts(t *testing.T) {
 		rewritten    []string
 		isReached    bool
 	}{
-		"a selector":        {"objectSelector", "{matchLabels: {a: b}}", []string{"objectSelector"}, false},
-		"a match condition": {"matchConditions", `[{name: a, expression: "false"}]`, []string{"matchConditions"}, false},
-		"other resources":   {"rules/0/resources", "[secrets]", []string{"rules"}, false},
-		"a timeout":         {"timeoutSeconds", "5", []string{"timeoutSeconds"}, true},
-		"a default":         {"timeoutSeconds", "10", nil, true},
-		"a new caBundle":    {"clientConfig/caBundle", "bmV3", nil, true},
+		"a selector":      {"objectSelector", "{matchLabels: {a: b}}", []string{"objectSelector"}, false},
+		"a condition":     {"matchConditions", `[{name: a, expression: "false"}]`, []string{"matchConditions"}, false},
+		"other resources": {"rules/0/resources", "[secrets]", []string{"rules"}, false},
+		"a timeout":       {"timeoutSeconds", "5", []string{"timeoutSeconds"}, true},
+		"a default":       {"timeoutSeconds", "10", nil, true},
+		"a new caBundle":  {"clientConfig/caBundle", "bmV3", nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := start(t, checktest.ConfigMaps)

@@ -90,7 +90,9 @@ func isEmpty(settings format.Namespace) bool {
 func (s *caseGroup) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
 // groupOf returns the group of one case, or nil.
-func groupOf(table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string) *caseGroup {
+func groupOf(
+	table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string,
+) *caseGroup {
 	vars := format.Vars{Case: CaseName, Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)

@@ -29,7 +29,7 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 		if own.Kind == "Pod" {
 			pod = &check.Sample{Object: edit.With(workload, own.Name+"-copy", "metadata", "name")}
 		}
-		if pod != nil { // or else Rejected has the error
+		if pod != nil { // or else the workload is reported as rejected
 			pod.Source, pod.Position = check.OwnPod, own.Object.Position
 			pods = append(pods, pod)
 		}

@@ -1,6 +1,6 @@
 // Package samples finds the objects from which the checks make their inputs: the author's samples,
-// the objects of the cases, the pods of workloads, and generated ones. A [Sampler] owns these samples
-// with their setups and their namespaces.
+// the objects of the cases, the pods of workloads, and generated ones. A [Sampler] owns these
+// samples with their setups and their namespaces.
 //
 // Start reading at [Sampler.Prepare], which returns a [Set].
 package samples
@@ -82,7 +82,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 		}
 	}
 	groups := [][]*check.Sample{written}
-	reserved := slices.AppendSeq([]string{metav1.NamespaceSystem, s.project.Manifests.Namespace}, maps.Keys(s.namespaces))
+	reserved := append(slices.Collect(maps.Keys(s.namespaces)), metav1.NamespaceSystem, s.project.Manifests.Namespace)
 	for _, set := range groupsOf(s.project.Tables.Tables, reserved) {
 		s.moved.Insert(set.Moved...)
 		groups = append(groups, s.seedsOf(ctx, set))

@@ -8,11 +8,13 @@ import (
 
 // Set has the samples of a webhook.
 type Set struct {
-	// Usable are the samples that the checks send: the author's, those of the cases, and generated ones.
+	// Usable are the samples that the checks send: the author's, those of the cases, and generated
+	// ones.
 	Usable []*check.Sample
 	// Written has each of the author's samples, in their order.
 	Written []Written
-	// Moved are the namespaces whose samples are in another one, which has the labels of their case.
+	// Moved are the namespaces whose samples are in another one, which has the labels of their
+	// case.
 	Moved []string
 
 	namespaces namespaces

@@ -33,8 +33,8 @@ func (s *Sender) fill(r *check.Result, request string, answer *client.Response) 
 	}
 }
 
-// sortValidating sorts the calls of the validating webhooks among themselves. API servers make them at the same
-// time, and keys must not depend on which one ends first.
+// sortValidating sorts the calls of the validating webhooks among themselves. API servers make them
+// at the same time, and keys must not depend on which one ends first.
 func sortValidating(calls []*check.Call) {
 	isOther := func(c *check.Call) bool { return c.Webhook.Mutating || c.Webhook.IsConversion }
 	sorted := slices.DeleteFunc(slices.Clone(calls), isOther)
@@ -63,8 +63,8 @@ func (s *Sender) defectOf(broken *check.Call) check.Defect {
 	return 0
 }
 
-// findCulprit returns the call that has ended the process. Other validating webhooks get no answer either if they
-// are called at the same time, so it sends their reviews one by one.
+// findCulprit returns the call that has ended the process. Other validating webhooks get no answer
+// either if they are called at the same time, so it sends their reviews one by one.
 func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
 	for _, c := range unanswered {
@@ -86,8 +86,8 @@ func (s *Sender) LateTraces(ctx context.Context) []*check.Result {
 	return results
 }
 
-// findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields exist, so a field must
-// also be absent in what the API server has made of the object.
+// findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields
+// exist, so a field must also be absent in what the API server has made of the object.
 func (s *Sender) findDropped(r *check.Result) {
 	result := r.Object
 	if result == nil {

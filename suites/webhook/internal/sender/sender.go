@@ -1,9 +1,9 @@
 // Package sender sends the steps of the checks. A [Sender] owns the objects that exist on the API
 // server for the current step, and the list of the steps that have made the process exit.
 //
-// Start reading at [Sender.Send]. It stores the objects of the step, and sends the request while the
-// forwarder collects the calls. Package crash then says how each call has ended. If the process has
-// ended too, package registration starts it again.
+// Start reading at [Sender.Send]. It stores the objects of the step, and sends the request while
+// the forwarder collects the calls. Package crash then says how each call has ended. If the process
+// has ended too, package registration starts it again.
 package sender
 
 import (
@@ -83,7 +83,8 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 	return r
 }
 
-// repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its caBundle.
+// repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its
+// caBundle.
 func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
 	const maxReconnects = 3
 	isUntrusted := (*check.Call).IsUntrusted
@@ -99,7 +100,8 @@ func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 	return second
 }
 
-// repeatWhileCachesFill makes a denied step again as long as the webhook may not have seen its setup.
+// repeatWhileCachesFill makes a denied step again as long as the webhook may not have seen its
+// setup.
 func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *check.Result {
 	for pause := s.project.Waits.Reaction; r.Denied() && s.mayLackSetup(r.Step) && ctx.Err() == nil; pause *= 2 {
 		s.project.Waits.Sleep(ctx, pause)
@@ -111,7 +113,8 @@ func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *ch
 	return r
 }
 
-// mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may lack it.
+// mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may
+// lack it.
 func (s *Sender) mayLackSetup(step check.Step) bool {
 	return !step.IsEarly && len(step.Setup) > 0 && s.program.Proxy().IsUsed() &&
 		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
@@ -145,7 +148,8 @@ func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	return isArranged
 }
 
-// Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+// Prepare gives the API server the state that a step needs, and waits until the caches of the
+// webhook can have it.
 func (s *Sender) Prepare(ctx context.Context, step check.Step) {
 	s.storage.arrange(ctx, step)
 	s.program.WaitForCaches(ctx)
@@ -157,7 +161,8 @@ func (s *Sender) Clear(ctx context.Context) { s.storage.arrange(ctx, check.Step{
 // Setup returns the objects that exist for the last step. The caller must not change them.
 func (s *Sender) Setup() []Object { return s.storage.state.setup }
 
-// ReplaceSetup replaces these objects. It returns the errors of the API server for those that it rejects.
+// ReplaceSetup replaces these objects. It returns the errors of the API server for those that it
+// rejects.
 func (s *Sender) ReplaceSetup(ctx context.Context, setup []Object) error {
 	return s.storage.replaceSetup(ctx, setup)
 }
@@ -271,14 +276,16 @@ func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	return r
 }
 
-// DeleteAsUser deletes an object with a request that webhooks get, so that they can undo their side effects.
+// DeleteAsUser deletes an object with a request that webhooks get, so that they can undo their side
+// effects.
 func (s *Sender) DeleteAsUser(ctx context.Context, object Object) {
 	r := &check.Result{Step: check.Step{
 		ID: "delete-real", Title: "DELETE that is not a dry run", Verb: check.Delete, Mode: check.Real,
 		Old: check.AsWritten(object), Setup: s.storage.state.setup, User: s.storage.state.user,
 	}}
 	path := s.api.PathOf(object)
-	s.exchange(ctx, r, apiclient.NewRequest(*cmp.Or(r.User, s.api.User()), http.MethodDelete, path, apiclient.DeleteNow()))
+	user := cmp.Or(r.User, s.api.User())
+	s.exchange(ctx, r, apiclient.NewRequest(*user, http.MethodDelete, path, apiclient.DeleteNow()))
 }
 
 // makeRequest sends the request of a step, and notes what it has stored. The API server must
@@ -333,15 +340,17 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	}
 }
 
-// canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to try.
+// canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to
+// try.
 func (s *Sender) canSend(step check.Step) bool {
 	return s.api.Err() == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
 }
 
-// ChooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
-// samples get the same result both ways.
+// ChooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and
+// the samples get the same result both ways.
 func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
-	s.storage.needsRealWrites = slices.ContainsFunc(s.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
+	hasSideEffects := slices.ContainsFunc(s.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects)
+	s.storage.needsRealWrites = hasSideEffects ||
 		slices.ContainsFunc(samples, func(sample *check.Sample) bool {
 			dry := s.Send(ctx, sample.Creation().InMode(check.DryRun))
 			if dry.Defect == check.Hangs {
@@ -352,7 +361,8 @@ func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
 		})
 }
 
-// AddsFinalizer stores the old object of a step, and waits for a controller. It does so once for each kind.
+// AddsFinalizer stores the old object of a step, and waits for a controller. It does so once for
+// each kind.
 func (s *Sender) AddsFinalizer(ctx context.Context, step check.Step) bool {
 	kind := s.api.ResourceOf(step.Old).GroupResource()
 	hasNew := func() bool {

@@ -199,8 +199,9 @@ func (w *Webhook) LateTraces(ctx context.Context) []*check.Result {
 // Err implements check.UnderTest.
 func (w *Webhook) Err() error { return cmp.Or(w.API.Err(), w.Program.Lost()) }
 
-// Reconcile lets the controllers of the program work on the object that create has stored, and then on its
-// deletion. It returns their requests for this object that crashed a webhook, or were denied before the deletion.
+// Reconcile lets the controllers of the program work on the object that create has stored, and then
+// on its deletion. It returns their requests for this object that crashed a webhook, or were denied
+// before the deletion.
 func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []*check.Result {
 	take, stop := w.Forwarder.CollectOwn()
 	defer stop()

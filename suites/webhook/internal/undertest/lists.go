@@ -19,8 +19,8 @@ import (
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
 
-// Footprint says what the installation does to a cluster. It returns nil unless the manifests are installed, and the
-// API server still runs.
+// Footprint says what the installation does to a cluster. It returns nil unless the manifests are
+// installed, and the API server still runs.
 func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 	if w.Program.Proxy() == nil {
 		return nil
@@ -82,9 +82,9 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 	return tests
 }
 
-// ListWebhooks puts each webhook on a list that was registered at any time, and checks those that have
-// decided a request. Unless only cases have run, it also lists the resources that their rules name. It
-// returns the resources that the API server does not serve.
+// ListWebhooks puts each webhook on a list that was registered at any time, and checks those that
+// have decided a request. Unless only cases have run, it also lists the resources that their rules
+// name. It returns the resources that the API server does not serve.
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
 	var history registration.History
 	if w.Registration != nil {
@@ -143,7 +143,8 @@ func listMissed(list *reports.Checklist, history registration.History) {
 	}
 }
 
-// whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or the zero value.
+// whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or
+// the zero value.
 func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 	key := "stored " + check.WebhookItem(h).String()
 	switch {
@@ -190,7 +191,8 @@ func (w *Webhook) listResources(
 	return unserved
 }
 
-// resourcesIn returns each resource that some rules name once. The group and the name may be patterns.
+// resourcesIn returns each resource that some rules name once. The group and the name may be
+// patterns.
 func resourcesIn(rules []admissionregistrationv1.RuleWithOperations) (resources []schema.GroupResource) {
 	for _, r := range rules {
 		for _, group := range r.APIGroups {

@@ -1,5 +1,5 @@
-// Package undertest puts the parts of the webhook check together. A [Webhook] starts and stops them,
-// is the [check.UnderTest] of the engine, and lists what no request has reached.
+// Package undertest puts the parts of the webhook check together. A [Webhook] starts and stops
+// them, is the [check.UnderTest] of the engine, and lists what no request has reached.
 //
 // Each part is a package that owns its state, and imports only the parts listed before it:
 //
@@ -67,8 +67,8 @@ type Webhook struct {
 
 	// Target describes the API server.
 	Target reports.TargetInfo
-	// Rejected are the objects in the manifests that the API server rejects, although the webhook can
-	// run without them. Undefined are those of kinds that it does not serve.
+	// Rejected are the objects in the manifests that the API server rejects, although the webhook
+	// can run without them. Undefined are those of kinds that it does not serve.
 	Rejected  []*manifest.InvalidError
 	Undefined []manifest.Object
 
@@ -78,7 +78,8 @@ type Webhook struct {
 	samples *samples.Set
 	// hasVaried means that Check has run with variations.
 	hasVaried bool
-	// keepsChanging means that the program has changed its webhooks during both passes of the checks.
+	// keepsChanging means that the program has changed its webhooks during both passes of the
+	// checks.
 	keepsChanging bool
 }
 
@@ -90,8 +91,8 @@ func NewWebhook(p *project.Project) *Webhook {
 	}
 }
 
-// Start starts an API server, installs the manifests, starts the webhook and registers it. A process
-// that does not become ready is no error; see Program.Info. Call Close in any case.
+// Start starts an API server, installs the manifests, starts the webhook and registers it. A
+// process that does not become ready is no error; see Program.Info. Call Close in any case.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 	if err := w.open(ctx, options); err != nil {
 		return err
@@ -113,9 +114,9 @@ func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 	return w.installPostponed(ctx, postponed)
 }
 
-// open starts the forwarder and the API server, and makes the other parts. If it can, it lets the API
-// server call only the forwarder, so that the process can write its own webhook configurations without
-// any effect.
+// open starts the forwarder and the API server, and makes the other parts. If it can, it lets the
+// API server call only the forwarder, so that the process can write its own webhook configurations
+// without any effect.
 func (w *Webhook) open(ctx context.Context, options target.Options) error {
 	authority, err := certs.NewAuthority("gatehouse-webhook-check")
 	if err != nil {
