@@ -2,6 +2,7 @@ package registration_test
 
 import (
 	"context"
+	"encoding/base64"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -71,6 +73,9 @@ func TestWebhookGetsNoRequestOfTheSetup(t *testing.T) {
 }
 
 func TestStoredWebhookCounts(t *testing.T) {
+	issuer, err := certs.NewAuthority("new")
+	checktest.NoError(t, err)
+	caBundle := base64.StdEncoding.EncodeToString(issuer.PEM())
 	for name, test := range map[string]struct {
 		field, value string
 		rewritten    []string
@@ -81,7 +86,7 @@ func TestStoredWebhookCounts(t *testing.T) {
 		"other resources": {"rules/0/resources", "[secrets]", []string{"rules"}, false},
 		"a timeout":       {"timeoutSeconds", "5", []string{"timeoutSeconds"}, true},
 		"a default":       {"timeoutSeconds", "10", nil, true},
-		"a new caBundle":  {"clientConfig/caBundle", "bmV3", nil, true},
+		"a new caBundle":  {"clientConfig/caBundle", caBundle, nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := start(t, checktest.ConfigMaps)

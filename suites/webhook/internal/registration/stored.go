@@ -49,7 +49,7 @@ const (
 )
 
 // Generation identifies a state of the stored webhooks. It is equal for equal sets of webhooks,
-// whatever their caBundles are, so a change that is taken back leaves no new generation.
+// whatever their caBundles are. A change that is taken back leaves no new generation.
 type Generation [sha256.Size]byte
 
 func generationOf(set *manifests.Installation) Generation {
