@@ -26,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -68,10 +69,14 @@ webhooks:
 
 // shop returns the options for the webhooks in shopManifests. These see a new ConfigMap only after a delay.
 func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Options {
+	return shopWithClock(t, clock.RealClock{}, delay, files)
+}
+
+func shopWithClock(t *testing.T, c clock.PassiveClock, delay time.Duration, files map[string]string) webhook.Options {
 	files["shop.yaml"] = shopManifests
 	o := project(t, nil, files)
 	o.Handler = func(config *rest.Config) (http.Handler, error) {
-		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(config), delay: delay}
+		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(config), clock: c, delay: delay}
 		if delay > 0 {
 			w.knows(t.Context(), "shop", "") // as an informer lists at the start
 		}
@@ -85,6 +90,7 @@ func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Op
 
 type shopWebhook struct {
 	client  *kubernetes.Clientset
+	clock   clock.PassiveClock
 	delay   time.Duration
 	denials atomic.Int32
 }
@@ -97,7 +103,8 @@ func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission
 	if u.GetKind() == "Pod" && !strings.Contains(string(r.Object.Raw), "kube-api-access") {
 		return admission.Denied("the pod has no token")
 	}
-	annotations := map[string]string{"owner": r.Namespace, "id": rand.Text(), "time": time.Now().Format(time.RFC3339Nano)}
+	now := w.clock.Now().Format(time.RFC3339Nano)
+	annotations := map[string]string{"owner": r.Namespace, "id": rand.Text(), "time": now}
 	if name := u.GetLabels()["secret"]; name != "" {
 		secret, _ := w.client.CoreV1().Secrets(r.Namespace).Get(ctx, name, metav1.GetOptions{})
 		annotations["password"] = string(secret.Data["password"])
@@ -152,7 +159,7 @@ func (w *shopWebhook) knows(ctx context.Context, namespace, name string) bool {
 		return false
 	}
 	createdAt, _ := time.Parse(time.RFC3339Nano, shelves.Items[0].Annotations["time"])
-	return time.Since(createdAt) >= w.delay
+	return w.clock.Since(createdAt) >= w.delay
 }
 
 func configMap(name, data string) string {
@@ -232,17 +239,18 @@ func TestCases(t *testing.T) {
 
 // TestCaseRunsOnce expects opposite results of one request, which the webhook denies until its cache has the setup.
 func TestCaseRunsOnce(t *testing.T) {
-	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	for setting, delay := range map[string]time.Duration{"": 700 * time.Millisecond,
 		"cacheWait: 2s": 1700 * time.Millisecond} {
-		o := shop(t, delay, map[string]string{
+		fake := newFakeClock()
+		o := shopWithClock(t, fake, delay, map[string]string{
 			"gatehouse.yaml": "manifests: [shop.yaml]\ntests: [test.yaml]\n" + setting,
 			"shelf.yaml":     configMap("top", ""), "order.yaml": configMap("order", "shelf: top"),
 			"test.yaml": "{setup: [shelf.yaml], steps: [{create: order.yaml}], cases: [{name: a, expect: denied}, {name: b}]}",
 		})
 		o.Inputs = -1
-		if report := check(t, o); report.Cases[0].Outcome != reports.Fail || report.Cases[1].Outcome != reports.Pass {
+		report := checkWithClock(t, o, fake)
+		if report.Cases[0].Outcome != reports.Fail || report.Cases[1].Outcome != reports.Pass {
 			t.Errorf("%q: want only the first case to fail:\n%s", setting, text(report))
 		}
 	}
