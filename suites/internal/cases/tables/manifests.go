@@ -71,7 +71,7 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 	}
 	out := &Table{Path: filepath.ToSlash(table.path), Cases: cases, Manifests: sortByRank(manifests)}
 	if setup := root.Get("setup"); setup != nil {
-		out.SharedSetup = len(setup.Items)
+		out.SharedSetup = len(l.fullSetup(setup).Items)
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -153,12 +154,22 @@ func (s sample) value() *tree.Node {
 func (l *loader) fullForms(own, merged *tree.Node) *tree.Node {
 	merged = l.withStep(own, merged)
 	if setup := merged.Get("setup"); setup != nil {
-		merged = merged.With("setup", eachItem(setup, func(n *tree.Node) *tree.Node { return l.objectOf(n, false) }))
+		merged = merged.With("setup", l.fullSetup(setup))
 	}
 	if steps := merged.Get("steps"); steps != nil {
 		merged = merged.With("steps", eachItem(steps, l.fullStep))
 	}
 	return merged
+}
+
+// fullSetup replaces each path in a setup by the objects that it has, in their order.
+func (l *loader) fullSetup(setup *tree.Node) *tree.Node {
+	out := *setup
+	out.Items = nil
+	for _, item := range setup.Items {
+		out.Items = append(out.Items, l.objectsOf(item, false)...)
+	}
+	return &out
 }
 
 func eachItem(list *tree.Node, change func(*tree.Node) *tree.Node) *tree.Node {
@@ -215,23 +226,39 @@ func (l *loader) fullStep(step *tree.Node) *tree.Node {
 	return step
 }
 
-// objectOf returns the object in the file that a node names. It returns other nodes unchanged.
-// tested says whether the case tests the object.
-func (l *loader) objectOf(n *tree.Node, tested bool) *tree.Node {
+// objectsOf returns the objects in the file that a node names, or one unknown value after an error.
+// It returns other nodes unchanged. tested says whether the case tests the objects.
+func (l *loader) objectsOf(n *tree.Node, tested bool) (objects []*tree.Node) {
 	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
-		return n
+		return []*tree.Node{n}
 	}
-	samples := l.samples(n, tested)
-	if len(samples) > 1 {
-		l.problems.Addf(n, "%s contains %d objects; name one of them, as in %s#%s", n.Text, len(samples), n.Text,
-			samples[0].GetName())
+	for _, sample := range l.samples(n, tested) {
+		object := tree.Place(sample.value(), n)
+		objects = append(objects, object)
+		if !l.dialect.Grow(n, object.Size()) {
+			break
+		}
 	}
-	if len(samples) != 1 {
-		return &tree.Node{Kind: tree.Unknown, Pos: n.Pos, Used: n.Used, Text: n.Text}
+	if objects == nil {
+		return []*tree.Node{unknownAt(n)}
 	}
-	object := tree.Place(samples[0].value(), n)
-	l.dialect.Grow(n, object.Size())
-	return object
+	return objects
+}
+
+// objectOf is like objectsOf, for a place that takes one object.
+func (l *loader) objectOf(n *tree.Node, tested bool) *tree.Node {
+	objects := l.objectsOf(n, tested)
+	if len(objects) > 1 {
+		name := cmp.Or(objects[0].Get("metadata").Get("name"), tree.FromAny("NAME"))
+		l.problems.Addf(n, "%s contains %d objects; name one of them, as in %s#%s", n.Text, len(objects), n.Text,
+			name.Text)
+		return unknownAt(n)
+	}
+	return objects[0]
+}
+
+func unknownAt(n *tree.Node) *tree.Node {
+	return &tree.Node{Kind: tree.Unknown, Pos: n.Pos, Used: n.Used, Text: n.Text}
 }
 
 // identityOf is like objectOf, but the object has only the fields that identify it.
