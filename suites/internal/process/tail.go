@@ -2,6 +2,7 @@ package process
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"sync"
 )
@@ -9,7 +10,8 @@ import (
 // keptSize is the size of the kept end of a log, and tailSize that of the end that people see, in bytes.
 const keptSize, tailSize = 1 << 20, 16 << 10
 
-// Tail is a writer that keeps the last MiB that was written to it. It is safe for concurrent use.
+// Tail is a writer that keeps the last MiB that was written to it. It returns that text without
+// color codes. It is safe for concurrent use.
 type Tail struct {
 	mu   sync.Mutex
 	kept []byte
@@ -41,8 +43,11 @@ func (t *Tail) String() string { return End(t.since(0)) }
 func (t *Tail) since(offset int) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return string(t.kept[max(0, len(t.kept)-(t.size-offset)):])
+	return string(colorCode.ReplaceAll(t.kept[max(0, len(t.kept)-(t.size-offset)):], nil))
 }
+
+// colorCode matches the escape sequences that set colors and fonts in a terminal.
+var colorCode = regexp.MustCompile(`\x1b\[[0-9;:]*m`)
 
 // End returns the last 16 KiB of a log, starting with a whole line.
 func End(log string) string {

@@ -30,3 +30,12 @@ func TestTail(t *testing.T) {
 		t.Errorf("%d bytes are kept", len(log.kept))
 	}
 }
+
+func TestTailHasNoColorCodes(t *testing.T) {
+	log := &Tail{}
+	fmt.Fprint(log, "\x1b[1;3")
+	fmt.Fprint(log, "1mERR\x1b[m [0m")
+	if got, want := log.String(), "ERR [0m"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

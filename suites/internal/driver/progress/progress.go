@@ -20,10 +20,10 @@ import (
 // The shortest times between two updates: in a terminal, and elsewhere.
 const (
 	redrawInterval = 100 * time.Millisecond
-	plainInterval  = 5 * time.Second
+	plainInterval  = 30 * time.Second
 )
 
-// Display shows a status: in a terminal as one line that is redrawn, otherwise as a plain line every few
+// Display shows a status: in a terminal as one line that is redrawn, otherwise as a plain line every 30
 // seconds. It is safe for concurrent use.
 type Display struct {
 	out      io.Writer
