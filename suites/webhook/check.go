@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -39,6 +40,7 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 	}
 	read := func(baseline *driver.Baseline) error {
 		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
+		j.accepted = baseline.Accepted(time.Now())
 		return err
 	}
 	return driver.Run(ctx, options, driver.Job{Read: read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
@@ -99,7 +101,8 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	defer shown.End()
 	j.run.Progress = shown.Show
 	var list reports.Checklist
-	summaries, err := j.execute(ctx, result)
+	early := &announcer{print: shown.Print, redact: j.webhook.Redactor().Text, accepted: j.accepted}
+	summaries, err := j.execute(ctx, result, early)
 	j.addCases(result, &list)
 	if !j.isSelection() {
 		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
@@ -137,6 +140,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.noteProcessDifferences(result)
 	j.noteRequestDifferences(result)
 	j.describe(result)
+	early.withdraw(result.Findings)
 	return j.redact(err)
 }
 
@@ -241,7 +245,9 @@ func (j *job) redact(err error) error {
 }
 
 // execute starts the servers, and runs the cases and the checks.
-func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []check.Summary, err error) {
+func (j *job) execute(
+	ctx context.Context, result *reports.Result, early *announcer,
+) (summaries []check.Summary, err error) {
 	if j.SaveFindings && j.Failures != "" {
 		if err := output.RemoveBundles(j.Failures); err != nil {
 			return nil, err
@@ -252,6 +258,9 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 		if err := j.start(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if !j.WriteBaseline { // which accepts them all
+		j.announceFailures(early)
 	}
 	for i, c := range j.cases {
 		if ctx.Err() != nil {
@@ -270,9 +279,17 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 
 // listInput lists the webhooks, the samples and the objects. runErr says why the run has ended early, or is nil.
 func (j *job) listInput(ctx context.Context, result *reports.Result, list *reports.Checklist, runErr error) error {
-	unserved, err := j.webhook.ListWebhooks(ctx, list)
-	for _, item := range unserved {
-		driver.AddUnused(result, item, "the API server does not serve it: the manifests have no CRD for it")
+	omitted, err := j.webhook.ListWebhooks(ctx, list)
+	for _, o := range omitted {
+		if o.Cause == "" {
+			driver.AddUnused(result, o.Item, o.Reason)
+			continue
+		}
+		result.Add(storedRule(), reports.Finding{
+			Key: o.Item.String(), Item: o.Item, Position: o.Item.Position,
+			Message: "it came and went with an object that Gatehouse has generated or varied: " + o.Cause,
+			Change:  "Nothing. To check it, add a case with such an object in its setup.",
+		})
 	}
 	j.webhook.ListSamples(list)
 	j.listTables(result, list)

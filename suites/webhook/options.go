@@ -111,6 +111,8 @@ type job struct {
 	load func() error
 	// cases are the selected cases.
 	cases []*format.LoadedCase
+	// accepted are the keys that the baseline accepts.
+	accepted []string
 
 	// cancel ends the context of the servers. It is nil before they start.
 	cancel   context.CancelFunc
@@ -191,7 +193,8 @@ func (j *job) selectInFocus() error {
 	case len(j.cases)+len(j.run.Checks) > 0:
 		return nil
 	case j.Inputs < 0:
-		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests")
+		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests, " +
+			"and no rule with --focus")
 	}
 	return fmt.Errorf("%q selects no rule, and 0 of %s: %s", j.Focus,
 		reports.Count(len(j.webhook.Tables.Cases), reports.KindCase), listRules)

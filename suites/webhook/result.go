@@ -130,6 +130,9 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 
 // writtenByProgram says in which fields a stored webhook differs from the manifests.
 func writtenByProgram(h *manifests.Webhook) string {
+	if h.Origin == manifests.AwaitsSetup {
+		return "the program stores the webhook only while some objects of your cases or samples exist"
+	}
 	if slices.Contains(h.Rewritten, "admissionReviewVersions") && h.Origin == manifests.FromProgram {
 		return "the program has written the webhook"
 	}

@@ -288,7 +288,13 @@ func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
 		p.client = kubernetes.NewForConfigOrDie(config)
 		return newHandler(config)
 	}
+	var progress strings.Builder
+	o.Progress = &progress
 	webhook.Run(t, o)
+	got := progress.String()
+	if !strings.Contains(got, "found a failure: case") || !strings.Contains(got, "withdrawn: case") {
+		t.Errorf("got the progress %q, want that it withdraws the failure of the case", got)
+	}
 }
 
 // TestChangeComesAndGoesWithACase has a program that narrows its webhook while a Secret exists.

@@ -114,6 +114,16 @@ func (b *Baseline) Has(key string) bool {
 	return has
 }
 
+// Accepted returns the keys of the entries that have not expired.
+func (b *Baseline) Accepted(now time.Time) (keys []string) {
+	for key, e := range cmp.Or(b, &Baseline{}).entries {
+		if !e.hasExpired(now) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // Apply marks the findings and the gaps that the baseline accepts, and adds notes on entries that have
 // expired or no longer occur. If the baseline is to be written, Apply first replaces its entries by the
 // failures, the warnings and the gaps of the result, and keeps their reasons and dates. It does not

@@ -33,10 +33,10 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "rules-match", Level: reports.LevelFailure,
-			Statement: "Each rule names a resource and a version for which API servers call webhooks.",
+			Statement: "Each rule names a resource, a version and an operation for which API servers call webhooks.",
 			Effect:    "The webhook has no effect on this resource.",
-			Change: "Name a resource that exists, and a version that it serves. For webhook configurations, " +
-				"no webhook is called: use RBAC or a ValidatingAdmissionPolicy instead.",
+			Change: "Name a resource that exists, a version that it serves, and one of its operations. For " +
+				"webhook configurations, no webhook is called: use RBAC or a ValidatingAdmissionPolicy instead.",
 			Source: api + "Rule",
 		},
 		{

@@ -41,7 +41,7 @@ func Check(set *manifests.Installation, now time.Time) []Finding {
 			// versions.go
 			c.builtinVersions, c.resourceVersions, c.resourceNames, c.resourceGroups,
 			// rules.go
-			c.busyResources, c.webhookConfigurations, c.connectOperation,
+			c.busyResources, c.webhookConfigurations, c.connectOperation, c.otherOperations,
 			// outages.go
 			c.namespaces, c.bootstrap, c.installation, c.ownStatus,
 		} {

@@ -53,6 +53,16 @@ func TestDeadEntry(t *testing.T) {
 	}
 }
 
+func TestSubresourceWithoutItsOperation(t *testing.T) {
+	const dead = `{operations: [CREATE], apiGroups: [apps], apiVersions: [v1], resources: [deployments/scale]}`
+	for rules, want := range map[string]int{dead: 1, dead + "\n  - " + strings.Replace(dead, "CREATE", "UPDATE", 1): 0} {
+		text := strings.NewReplacer("RULE", rules, "FIELDS", "failurePolicy: Ignore").Replace(base)
+		if got := lint.Check(parse(t, text), time.Now()); len(got) != want {
+			t.Errorf("%s: got %v, want %d findings", rules, got, want)
+		}
+	}
+}
+
 // TestCheckInjectedCABundle tests that caBundle may be missing if a role lets a program set it.
 func TestCheckInjectedCABundle(t *testing.T) {
 	const role = `
@@ -246,7 +256,8 @@ spec: {template: {metadata: {labels: {unguarded: "yes"}}, spec: {containers: [{n
 		{"a webhook for pods must exclude namespaces", pods, "",
 			[]string{"does-not-block-itself: webhooks[0].namespaceSelector",
 				"namespace-exclusion: webhooks[0].namespaceSelector"}},
-		{"only kubectl debug", strings.Replace(pods, "pods", "pods/ephemeralcontainers", 1), "", nil},
+		{"only kubectl debug", strings.Replace(pods, "pods", "pods/ephemeralcontainers", 1), "",
+			[]string{"rules-match: webhooks[0].rules[0].operations"}}, // it sends an UPDATE
 		{"pods and failurePolicy Ignore", pods, "failurePolicy: Ignore", nil},
 		{"pods in namespaces that opt in", pods, "namespaceSelector: {matchLabels: {guarded: 'yes'}}", nil},
 		{"pods that opt in", pods, "objectSelector: {matchLabels: {guarded: 'yes'}}",

@@ -8,7 +8,10 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
@@ -98,6 +101,65 @@ func (c *checker) connectOperation() {
 					"the only operation of %s is CONNECT, but the rule has %v: the webhook is never called for it",
 					resource, rule.Operations)
 			}
+		}
+	}
+}
+
+// MatchableResources returns the resources in a rule of a webhook, except those for which API
+// servers never call it, such as pods/log, or pods/exec without the operation CONNECT. Their groups
+// and names may be patterns.
+func MatchableResources(
+	set *manifests.Installation, h *manifests.Webhook, rule admissionRule,
+) []schema.GroupResource {
+	return slices.DeleteFunc(manifests.ResourcesIn(rule), func(named schema.GroupResource) bool {
+		alone := *h
+		rule.APIGroups, rule.Resources = []string{named.Group}, []string{named.Resource}
+		alone.Rules = []admissionRule{rule}
+		c := &checker{set: set, webhook: &alone, dead: sets.New[ruleEntry]()}
+		c.resourceVersions()
+		c.webhookConfigurations()
+		operations := operationsOf(named)
+		return len(c.dead) > 0 || operations == nil || !includes(rule, operations...)
+	})
+}
+
+// operationsOf returns the operations with which admission may get a resource.
+func operationsOf(named schema.GroupResource) []admissionregistrationv1.OperationType {
+	type operations = []admissionregistrationv1.OperationType
+	isCore := func(names ...string) bool { // an aggregated API server can have any subresource
+		return (named.Group == "" || named.Group == "*") && slices.Contains(names, named.Resource)
+	}
+	switch _, subresource, _ := strings.Cut(named.Resource, "/"); {
+	case subresource == "":
+		return operations{"CREATE", "UPDATE", "DELETE"}
+	case subresource == "status", subresource == "scale",
+		isCore("pods/ephemeralcontainers", "pods/resize", "namespaces/finalize"):
+		return operations{"UPDATE"}
+	case isCore("pods/binding", "pods/eviction", "serviceaccounts/token"):
+		return operations{"CREATE"}
+	case isCore(connectResources...):
+		return operations{"CONNECT"}
+	case isCore("pods/log"):
+		return nil
+	}
+	return operations{"CREATE", "UPDATE", "DELETE", "CONNECT"}
+}
+
+// otherOperations reports the resources for which no rule has one of their operations, except those
+// that connectOperation reports.
+func (c *checker) otherOperations() {
+	const isExact = false
+	for i, rule := range c.webhook.Rules {
+		for _, named := range manifests.ResourcesIn(rule) {
+			operations := operationsOf(named)
+			if operations == nil || slices.Contains(connectResources, named.Resource) ||
+				manifests.MatchesRules(c.webhook.Rules, isExact, named.WithVersion(""), operations...) {
+				continue
+			}
+			f := c.report("rules-match", fmt.Sprintf("rules[%d].operations", i),
+				"the operations of %s are %v, but the rule has %v: the webhook is never called for it",
+				named.Resource, operations, rule.Operations)
+			f.Level = reports.LevelWarning
 		}
 	}
 }

@@ -95,6 +95,7 @@ func (f *fixture) waitForServer(ctx context.Context, err error) error {
 }
 
 func (f *fixture) beforeSetup(context.Context, format.Namespace) error           { return nil }
+func (f *fixture) beforeSetupOf(context.Context, format.Object)                  {}
 func (f *fixture) afterSetupOf(context.Context, *action, *manifest.Object) error { return nil }
 func (f *fixture) afterCreate(context.Context, string, *client.Response) error   { return nil }
 
@@ -105,7 +106,7 @@ func (f *fixture) prepare(ctx context.Context, step format.Step) (*action, error
 	return prepare(ctx, f.run.runner.client, step, f.run.vars.Namespace)
 }
 
-func (f *fixture) notServed(missing *client.NotServedError) (reports.Failure, bool) {
+func (f *fixture) notServed(_ context.Context, missing *client.NotServedError) (reports.Failure, bool) {
 	failure := reports.Failure{Message: missing.Error(), Cause: missing.Error()}
 	return failure, missing.Group == admissionregistrationv1.GroupName
 }

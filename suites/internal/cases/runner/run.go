@@ -65,12 +65,14 @@ type run struct {
 type dialect interface {
 	// beforeSetup runs when the namespace of the case exists with these settings.
 	beforeSetup(context.Context, format.Namespace) error
+	// beforeSetupOf runs before the setup creates an object.
+	beforeSetupOf(context.Context, format.Object)
 	// afterSetupOf runs for each object that the setup has created. m is its manifest, or nil.
 	afterSetupOf(_ context.Context, _ *action, m *manifest.Object) error
 	// prepare returns the request of a step.
 	prepare(context.Context, format.Step) (*action, error)
 	// notServed returns the failure for a missing kind, if it is one.
-	notServed(*client.NotServedError) (_ reports.Failure, isFailure bool)
+	notServed(context.Context, *client.NotServedError) (_ reports.Failure, isFailure bool)
 	// exchange sends a request.
 	exchange(context.Context, *action) (*client.Response, Answers, error)
 	// afterCreate runs for each object that a request has created.
@@ -195,9 +197,9 @@ func (r *run) prepareUsers(ctx context.Context) error {
 
 // failUnlessServed makes the case fail if err means that a kind is missing that must be served. It returns all
 // other errors.
-func (r *run) failUnlessServed(err error) error {
+func (r *run) failUnlessServed(ctx context.Context, err error) error {
 	if missing, isMissing := errors.AsType[*client.NotServedError](err); isMissing {
-		if failure, isFailure := r.dialect.notServed(missing); isFailure {
+		if failure, isFailure := r.dialect.notServed(ctx, missing); isFailure {
 			r.journal.fail(failure)
 			return nil
 		}

@@ -70,9 +70,10 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 	if m != nil {
 		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
 	}
+	r.dialect.beforeSetupOf(ctx, object)
 	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
 	if err != nil {
-		return r.failUnlessServed(err)
+		return r.failUnlessServed(ctx, err)
 	}
 	got, err := r.send(ctx, a)
 	r.last = &lastRequest{action: a, got: got}

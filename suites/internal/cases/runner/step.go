@@ -54,7 +54,7 @@ func (r *run) step(ctx context.Context, index int) error {
 	}
 	a, err := r.dialect.prepare(ctx, step)
 	if err != nil {
-		return r.failUnlessServed(err)
+		return r.failUnlessServed(ctx, err)
 	}
 	a.noWait = step.NoWait
 	if r.webhooks != nil {

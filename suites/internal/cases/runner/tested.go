@@ -25,6 +25,10 @@ import (
 type Tested interface {
 	// WaitForCaches lets the webhooks see earlier writes. It is called before each step.
 	WaitForCaches(context.Context)
+	// AwaitKind gives their program time to define the kind of an object.
+	AwaitKind(context.Context, format.Object)
+	// OtherCRDCreators names the workloads beside that program that do not run, and may create CRDs.
+	OtherCRDCreators(context.Context) []string
 	// Send sends a request of a case. Without a response, the code is 0.
 	Send(context.Context, Request) (*client.Response, Answers)
 	// Undo takes back the writes of the case.

@@ -97,6 +97,12 @@ func (u *userCase) beforeSetup(ctx context.Context, namespace format.Namespace) 
 	return cmp.Or(u.addDefaultObjects(ctx, usedNamespaces(u.run.c, u.run.vars)...), u.labelNamespaces(ctx))
 }
 
+func (u *userCase) beforeSetupOf(ctx context.Context, object format.Object) {
+	if u.tables.Tested != nil {
+		u.tables.Tested.AwaitKind(ctx, object)
+	}
+}
+
 func (u *userCase) afterSetupOf(ctx context.Context, created *action, m *manifest.Object) error {
 	if m != nil && m.IsAdmissionConfiguration() {
 		return nil
@@ -131,6 +137,9 @@ func (u *userCase) prepare(ctx context.Context, step format.Step) (*action, erro
 		return nil, err
 	}
 	if u.tables.Tested != nil {
+		if step.Create != nil && step.Subresource == "" {
+			u.tables.Tested.AwaitKind(ctx, step.Create)
+		}
 		u.tables.Tested.WaitForCaches(ctx)
 	}
 	if err := adaptLikeKubectl(ctx, u.tables.client, &step, u.run.vars.Namespace); err != nil {
@@ -173,11 +182,20 @@ func adaptLikeKubectl(ctx context.Context, c *client.Client, step *format.Step, 
 	return nil
 }
 
-func (u *userCase) notServed(missing *client.NotServedError) (reports.Failure, bool) {
-	return reports.Failure{
+func (u *userCase) notServed(ctx context.Context, missing *client.NotServedError) (reports.Failure, bool) {
+	const maxNames = 5
+	failure := reports.Failure{
 		Message: missing.Error(),
 		Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
-	}, true
+	}
+	if u.tables.Tested == nil {
+		return failure, true
+	}
+	if others := u.tables.Tested.OtherCRDCreators(ctx); len(others) > 0 {
+		failure.Advice += "; these workloads may create CRDs, but did not run: " + reports.Some(others, maxNames) +
+			"; a value of the chart may let the webhook's own process do that"
+	}
+	return failure, true
 }
 
 func (u *userCase) afterCreate(ctx context.Context, path string, got *client.Response) error {

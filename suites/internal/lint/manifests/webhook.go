@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
@@ -39,6 +40,9 @@ type Webhook struct {
 	Origin Origin
 	// Rewritten has the names of the fields that its program has written, except caBundle.
 	Rewritten []string
+	// SetupRules are the webhook rules that its program has added while the objects of a setup
+	// existed, such as a policy. Rules has only those that are stored now.
+	SetupRules []admissionregistrationv1.RuleWithOperations
 
 	// namesakes are the other webhooks with the same name, which is unique only in a configuration.
 	namesakes []*Webhook
@@ -54,7 +58,18 @@ const (
 	FromProgram
 	// Deleted means that the webhook was stored, and that its program has deleted it.
 	Deleted
+	// AwaitsSetup means that its program stores the webhook only while the objects of a setup exist,
+	// and that they do not exist now.
+	AwaitsSetup
 )
+
+// IsStored reports whether the API server has the webhook now.
+func (h *Webhook) IsStored() bool { return h.Origin != Deleted && h.Origin != AwaitsSetup }
+
+// AllRules returns Rules and SetupRules, which may overlap.
+func (h *Webhook) AllRules() []admissionregistrationv1.RuleWithOperations {
+	return slices.Concat(h.Rules, h.SetupRules)
+}
 
 // String identifies the webhook. It is its name, or its Title if another webhook has that name.
 func (h *Webhook) String() string {
@@ -160,6 +175,23 @@ func MatchesPattern(pattern, resource string) bool {
 	wantParent, wantSub, _ := strings.Cut(pattern, "/")
 	parent, sub, _ := strings.Cut(resource, "/")
 	return (wantParent == "*" || wantParent == parent) && (wantSub == "*" || wantSub == sub)
+}
+
+// ResourcesIn returns each resource that some rules name once. The group and the name may be
+// patterns.
+func ResourcesIn(rules ...admissionregistrationv1.RuleWithOperations) (resources []schema.GroupResource) {
+	seen := sets.New[schema.GroupResource]()
+	for _, r := range rules {
+		for _, group := range r.APIGroups {
+			for _, name := range r.Resources {
+				if named := (schema.GroupResource{Group: group, Resource: name}); !seen.Has(named) {
+					seen.Insert(named)
+					resources = append(resources, named)
+				}
+			}
+		}
+	}
+	return resources
 }
 
 // RequiresLabels reports whether objectSelector matches only objects that have some label.

@@ -15,6 +15,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
@@ -45,6 +46,8 @@ type Client struct {
 	defaults, replaced map[string]Object
 	// unconverted are the names of the CRDs whose conversion webhooks are not under test.
 	unconverted []string
+	// installed are the kinds at the time of EndInstallation.
+	installed sets.Set[schema.GroupVersionKind]
 }
 
 // New returns a client of an API server. user makes the requests that name none. The client
@@ -57,7 +60,8 @@ func New(t target.Target, user *check.User, clock clock.PassiveClock) (*Client, 
 	}
 	return &Client{
 		target: t, client: recording, writes: writes, user: user,
-		defaults: map[string]Object{}, replaced: map[string]Object{},
+		resources: map[schema.GroupVersionKind]*check.Resource{},
+		defaults:  map[string]Object{}, replaced: map[string]Object{},
 	}, nil
 }
 

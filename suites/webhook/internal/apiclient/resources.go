@@ -4,24 +4,27 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
+	"reflect"
 	"slices"
-	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Discover reads which resources the API server serves.
+// Discover reads which resources the API server serves. A resource stays known when its CRD is
+// gone, because it may come back with a setup.
 func (c *Client) Discover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
 	all, err := c.client.Resources(ctx)
 	if err != nil {
 		return err
 	}
-	c.resources = map[schema.GroupVersionKind]*check.Resource{}
 	for _, listed := range all {
 		r := &check.Resource{Served: listed}
 		for _, crd := range crds {
@@ -34,7 +37,9 @@ func (c *Client) Discover(ctx context.Context, crds []*apiextensionsv1.CustomRes
 			r.CRD.Spec.Conversion = nil
 			r.CRD.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{r.DefinedVersion()}
 		}
-		c.resources[r.GroupVersion().WithKind(r.Kind)] = r
+		if kind := r.GroupVersion().WithKind(r.Kind); !reflect.DeepEqual(c.resources[kind], r) {
+			c.resources[kind] = r // an equal one keeps its address, by which callers compare resources
+		}
 	}
 	return nil
 }
@@ -59,7 +64,7 @@ func (c *Client) Resources() []*check.Resource {
 
 // ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
 func (c *Client) ResourceOf(object Object) *check.Resource {
-	return c.resources[(&unstructured.Unstructured{Object: object}).GroupVersionKind()]
+	return c.resources[kindOf(object)]
 }
 
 // SchemaOf returns the schema of an object. It is empty if the API server publishes none.
@@ -74,12 +79,34 @@ func (c *Client) SchemaOf(object Object) *edit.Schema {
 	return c.schemas.Get(c.client, r.GroupVersion().WithKind(r.Kind))
 }
 
-// Serves reports whether the API server serves a resource, whose name may have a subresource.
+// Serves reports whether the API server serves a resource in a webhook rule. The name may have a
+// subresource, and both the name and the group may be patterns.
 func (c *Client) Serves(named schema.GroupResource) bool {
-	name, subresource, _ := strings.Cut(named.Resource, "/")
 	return slices.ContainsFunc(c.Resources(), func(r *check.Resource) bool {
-		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
+		matches := func(subresource string) bool {
+			return manifests.MatchesPattern(named.Resource, path.Join(r.Resource, subresource))
+		}
+		isInGroup := named.Group == "*" || named.Group == r.Group
+		return isInGroup && (matches("") || slices.ContainsFunc(r.Subresources, matches))
 	})
+}
+
+// EndInstallation says that the kinds that are known now belong to the installation.
+func (c *Client) EndInstallation() { c.installed = sets.KeySet(c.resources) }
+
+// IsLateKind reports whether the kind of an object does not belong to the installation. A program
+// may define such a kind for another object, and remove it together with that object.
+func (c *Client) IsLateKind(object Object) bool { return !c.installed.Has(kindOf(object)) }
+
+// ServesNow asks the API server whether it serves the kind of an object.
+func (c *Client) ServesNow(ctx context.Context, object Object) bool {
+	kind := kindOf(object)
+	resources, _ := c.client.Discover(ctx, kind.GroupVersion()) // the request for the object has the error
+	return slices.ContainsFunc(resources, func(r check.Served) bool { return r.Kind == kind.Kind })
+}
+
+func kindOf(object Object) schema.GroupVersionKind {
+	return (&unstructured.Unstructured{Object: object}).GroupVersionKind()
 }
 
 // IsInstallable reports whether the API server serves the kind of an object, and can work with it.

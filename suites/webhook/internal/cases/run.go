@@ -57,6 +57,14 @@ func (c *caseRun) WaitForCaches(ctx context.Context) {
 	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
 }
 
+func (c *caseRun) AwaitKind(ctx context.Context, object format.Object) {
+	c.runner.program.AwaitKind(ctx, object)
+}
+
+func (c *caseRun) OtherCRDCreators(ctx context.Context) []string {
+	return c.runner.program.OtherCRDCreators(ctx)
+}
+
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
 	r := &check.Result{}
 	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted

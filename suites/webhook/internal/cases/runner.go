@@ -33,6 +33,9 @@ type Object = edit.Object
 
 // Runner runs the author's cases, and keeps their results true if the program changes its webhooks.
 type Runner struct {
+	// OnResult, if not nil, gets each result of Run and of RerunOutdated.
+	OnResult func(Result)
+
 	project      *project.Project
 	api          *apiclient.Client
 	program      *program.Program
@@ -91,7 +94,14 @@ func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 		generation := r.registration.AwaitLasting(ctx)
 		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCaseOnce(ctx, c), generation: generation})
 	}
+	r.notify(c.ID)
 	return r.ResultOf(c.ID)
+}
+
+func (r *Runner) notify(id string) {
+	if r.OnResult != nil {
+		r.OnResult(r.ResultOf(id))
+	}
 }
 
 // ResultOf returns the result of the case with an id, or the zero value if it has not run.
@@ -119,6 +129,7 @@ func (r *Runner) RerunOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		c.generation = r.registration.AwaitLasting(ctx)
 		c.result = afterRerun(c.result, r.runCaseOnce(ctx, c.loaded))
+		r.notify(c.loaded.ID)
 	})
 }
 
@@ -136,30 +147,20 @@ func (r *Runner) DoubtOutdated(ctx context.Context) error {
 	})
 }
 
-// forOutdatedCases calls a function for each case that has not run with the current webhooks. The
-// objects of the last step are absent in the meantime, because a change can come and go with them.
+// forOutdatedCases calls a function for each case that has not run with the current webhooks. No
+// objects of a step may exist, because a change can come and go with them.
 func (r *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) error {
-	if len(r.log.outdated(r.registration.Generation())) == 0 {
+	outdated := r.log.outdated(r.registration.Generation())
+	if len(outdated) == 0 {
 		return nil
 	}
-	last := check.Step{Setup: r.sender.Setup()}
-	if err := r.followWith(ctx, check.Step{}); err != nil {
-		return err
-	}
-	for _, c := range r.log.outdated(r.registration.AwaitLasting(ctx)) {
+	for _, c := range outdated {
 		if ctx.Err() == nil {
 			do(c)
 		}
 	}
 	r.registration.AwaitLasting(ctx)
-	return r.followWith(ctx, last)
-}
-
-// followWith registers the webhooks that the program stores while the objects of a step exist.
-func (r *Runner) followWith(ctx context.Context, step check.Step) error {
-	r.sender.Prepare(ctx, step)
-	_, err := r.registration.AwaitComplete(ctx)
-	return err
+	return r.api.Err()
 }
 
 // afterRerun returns the result of a case that ran before and after a change of the webhooks.

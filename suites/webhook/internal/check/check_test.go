@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -356,5 +357,49 @@ func TestFindingOccursAgainWithItsOrigin(t *testing.T) {
 	}
 	if second := find(observer, first[0].Origin); len(second) != 1 || second[0].Key != first[0].Key {
 		t.Errorf("got %+v, want the key %q", second, first[0].Key)
+	}
+}
+
+func TestRepeatsDenial(t *testing.T) {
+	set := func(value any, path ...string) edit.Edit { return edit.Edit{Op: edit.Set, Path: path, Value: value} }
+	larger := set(int64(2), "spec", "size")
+	for name, test := range map[string]struct {
+		source check.Source
+		edit   edit.Edit
+		// change changes the denial of the variation.
+		change func(*check.Call)
+		want   bool
+	}{
+		"another value":        {check.FromSchema, larger, nil, true},
+		"a sample of the user": {check.Admitted, larger, nil, false},
+		"a status":             {check.FromSchema, set("a", "status", "phase"), nil, false},
+		"a removal":            {check.FromSchema, edit.Edit{Op: edit.Remove, Path: larger.Path}, nil, false},
+		"an empty spec":        {check.FromSchema, set(check.Object{}, "spec"), nil, false},
+		"another webhook":      {check.FromSchema, larger, func(c *check.Call) { c.Webhook = new(*webhook) }, false},
+		"an allowed update":    {check.FromSchema, larger, nil, false},
+		"another code": {
+			check.FromSchema, larger, func(c *check.Call) { c.Response.Result = &metav1.Status{Code: 422} }, false,
+		},
+		"another message": {
+			check.FromSchema, larger, func(c *check.Call) { c.Response.Result = &metav1.Status{Message: "2"} }, false,
+		},
+	} {
+		s := sample()
+		s.Source = test.source
+		changing := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+			if test.change != nil && p.IsEdited() {
+				test.change(p.Created().Denial)
+			}
+			return check.Passed()
+		}}
+		denies := func(body check.Object) bool { return body["kind"] != nil || name != "an allowed update" }
+		_, statistics, err := check.Run(t.Context(), &fake{denies: denies}, check.Options{
+			Checks: []*check.Check{changing}, Samples: []*check.Sample{s},
+			Given: []check.Input{{Sample: s, Edits: edit.Edits{test.edit}}},
+		})
+		got := strings.Contains(fmt.Sprint(statistics), "1 variation with the same denial")
+		if got != test.want || err != nil {
+			t.Errorf("%s: got %q and %v, want that it is counted: %t", name, statistics, err, test.want)
+		}
 	}
 }

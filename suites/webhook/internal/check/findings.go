@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -41,6 +42,25 @@ func withoutNested(findings []Finding) []Finding {
 	return groups
 }
 
+// MayBeReportedAs reports whether Run may drop f for a finding with another key. For example, it
+// drops a crash without spec for one without spec.size. The key begins with the id of a check.
+func (f Finding) MayBeReportedAs(key string) bool {
+	if !f.Input.IsEdited() || !f.Check.IsKeyedByInput || key == f.Check.ID+" "+f.KeyFor(f.Input.Edits) {
+		return false
+	}
+	field := f.Input.Edits[0].Path
+	if i := slices.IndexFunc(field, edit.IsIndex); i >= 0 { // any item of a list can stand for the others
+		field = field[:i]
+	}
+	for _, op := range []edit.Op{edit.Set, edit.Remove} {
+		own := f.Check.ID + " " + f.KeyFor(edit.Edits{{Op: op, Path: field}})
+		if strings.HasPrefix(key, own) || strings.HasPrefix(own, key) {
+			return true
+		}
+	}
+	return false
+}
+
 // Numbered returns the findings of a check with distinct keys. If crashes at several places share
 // one, the second gets the suffix #2, and so on. They count in the order of the code, which depends
 // neither on the order of the cases nor on added lines.
@@ -54,11 +74,17 @@ func Numbered(findings []Finding) []Finding {
 	}
 	findings = slices.Clone(findings)
 	for i, f := range findings {
-		if n := slices.Index(slices.Sorted(slices.Values(places[f.Key])), sortKey(f)); n > 0 {
-			findings[i].Key += fmt.Sprintf("#%d", n+1) // after a space, YAML would read it as a comment
-		}
+		findings[i].Key = numberedKey(f.Key, 1+slices.Index(slices.Sorted(slices.Values(places[f.Key])), sortKey(f)))
 	}
 	return findings
+}
+
+// numberedKey returns the key for one of the crashes that share a key. The first has the number 1.
+func numberedKey(key string, number int) string {
+	if number == 1 {
+		return key
+	}
+	return fmt.Sprintf("%s#%d", key, number) // after a space, YAML would read it as a comment
 }
 
 // rank orders findings: those for samples, then for removals, then for other edits.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -129,6 +130,32 @@ func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
 
 // Base returns the result of creating the sample of the input.
 func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
+
+// RepeatsDenial reports whether the input needs no request after its creation: it is a variation of
+// a generated sample, and gets the same denial as that sample. An update of the sample must get
+// that denial too, or else updates reach other code. Variations of the status and those that remove
+// a field always need all requests, because these find crashes.
+func (p *Pass) RepeatsDenial() bool {
+	if !p.IsEdited() || !p.Sample.IsGenerated() || p.IsFromDenied || p.Edits.Touch("status") {
+		return false
+	}
+	base := p.Base()
+	if !p.Created().hasDenialOf(base) ||
+		slices.ContainsFunc(edit.Diff(nil, base.Body, p.Object()), edit.Change.IsRemoval) {
+		return false
+	}
+	if !p.Matches(p.ResourceOf(base.Body), "", "UPDATE") {
+		return true
+	}
+	update := Annotating(base.Stored())
+	return !p.omits(update) && p.remember(update, p.send).hasDenialOf(base)
+}
+
+// hasDenialOf reports whether one webhook has denied two requests with the same code and message.
+func (r *Result) hasDenialOf(other *Result) bool {
+	return r.Denied() && other.Denied() && r.Denial.Webhook == other.Denial.Webhook &&
+		r.Denial.Status().Code == other.Denial.Status().Code && r.Reason() == other.Reason()
+}
 
 // ApplyTo returns the stored form of the sample with the edits of the input. The denied case of a pod replaces whole
 // lists, but an update must keep what admission has added to their items.

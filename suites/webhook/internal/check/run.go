@@ -25,6 +25,9 @@ type Options struct {
 	Given []Input
 	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
 	IsKnown func(Finding) bool
+	// OnConfirmed, if not nil, gets each finding as soon as it is confirmed. Run may still replace
+	// it by another one with the same Mistake.
+	OnConfirmed func(Finding)
 	// OmitsStatistics saves the requests that only the statistics need.
 	OmitsStatistics bool
 	// Progress, if not nil, gets the status of the run.
@@ -160,9 +163,7 @@ func (r *run) runInputs() {
 	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs }) {
 		return
 	}
-	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool {
-		return s.Source != Builtin && s.Source != FromSchema
-	}))
+	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
 	inputs := slices.Clone(r.Given)
 	added := sets.New[string]()
 	for _, s := range r.Samples {
@@ -305,9 +306,14 @@ func (r *run) confirm(findings []Finding) {
 func (r *run) addConfirmed(findings []Finding) {
 	for _, f := range findings {
 		key := f.Check.ID + " " + f.Key
-		if !slices.ContainsFunc(r.seen[key], func(other Finding) bool { return other.Covers(f) }) {
-			r.seen[key] = append(r.seen[key], f)
-			r.summaries[f.Check].Findings = append(r.summaries[f.Check].Findings, f)
+		if slices.ContainsFunc(r.seen[key], func(other Finding) bool { return other.Covers(f) }) {
+			continue
+		}
+		r.seen[key] = append(r.seen[key], f)
+		r.summaries[f.Check].Findings = append(r.summaries[f.Check].Findings, f)
+		if r.OnConfirmed != nil {
+			f.Key = numberedKey(f.Key, len(r.seen[key]))
+			r.OnConfirmed(f)
 		}
 	}
 }
@@ -335,7 +341,9 @@ func (r *run) rerun(f Finding, in Input, o rerunOptions) *attempt {
 // coverage counts what the variations have tried.
 type coverage struct {
 	valid, crashed int
-	fields         map[*Resource]sets.Set[string]
+	// onlyCreated counts the valid ones for which Pass.RepeatsDenial is true.
+	onlyCreated int
+	fields      map[*Resource]sets.Set[string]
 }
 
 func (c *coverage) add(p *Pass) {
@@ -344,6 +352,9 @@ func (c *coverage) add(p *Pass) {
 		c.crashed++
 	case !created.Rejected() && !created.IsExcused():
 		c.valid++
+		if p.RepeatsDenial() {
+			c.onlyCreated++
+		}
 		r := p.ResourceOf(created.Body)
 		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))
 	}
@@ -357,6 +368,10 @@ func (c *coverage) statistics(tested UnderTest) []string {
 	}
 	statistics := []string{
 		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
+	}
+	if c.onlyCreated > 0 {
+		statistics = append(statistics, "no updates or deletions for "+reports.Count(c.onlyCreated, "variation")+
+			" with the same denial as the generated object")
 	}
 	if c.crashed > 0 {
 		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid answer")

@@ -73,6 +73,9 @@ func (s *Sample) IsVaried() bool {
 	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema}, s.Source)
 }
 
+// IsGenerated reports whether Gatehouse has made up the sample.
+func (s *Sample) IsGenerated() bool { return s.Source == Builtin || s.Source == FromSchema }
+
 // mayBeInvalid reports whether nobody has said that API servers accept the sample.
 func (s *Sample) mayBeInvalid() bool {
 	return s.isShrunk || slices.Contains([]Source{Denied, FromSchema, Similar}, s.Source)

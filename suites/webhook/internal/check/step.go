@@ -108,6 +108,12 @@ func Update(id, title string, old, updated Object) Step {
 	return Step{ID: id, Title: title, Verb: Patch, Old: old, Body: edit.MergePatch(old, updated)}
 }
 
+// Annotating returns the update that adds an annotation to a stored object.
+func Annotating(old Object) Step {
+	return Step{ID: "update-annotation", Title: "UPDATE that adds an annotation", Verb: Patch, Old: old,
+		Body: edit.With(Object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
+}
+
 // Result is what happened to a step. If the step could not be made, Code is 0, and the request is
 // neither allowed nor denied. Its texts have no values of Secrets, but its objects do.
 type Result struct {

@@ -97,7 +97,7 @@ func typicalCalls(p *pass) []*check.Result {
 		}
 		add(s.Creation())
 		if old := p.Do(s.Creation()).Stored(); old != nil {
-			steps := []check.Step{properties.Annotating(old), properties.Deleting(old)}
+			steps := []check.Step{check.Annotating(old), properties.Deleting(old)}
 			for _, step := range append(steps, properties.SubresourceSteps(p.Pass, old)...) {
 				add(s.Complete(step))
 			}

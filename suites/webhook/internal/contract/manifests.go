@@ -31,7 +31,7 @@ func manifestChecks(w *undertest.Webhook) []*check.Check {
 
 func linted(p *pass, rule string) check.Outcome {
 	outcome := check.Passed()
-	for _, f := range lint.Check(p.webhook.Manifests, p.webhook.Waits.Clock.Now()) {
+	for _, f := range p.webhook.Lint() {
 		if f.Rule == rule {
 			outcome = check.Join(outcome, check.Failed(check.Finding{
 				NeedsWholeRun: f.Webhook != nil && len(f.Webhook.Rewritten) > 0, // the rule alone starts no program

@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
@@ -34,10 +35,11 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.process.permissions", Level: reports.LevelWarning,
-			Statement: "The webhook's service account may make the requests that the webhook makes.",
-			Effect:    "The webhook may decide wrongly, because it cannot read or write what it needs.",
-			Change:    grantPermission,
-			Source:    "https://kubernetes.io/docs/reference/access-authn-authz/rbac/",
+			Statement: "The webhook's service account may make the requests that the webhook makes. The finding " +
+				"is a note if the resource does not exist, and Gatehouse has made up its name.",
+			Effect: "The webhook may decide wrongly, because it cannot read or write what it needs.",
+			Change: grantPermission,
+			Source: "https://kubernetes.io/docs/reference/access-authn-authz/rbac/",
 		},
 		Needs: check.NeedProxy, Run: on(w, hasPermissions),
 	}, {
@@ -140,10 +142,17 @@ func hasPermissions(p *pass) check.Outcome {
 	}
 	outcome := check.Passed()
 	for _, request := range requests {
-		if request.LacksPermission {
-			f := check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())}
-			outcome = check.Join(outcome, check.Failed(f))
+		if !request.LacksPermission {
+			continue
 		}
+		f := check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())}
+		resource := request.GroupResource()
+		isMadeUp := generate.IsWord(resource.Resource) || generate.IsWord(resource.Group)
+		if isMadeUp && !p.webhook.API.Serves(resource) {
+			f.Level, f.Change = reports.LevelNote, "Nothing: no role should name this resource."
+			f.Message += ", but only a generated value names this resource"
+		}
+		outcome = check.Join(outcome, check.Failed(f))
 	}
 	return outcome
 }

@@ -52,7 +52,7 @@ func writeSteps(p *pass, mode check.Mode) (steps []check.Step) {
 			continue
 		}
 		if p.Matches(resource, "", "UPDATE") {
-			steps = append(steps, s.Complete(properties.Annotating(old)))
+			steps = append(steps, s.Complete(check.Annotating(old)))
 		}
 		if p.Matches(resource, "", "DELETE") {
 			steps = append(steps, s.Complete(properties.Deleting(old)))

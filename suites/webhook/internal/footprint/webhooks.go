@@ -49,12 +49,12 @@ func webhookTopics(run Run) (topics []reports.Topic) {
 		groups[s] = append(groups[s], h)
 	}
 	for _, s := range settings {
-		topics = append(topics, webhookTopic(s, groups[s], run.Answers))
+		topics = append(topics, webhookTopic(s, groups[s], run))
 	}
 	return topics
 }
 
-func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) reports.Topic {
+func webhookTopic(s setting, webhooks []*manifests.Webhook, run Run) reports.Topic {
 	const maxInTitle = 2
 	var names []string
 	for _, h := range webhooks {
@@ -65,12 +65,12 @@ func webhookTopic(s setting, webhooks []*manifests.Webhook, answers Answers) rep
 		topic.Add("while down", s.outage, s.servers)
 		return topic
 	}
-	topic.Add("sees", linesOr(requestsOf(webhooks), "nothing: there is no rule")...)
+	topic.Add("sees", linesOr(requestsOf(run.Manifests, webhooks), "nothing: no rule can match a request")...)
 	topic.Add("where", s.where)
 	topic.Add("only for", s.onlyIf)
 	topic.Add("while down", s.outage, s.servers)
-	denied, changed := answers.denied(webhooks), answers.changed(webhooks)
-	if !slices.ContainsFunc(webhooks, func(h *manifests.Webhook) bool { return answers[h] != nil }) {
+	denied, changed := run.Answers.denied(webhooks), run.Answers.changed(webhooks)
+	if !slices.ContainsFunc(webhooks, func(h *manifests.Webhook) bool { return run.Answers[h] != nil }) {
 		denied = []string{"not known: no request of this run got an answer"}
 	} else if webhooks[0].Mutating {
 		topic.Add("changed", linesOr(changed, "nothing")...)
@@ -88,18 +88,24 @@ func linesOr(lines []string, fallback string) []string {
 }
 
 // requestsOf returns a line for each set of operations in the rules of some webhooks.
-func requestsOf(webhooks []*manifests.Webhook) (lines []string) {
+func requestsOf(set *manifests.Installation, webhooks []*manifests.Webhook) (lines []string) {
 	byOperations := map[string]map[string]sets.Set[string]{}
-	for _, h := range webhooks {
-		for _, rule := range h.Rules {
-			operations := operationsOf(rule)
-			if byOperations[operations] == nil {
-				byOperations[operations] = map[string]sets.Set[string]{}
-			}
-			for _, group := range rule.APIGroups {
-				insert(byOperations[operations], group, rule.Resources...)
+	add := func(h *manifests.Webhook, rules []admissionregistrationv1.RuleWithOperations, condition string) {
+		for _, rule := range rules {
+			operations := condition + operationsOf(rule)
+			for _, named := range lint.MatchableResources(set, h, rule) {
+				if byOperations[operations] == nil {
+					byOperations[operations] = map[string]sets.Set[string]{}
+				}
+				insert(byOperations[operations], named.Group, named.Resource)
 			}
 		}
+	}
+	for _, h := range webhooks {
+		if h.IsStored() {
+			add(h, h.Rules, "")
+		}
+		add(h, h.SetupRules, "while your setup exists: ")
 	}
 	for _, operations := range slices.Sorted(maps.Keys(byOperations)) {
 		lines = append(lines, operations+" "+byGroup(byOperations[operations]))

@@ -19,6 +19,12 @@ import (
 // Word is the value of strings and keys about which nothing is known.
 const Word = "gatehouse"
 
+// IsWord reports whether a name is Word, also with the number that Additions appends, and in the
+// plural.
+func IsWord(name string) bool {
+	return strings.TrimRight(strings.TrimSuffix(name, "s"), "0123456789") == Word
+}
+
 // Custom returns an object in one version of a custom resource. The object has no name. It has all
 // fields that the schema requires, with values that fit the types, enumerations, bounds, formats
 // and patterns. It may violate CEL rules, so objects that the webhook's author provides are better.

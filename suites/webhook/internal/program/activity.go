@@ -8,8 +8,11 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
@@ -36,6 +39,41 @@ func (p *Program) WaitForCaches(ctx context.Context) {
 // lastCachedWrite returns when Gatehouse has last written a resource that the program lists or
 // watches.
 func (p *Program) lastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
+
+// AwaitKind gives the program time to define the kind of an object, as a policy engine does for a
+// template. That time begins with Gatehouse's last write. AwaitKind does not wait for a kind of the
+// installation, or if the program lacks the permission.
+func (p *Program) AwaitKind(ctx context.Context, object Object) {
+	if !p.api.IsLateKind(object) || !p.mayDefineKinds(ctx, p.project.Manifests.WebhookAccount()) {
+		return
+	}
+	p.WaitForCaches(ctx) // the program may still have to remove the CRD of an earlier setup
+	waits, lastWrite := p.project.Waits, p.api.LastWrite(func(schema.GroupResource) bool { return true })
+	isServed := func() bool { return p.api.ServesNow(ctx, object) }
+	if waits.Until(ctx, waits.Rules-waits.Clock.Since(lastWrite), isServed) {
+		p.api.Fail(p.api.Rediscover(ctx, p.project.Manifests.CRDs))
+	}
+}
+
+// OtherCRDCreators returns the kinds and the names of the workloads in the manifests that do not
+// run, and whose service accounts may create CRDs.
+func (p *Program) OtherCRDCreators(ctx context.Context) (names []string) {
+	server := p.project.Manifests.ServerWorkload()
+	for _, w := range p.project.Manifests.Workloads {
+		isServer := server != nil && w.Object == server.Object
+		if !isServer && p.mayDefineKinds(ctx, w.Account()) {
+			names = append(names, w.Kind+" "+w.Name)
+		}
+	}
+	return names
+}
+
+func (p *Program) mayDefineKinds(ctx context.Context, account manifests.Account) bool {
+	isAllowed, err := p.api.Allows(ctx, account, authorizationv1.ResourceAttributes{
+		Verb: "create", Group: apiextensionsv1.GroupName, Resource: "customresourcedefinitions",
+	})
+	return isAllowed || err != nil
+}
 
 // ReadsObjects reports whether the program has read anything but webhook configurations and
 // discovery.

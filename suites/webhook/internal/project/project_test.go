@@ -58,7 +58,7 @@ func TestSelection(t *testing.T) {
 	for name, want := range map[string]string{"pods": "shop", "secrets": check.Namespace} {
 		r := &check.Resource{}
 		r.Version, r.Resource = "v1", name
-		if got := p.NamespaceFor(r); got != want || p.Mutates(r) != (name == "pods") {
+		if got := p.NamespaceFor(r, nil); got != want || p.Mutates(r) != (name == "pods") {
 			t.Errorf("%s: got the namespace %s, want %s; is mutated: %t", name, got, want, p.Mutates(r))
 		}
 	}

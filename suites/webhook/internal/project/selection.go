@@ -2,18 +2,22 @@ package project
 
 import (
 	"cmp"
-	"maps"
+	"crypto/sha256"
+	"fmt"
 	"path"
 	"slices"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
 type operation = admissionregistrationv1.OperationType
@@ -35,42 +39,92 @@ func (s Selection) Names(r *check.Resource) bool {
 
 // Namespace returns the name that the selector asks for, or else check.Namespace.
 func (s Selection) Namespace() string {
-	name, _ := requiredLabels(s.NamespaceSelector)[corev1.LabelMetadataName].(string)
-	return cmp.Or(name, check.Namespace)
+	return cmp.Or(requiredLabels(s.NamespaceSelector)[corev1.LabelMetadataName], check.Namespace)
 }
 
-// Labels returns the labels with which an object of a resource matches the selectors.
-func (s Selection) Labels(r *check.Resource) Object {
-	labels := requiredLabels(s.ObjectSelector)
-	if r.Resource == "namespaces" {
-		maps.Copy(labels, requiredLabels(s.NamespaceSelector))
+// OwnNamespace returns the name of a namespace for this selector alone. It is needed if selectors
+// exclude each other, so that they cannot all match check.Namespace.
+func (s Selection) OwnNamespace() string {
+	if name := s.Namespace(); name != check.Namespace {
+		return name
 	}
-	return labels
+	hash := sha256.Sum256([]byte(metav1.FormatLabelSelector(s.NamespaceSelector)))
+	return fmt.Sprintf("%s-%x", check.Namespace, hash[:3])
+}
+
+// Selects reports whether the selectors match an object in a Namespace, which is nil for a
+// cluster-scoped object.
+func (s Selection) Selects(object, namespace Object) bool {
+	if object["apiVersion"] == "v1" && object["kind"] == "Namespace" {
+		namespace = object
+	}
+	return manifests.Selects(s.ObjectSelector, labelsOf(object)) && (namespace == nil || s.SelectsNamespace(namespace))
+}
+
+// SelectsNamespace reports whether namespaceSelector matches a Namespace.
+func (s Selection) SelectsNamespace(namespace Object) bool {
+	name := labels.Set{corev1.LabelMetadataName: edit.NameOf(namespace)}
+	return manifests.Selects(s.NamespaceSelector, labels.Merge(labelsOf(namespace), name))
+}
+
+func labelsOf(object Object) labels.Set {
+	return (&unstructured.Unstructured{Object: object}).GetLabels()
+}
+
+// WithLabels returns an object of a resource with the labels that the selectors ask for.
+func (s Selection) WithLabels(object Object, r *check.Resource) Object {
+	if r.Resource == "namespaces" {
+		object = withLabelsFor(s.NamespaceSelector, object)
+	}
+	return withLabelsFor(s.ObjectSelector, object)
+}
+
+func withLabelsFor(selector *metav1.LabelSelector, object Object) Object {
+	for key, value := range requiredLabels(selector) {
+		object = edit.With(object, value, "metadata", "labels", key)
+	}
+	return object
 }
 
 // requiredLabels returns labels with which an object matches a selector.
-func requiredLabels(selector *metav1.LabelSelector) Object {
-	labels := Object{}
-	if selector == nil {
-		return labels
+func requiredLabels(selector *metav1.LabelSelector) labels.Set {
+	required := labels.Set{}
+	parsed, err := metav1.LabelSelectorAsSelector(selector)
+	if err != nil { // a check reports that
+		return required
 	}
-	for key, value := range selector.MatchLabels {
-		labels[key] = value
-	}
-	for _, requirement := range selector.MatchExpressions {
-		if requirement.Operator == metav1.LabelSelectorOpIn || requirement.Operator == metav1.LabelSelectorOpExists {
-			labels[requirement.Key] = append(slices.Clone(requirement.Values), "true")[0]
+	all, _ := parsed.Requirements()
+	for _, requirement := range all {
+		key := requirement.Key()
+		fits := func(value string) bool {
+			return !slices.ContainsFunc(all, func(other labels.Requirement) bool {
+				return other.Key() == key && !other.Matches(labels.Set{key: value})
+			})
+		}
+		values := append(requirement.ValuesUnsorted(), "true", generate.Word)
+		if i := slices.IndexFunc(values, fits); i >= 0 && !requirement.Matches(required) {
+			required[key] = values[i]
 		}
 	}
-	return labels
+	return required
 }
 
-// selections returns what each webhook selects now. The process may change that.
+// selections returns what each webhook selects now, or while some setup exists. The process may
+// change that.
 func (p *Project) selections() (all []Selection) {
 	for _, h := range p.Manifests.Webhooks {
+		if len(h.SetupRules) > 0 {
+			h = new(*h)
+			h.Rules = h.AllRules()
+		}
 		all = append(all, Selection{h})
 	}
 	return all
+}
+
+// ServedSelections returns what the webhooks that the program serves select, with any setup.
+func (p *Project) ServedSelections() []Selection {
+	return slices.DeleteFunc(p.selections(), func(s Selection) bool { return !p.Serves(s.Webhook) })
 }
 
 // Matches reports whether any rule names a resource or a subresource, with one of the operations.
@@ -89,13 +143,23 @@ func (p *Project) Names(r *check.Resource) bool {
 	return slices.ContainsFunc(p.selections(), func(s Selection) bool { return s.Names(r) })
 }
 
-// NewNamespace returns a namespace that matches the selectors.
+// NewNamespace returns a namespace with the labels that the selectors ask for. If they exclude each
+// other, it prefers the selector whose OwnNamespace has this name, and then the earlier ones.
 func (p *Project) NewNamespace(name string) Object {
-	labels := Object{}
-	for _, s := range p.selections() {
-		maps.Copy(labels, requiredLabels(s.NamespaceSelector))
+	namespace, all := edit.NewNamespace(name, Object{}), p.ServedSelections()
+	owners := slices.DeleteFunc(slices.Clone(all), func(s Selection) bool { return s.OwnNamespace() != name })
+	others := slices.DeleteFunc(all, func(s Selection) bool { return len(requiredLabels(s.NamespaceSelector)) == 0 })
+	var matched []Selection
+	for _, s := range slices.Concat(owners, others) {
+		extended, wanted := withLabelsFor(s.NamespaceSelector, namespace), append(matched, s)
+		if s.SelectsNamespace(namespace) {
+			extended = namespace
+		}
+		if !slices.ContainsFunc(wanted, func(other Selection) bool { return !other.SelectsNamespace(extended) }) {
+			namespace, matched = extended, wanted
+		}
 	}
-	return edit.NewNamespace(name, labels)
+	return namespace
 }
 
 // NotServed returns the gap for a webhook that does not lead to the program. It has no reason for
@@ -137,16 +201,18 @@ func (p *Project) OtherWebhookFor(r *check.Resource) *manifests.Webhook {
 	return nil
 }
 
-// NamespaceFor returns the namespace for a sample of a resource that names none. It is
-// check.Namespace, unless the webhooks for the resource select others by their names.
-func (p *Project) NamespaceFor(r *check.Resource) string {
-	name := check.Namespace
-	for _, s := range p.selections() {
-		if s.Names(r) && s.Namespace() == check.Namespace {
+// NamespaceFor returns the namespace for a sample that names none. It is check.Namespace, unless
+// the webhooks for the object select it only in others.
+func (p *Project) NamespaceFor(r *check.Resource, object Object) string {
+	usual, other := p.NewNamespace(check.Namespace), ""
+	for _, s := range p.ServedSelections() {
+		switch {
+		case !s.Names(r) || !s.Selects(object, nil):
+		case s.SelectsNamespace(usual):
 			return check.Namespace
-		} else if s.Names(r) && name == check.Namespace {
-			name = s.Namespace()
+		default:
+			other = cmp.Or(other, s.OwnNamespace())
 		}
 	}
-	return name
+	return cmp.Or(other, check.Namespace)
 }

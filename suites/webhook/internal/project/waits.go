@@ -24,7 +24,7 @@ type Waits struct {
 	// Quiet is how long the process must write no webhook configuration before they count as complete.
 	Quiet time.Duration
 	// Rules is the time that the process gets to complete a webhook that has no rules or no path, or is deleted.
-	// It gets as long to take back a change that came with the objects of a case.
+	// It gets as long to take back a change that came with the objects of a case, and to define a kind.
 	Rules time.Duration
 	// Issuer is the time that the process gets to write its own issuer into its configurations.
 	Issuer time.Duration

@@ -106,7 +106,7 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 func sendRequests(p *check.Pass) {
 	created := p.Created()
 	isInvalid := created.Rejected() && created.Stored() == nil
-	if isInvalid || (p.IsEdited() && created.Broken != nil) {
+	if isInvalid || (p.IsEdited() && created.Broken != nil) || p.RepeatsDenial() {
 		return
 	}
 	resource := p.ResourceOf(p.Sample.Object)
@@ -126,7 +126,7 @@ func sendRequests(p *check.Pass) {
 	}
 	var steps []check.Step
 	if isUpdated {
-		steps = append(steps, Annotating(old), correcting(p, old))
+		steps = append(steps, check.Annotating(old), correcting(p, old))
 	}
 	if p.Matches(resource, "", "DELETE") {
 		steps = append(steps, Deleting(old))

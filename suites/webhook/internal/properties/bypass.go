@@ -166,8 +166,8 @@ func uncheckedCreation(p *check.Pass) check.Outcome {
 	if !created.Allowed() || !p.IsEdited() || !p.Matches(p.ResourceOf(created.Body), "", "UPDATE") {
 		return check.NotApplicable("no request denies the object")
 	}
-	r := p.Do(Annotating(created.Stored()))
-	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(Annotating(p.Base().Stored())).Allowed() {
+	r := p.Do(check.Annotating(created.Stored()))
+	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(check.Annotating(p.Base().Stored())).Allowed() {
 		return check.Failed(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
 			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
 	}

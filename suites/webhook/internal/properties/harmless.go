@@ -42,7 +42,7 @@ func applying(p *check.Pass, old object) check.Step {
 
 // annotatingOlder returns an update of a sample that is older than the mutating webhooks.
 func annotatingOlder(p *check.Pass) check.Step {
-	step := Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
+	step := check.Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
 	if created := p.Created(); created.Allowed() && created.IsChanged() {
 		step.Old = edit.With(created.Body, edit.Get(created.Stored(), "metadata", "name"), "metadata", "name")
 	}
@@ -145,7 +145,8 @@ func harmlessChange(p *check.Pass, old object) check.Outcome {
 	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
 		return notMatched("UPDATE")
 	}
-	annotated := allowsIfValid(p, p.Do(Annotating(old)), "the webhook denies an update that only adds an annotation")
+	annotated := allowsIfValid(p, p.Do(check.Annotating(old)),
+		"the webhook denies an update that only adds an annotation")
 	if annotated.HasFailed() || p.IsEdited() {
 		return annotated
 	}

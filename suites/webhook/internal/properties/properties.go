@@ -149,12 +149,6 @@ func stored(p *check.Pass) object {
 	return created.Stored()
 }
 
-// Annotating returns the update that adds an annotation to a stored object.
-func Annotating(old object) check.Step {
-	return check.Step{ID: "update-annotation", Title: "UPDATE that adds an annotation", Verb: check.Patch, Old: old,
-		Body: edit.With(object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
-}
-
 // Lasting returns the changes from one object to another, except in the fields that vary by themselves, such
 // as a time or a token. A list or a map that grows or shrinks has changed, even if its entries vary.
 func Lasting(p *check.Pass, from, to object, varying []edit.Change) []edit.Change {

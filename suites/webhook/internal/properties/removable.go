@@ -198,7 +198,7 @@ func updatableIfOlder(p *check.Pass) check.Outcome {
 		return notMatched("an UPDATE of a sample")
 	}
 	r := p.Do(annotatingOlder(p))
-	if r.Denied() && p.Do(Annotating(p.Created().Stored())).Allowed() {
+	if r.Denied() && p.Do(check.Annotating(p.Created().Stored())).Allowed() {
 		return failedForKind(p, r, "an object that lacks the changes of the mutating webhook cannot be updated")
 	}
 	return check.Passed(r)

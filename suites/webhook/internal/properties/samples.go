@@ -114,7 +114,7 @@ func conditionsEvaluate(p *check.Pass) check.Outcome {
 	steps := []check.Step{check.Creation(p.Input.Object())}
 	if !p.IsEdited() {
 		old := p.Created().Stored()
-		steps = append(steps, Annotating(old), Deleting(old))
+		steps = append(steps, check.Annotating(old), Deleting(old))
 	}
 	return check.Each(steps, func(step check.Step) check.Outcome {
 		r := p.Do(step)

@@ -3,11 +3,16 @@ package registration
 import (
 	"context"
 	"maps"
+	"reflect"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // History has all webhooks that the API server has had in a run, except those of the check.
@@ -55,4 +60,63 @@ func (m *Manager) missedConversions(ctx context.Context) (missed []*manifests.We
 		}
 	}
 	return missed
+}
+
+// Appearance is a webhook on the API server, or a resource in its webhook rules.
+type Appearance struct {
+	webhook  webhookID
+	resource schema.GroupResource
+}
+
+// AppearanceOf returns the appearance of a webhook itself.
+func AppearanceOf(h *manifests.Webhook) Appearance { return Appearance{webhook: idOf(h)} }
+
+// For returns the appearance of a resource in the rules of the same webhook.
+func (a Appearance) For(resource schema.GroupResource) Appearance {
+	return Appearance{a.webhook, resource}
+}
+
+func (s snapshot) appearances() sets.Set[Appearance] {
+	all := sets.New[Appearance]()
+	for _, h := range s {
+		all.Insert(AppearanceOf(h))
+		for _, resource := range manifests.ResourcesIn(h.Rules...) {
+			all.Insert(AppearanceOf(h).For(resource))
+		}
+	}
+	return all
+}
+
+// AddCandidate says that the old object of a step is about to be stored, so that it may be the
+// cause of the next Appearance.
+func (m *Manager) AddCandidate(step check.Step) {
+	r := m.api.ResourceOf(step.Old)
+	if r != nil && edit.NameOf(step.Old) != "" && m.program.Proxy().HasListed(r.GroupResource()) {
+		m.reader.addRecent(step)
+	}
+}
+
+// Candidates returns the steps whose objects were stored shortly before the first appearance of a
+// webhook or its resource. It prefers recent objects, and those with different names.
+func (m *Manager) Candidates(a Appearance) []check.Step {
+	var first, others []check.Step
+	for _, step := range slices.Backward(m.reader.candidatesFor(a)) {
+		isNamesake := func(other check.Step) bool { return edit.IsSameAs(step.Old)(other.Old) }
+		isEqual := func(other check.Step) bool { return reflect.DeepEqual(step, other) }
+		switch {
+		case !slices.ContainsFunc(first, isNamesake):
+			first = append(first, step)
+		case !slices.ContainsFunc(slices.Concat(first, others), isEqual):
+			others = append(others, step)
+		}
+	}
+	const maxEach = 10
+	return slices.Concat(first[:min(len(first), maxEach)], others[:min(len(others), maxEach)])
+}
+
+// Stored returns the webhooks and their resources that the API server has now.
+func (m *Manager) Stored(ctx context.Context) sets.Set[Appearance] {
+	stored, err := m.stored.read(ctx)
+	m.api.Fail(err)
+	return stored.appearances()
 }

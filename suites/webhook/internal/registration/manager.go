@@ -7,10 +7,12 @@
 // again. Package sender asks for that with [Manager.Recover] after a call without a response. The
 // checks in package contract ask for it too.
 //
-// Start reading at [Manager.Activate].
+// Start reading at [Manager.Activate]. [Manager.ObserveSetup] is for programs that store a webhook
+// only while an object exists, such as a policy.
 package registration
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,9 +21,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -52,7 +56,11 @@ type Manager struct {
 
 	registered []Object // the configurations of the check
 	// lasting are the webhooks that the program stores without the objects of a case or a step.
-	lasting Generation
+	// complete is what they were after Activate or the last AwaitComplete.
+	lasting, complete snapshot
+	// added has what the program has added to them since the last AwaitLasting.
+	added  snapshot
+	setups setups
 	// unregistered says why the API server has rejected some webhooks, or is nil.
 	unregistered error
 }
@@ -77,12 +85,13 @@ func NewManager(
 ) *Manager {
 	objects := &checkObjects{api: api, byPath: map[string]Object{}}
 	conversions := &heldConversions{byCRD: map[string]*heldConversion{}}
-	reader := &reader{api: api, objects: objects, file: p.Config.Path, rules: map[webhookID][]webhookRule{}}
+	reader := newReader(api, objects, p.Config.Path)
 	return &Manager{
 		project: p, api: api, program: program, forwarder: forwarder, objects: objects, conversions: conversions,
 		reader: reader,
 		stored: &storedWebhooks{
 			project: p, api: api, conversions: conversions, reader: reader, last: map[webhookID]entry{},
+			ofSetups: sets.New[webhookID](),
 		},
 	}
 }
@@ -138,7 +147,7 @@ func (m *Manager) Activate(ctx context.Context) error {
 	if _, err := m.stored.waitUntilComplete(ctx); err != nil {
 		return err
 	}
-	m.lasting = m.Generation()
+	m.lasting, m.complete = m.stored.current, m.stored.current
 	if err := m.connectAndRegister(ctx); err != nil {
 		return err
 	}
@@ -154,52 +163,68 @@ func (m *Manager) connectAndRegister(ctx context.Context) error {
 }
 
 // Generation returns that of the webhooks as they were last read.
-func (m *Manager) Generation() Generation { return generationOf(m.project.Manifests) }
+func (m *Manager) Generation() Generation { return m.stored.current.generation() }
 
 // Refresh registers the stored webhooks again if the program has changed them. It does not wait.
 func (m *Manager) Refresh(ctx context.Context) error {
-	_, err := m.follow(ctx, m.stored.adopt)
+	err := m.follow(ctx, m.stored.refresh)
+	m.added = append(m.added, m.stored.current.additionsTo(slices.Concat(m.lasting, m.added))...)
 	return err
-}
-
-// AwaitComplete is like Refresh, but waits until the program has stopped writing. It reports
-// whether the program has added or changed a webhook.
-func (m *Manager) AwaitComplete(ctx context.Context) (isRewritten bool, _ error) {
-	found, err := m.follow(ctx, m.stored.waitUntilComplete)
-	return found == rewrite, err
-}
-
-// follow looks for a change of the stored webhooks. After one, it registers them again.
-func (m *Manager) follow(ctx context.Context, look func(context.Context) (drift, error)) (drift, error) {
-	if m.program.LacksServer().Reason != "" {
-		return noDrift, nil
-	}
-	found, err := look(ctx)
-	if found == noDrift || err != nil {
-		return noDrift, err
-	}
-	err = m.Verify(ctx)
-	if err == nil {
-		err = m.connectAndRegister(ctx)
-	}
-	return found, errors.Join(err, m.api.Rediscover(ctx, m.project.Manifests.CRDs))
 }
 
 // AwaitLasting returns the webhooks that the program stores without the objects of a case or a
 // step, which must be gone. If these objects can have caused a change, it waits for that to go too.
 func (m *Manager) AwaitLasting(ctx context.Context) Generation {
-	_, err := m.follow(ctx, func(ctx context.Context) (found drift, err error) {
-		m.project.Waits.Until(ctx, m.project.Waits.Rules, func() bool {
-			var latest drift
-			latest, err = m.stored.adopt(ctx)
-			found = max(found, latest)
-			return err != nil || m.Generation() == m.lasting || !m.program.ReadsObjects()
-		})
-		return found, err
-	})
-	m.api.Fail(err)
-	m.lasting = m.Generation()
-	return m.lasting
+	m.api.Fail(m.follow(ctx, func(ctx context.Context) (hasChanged bool, _ error) {
+		var limit time.Duration
+		if m.program.ReadsObjects() {
+			limit = m.project.Waits.Rules
+		}
+		stored, err := m.stored.await(ctx, m.lasting, limit)
+		if err != nil {
+			return false, err
+		}
+		switch {
+		case stored.generation() == m.lasting.generation():
+			m.lasting = stored // the caBundles may be new
+		case m.setups.leadTo(stored):
+			// A process that has restarted may wait for its lease before it notices that a setup is gone.
+		default:
+			m.lasting, m.stored.changedAt = stored, m.project.Waits.Clock.Now()
+		}
+		m.stored.attributeToSetups(m.added, m.lasting)
+		m.added = nil
+		return m.stored.adopt(m.lasting), nil
+	}))
+	return m.Generation()
+}
+
+// AwaitComplete is like AwaitLasting, but also waits until the program has stopped writing. It
+// reports whether the program has added or changed a webhook since the last call.
+func (m *Manager) AwaitComplete(ctx context.Context) (isRewritten bool, _ error) {
+	before := m.complete
+	if m.AwaitLasting(ctx) == before.generation() || m.program.LacksServer().Reason != "" {
+		return false, m.api.Err()
+	}
+	err := m.follow(ctx, m.stored.waitUntilComplete)
+	m.lasting, m.complete = m.stored.current, m.stored.current
+	return !before.encoded().IsSuperset(m.complete.encoded()), cmp.Or(m.api.Err(), err)
+}
+
+// follow looks for a change of the stored webhooks. After one, it registers them again.
+func (m *Manager) follow(ctx context.Context, look func(context.Context) (hasChanged bool, _ error)) error {
+	if m.program.LacksServer().Reason != "" {
+		return nil
+	}
+	hasChanged, err := look(ctx)
+	if !hasChanged || err != nil {
+		return err
+	}
+	err = m.Verify(ctx)
+	if err == nil {
+		err = m.connectAndRegister(ctx)
+	}
+	return errors.Join(err, m.api.Rediscover(ctx, m.project.Manifests.CRDs))
 }
 
 // adoptServices adds the Services of webhooks that the process has created itself.
@@ -239,7 +264,7 @@ func (m *Manager) register(ctx context.Context) error {
 	}
 	m.registered, m.unregistered = nil, nil
 	for i, h := range m.project.Manifests.Webhooks { // API servers sort configurations by name
-		if !m.project.Serves(h) || h.Origin == manifests.Deleted { // which is a gap
+		if !m.project.Serves(h) || !h.IsStored() {
 			continue
 		}
 		webhook := accepted(h)

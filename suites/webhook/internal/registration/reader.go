@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"reflect"
 	"slices"
 	"sync"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // webhookID identifies a webhook on the API server.
@@ -50,6 +50,16 @@ type reader struct {
 	mu sync.Mutex
 	// rules has each webhook rule that a webhook has had.
 	rules map[webhookID][]webhookRule
+	// recent has the objects that steps have stored last, and candidates those at each first appearance.
+	recent     []check.Step
+	candidates map[Appearance][]check.Step
+}
+
+func newReader(api *apiclient.Client, objects *checkObjects, file string) *reader {
+	return &reader{
+		api: api, objects: objects, file: file,
+		rules: map[webhookID][]webhookRule{}, candidates: map[Appearance][]check.Step{},
+	}
 }
 
 // configuration is a stored webhook configuration of the program.
@@ -130,14 +140,28 @@ func (r *reader) decode(object Object) ([]*manifests.Webhook, error) {
 	defer r.mu.Unlock()
 	for _, h := range webhooks {
 		known := r.rules[idOf(h)]
-		for _, added := range h.Rules {
-			if !slices.ContainsFunc(known, func(other webhookRule) bool { return reflect.DeepEqual(added, other) }) {
-				known = append(known, added)
-			}
+		r.rules[idOf(h)] = append(known, rulesExcept(h.Rules, known)...)
+	}
+	for a := range snapshot(webhooks).appearances() {
+		if _, isKnown := r.candidates[a]; !isKnown {
+			r.candidates[a] = r.recent
 		}
-		r.rules[idOf(h)] = known
 	}
 	return webhooks, err
+}
+
+// addRecent adds the object of a step to the recent ones.
+func (r *reader) addRecent(step check.Step) {
+	const maxRecent = 200
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.recent = append(r.recent[max(len(r.recent)+1-maxRecent, 0):], step)
+}
+
+func (r *reader) candidatesFor(a Appearance) []check.Step {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.candidates[a])
 }
 
 // history returns the webhook rules of all webhooks until now. It returns none before watch.

@@ -3,8 +3,6 @@ package registration
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -35,34 +33,12 @@ type storedWebhooks struct {
 
 	// last has each webhook as Gatehouse last wrote or read it.
 	last map[webhookID]entry
-	// changedAt is the time of the last change, or else of the first call of waitUntilComplete.
+	// current are the webhooks that were adopted last.
+	current snapshot
+	// ofSetups are the webhooks that come and go with a setup.
+	ofSetups sets.Set[webhookID]
+	// changedAt is the time of the last change, or zero.
 	changedAt time.Time
-}
-
-// drift is what a program has done to its webhooks. A greater value includes the smaller ones.
-type drift int
-
-const (
-	noDrift drift = iota
-	deletion
-	rewrite
-)
-
-// Generation identifies a state of the stored webhooks. It is equal for equal sets of webhooks,
-// whatever their caBundles are. A change that is taken back leaves no new generation.
-type Generation [sha256.Size]byte
-
-func generationOf(set *manifests.Installation) Generation {
-	var parts []any
-	for _, h := range set.AllWebhooks() {
-		if h.Origin != manifests.Deleted {
-			e := withDefaults(h.MutatingWebhook)
-			e.ClientConfig.CABundle = nil
-			parts = append(parts, h.Configuration, h.Mutating, e)
-		}
-	}
-	encoded, _ := json.Marshal(parts) // no error for API types
-	return sha256.Sum256(encoded)
 }
 
 // never is the match condition that turns a webhook off.
@@ -101,7 +77,7 @@ func (s *storedWebhooks) install(ctx context.Context) {
 }
 
 // read returns the stored webhooks of the program.
-func (s *storedWebhooks) read(ctx context.Context) (all []*manifests.Webhook, _ error) {
+func (s *storedWebhooks) read(ctx context.Context) (all snapshot, _ error) {
 	configurations, err := s.reader.list(ctx)
 	if err != nil {
 		return nil, err
@@ -128,13 +104,21 @@ func (s *storedWebhooks) keepTurnedOff(ctx context.Context, path string, webhook
 	return s.api.Do(ctx, http.MethodPatch, path, Object{"webhooks": entries}).Err()
 }
 
-// adopt takes over each field that has changed since Gatehouse last wrote or read it. A new caBundle is no change.
-func (s *storedWebhooks) adopt(ctx context.Context) (drift, error) {
+// refresh adopts the webhooks that are stored now, and reports whether they have changed.
+func (s *storedWebhooks) refresh(ctx context.Context) (hasChanged bool, _ error) {
 	stored, err := s.read(ctx)
-	if err != nil {
-		return noDrift, err
+	if err != nil || !s.adopt(stored) {
+		return false, err
 	}
-	found, unseen := noDrift, map[webhookID]*manifests.Webhook{}
+	s.changedAt = s.project.Waits.Clock.Now()
+	return true, nil
+}
+
+// adopt takes over each field that has changed since Gatehouse last wrote or read it, and reports
+// whether there is one. A new caBundle is not a change.
+func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
+	s.current = stored
+	unseen := map[webhookID]*manifests.Webhook{}
 	for _, h := range s.project.Manifests.AllWebhooks() {
 		unseen[idOf(h)] = h
 	}
@@ -142,28 +126,52 @@ func (s *storedWebhooks) adopt(ctx context.Context) (drift, error) {
 		id, now := idOf(other), turnedOn(other.MutatingWebhook)
 		h, isKnown := unseen[id]
 		if !isKnown {
-			h = other
+			h = new(*other)
 			h.MutatingWebhook = entry{Name: now.Name}
 			s.project.Manifests.AddWebhook(h)
 		}
-		if !isKnown || h.Origin == manifests.Deleted || (len(h.Rules) == 0 && len(now.Rules) > 0) {
-			h.Origin, found = manifests.FromProgram, rewrite
+		if !isKnown || !h.IsStored() || (len(h.Rules) == 0 && len(now.Rules) > 0) {
+			h.Origin, hasChanged = manifests.FromProgram, true
 		}
 		if fields := takeOver(&h.MutatingWebhook, s.last[id], now); len(fields) > 0 {
-			h.Rewritten, found = sets.List(sets.New(h.Rewritten...).Insert(fields...)), rewrite
+			h.Rewritten, hasChanged = sets.List(sets.New(h.Rewritten...).Insert(fields...)), true
 		}
 		s.last[id] = now
 		delete(unseen, id)
 	}
 	for id, h := range unseen {
-		if _, wasStored := s.last[id]; wasStored && h.Origin != manifests.Deleted {
-			h.Origin, found = manifests.Deleted, max(found, deletion)
+		if _, wasStored := s.last[id]; !wasStored || !h.IsStored() {
+			continue
+		}
+		h.Origin, hasChanged = manifests.Deleted, true
+		if s.ofSetups.Has(id) {
+			h.Origin = manifests.AwaitsSetup
 		}
 	}
-	if found != noDrift {
-		s.changedAt = s.project.Waits.Clock.Now()
+	return hasChanged
+}
+
+// await reads the stored webhooks until they are like the wanted ones, or the time is over. It
+// adopts nothing.
+func (s *storedWebhooks) await(ctx context.Context, wanted snapshot, limit time.Duration) (stored snapshot, err error) {
+	s.project.Waits.Until(ctx, limit, func() bool {
+		stored, err = s.read(ctx)
+		return err != nil || stored.generation() == wanted.generation()
+	})
+	return stored, err
+}
+
+// attributeToSetups records that some adopted webhooks and webhook rules came with a setup, except
+// for those that have lasted.
+func (s *storedWebhooks) attributeToSetups(added, lasting snapshot) {
+	for _, gone := range added.additionsTo(lasting) {
+		h := find(s.project.Manifests.AllWebhooks(), idOf(gone))
+		h.SetupRules = append(h.SetupRules, rulesExcept(gone.Rules, h.SetupRules)...)
+		s.ofSetups.Insert(idOf(h))
 	}
-	return found, nil
+	for _, h := range lasting {
+		s.ofSetups.Delete(idOf(h))
+	}
 }
 
 // takeOver sets the fields of a webhook in which now differs from last. It returns their names, except caBundle.
@@ -192,27 +200,25 @@ func isIncomplete(h *manifests.Webhook) bool {
 
 // waitUntilComplete adopts until there is a webhook, the program has stopped writing, and it has had its time for
 // the incomplete ones. It does not wait if all are complete and unchanged.
-func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (found drift, err error) {
+func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (hasChanged bool, err error) {
 	waits, limit := s.project.Waits, s.project.Waits.Quiet
 	if s.project.Config.Run != nil {
 		limit = s.project.Config.Run.ReadyTimeout()
 	}
-	if s.changedAt.IsZero() {
-		s.changedAt = waits.Clock.Now()
-	}
+	start := waits.Clock.Now()
 	waits.Until(ctx, limit, func() bool {
-		var latest drift
-		latest, err = s.adopt(ctx)
-		found = max(found, latest)
-		quiet := waits.Clock.Since(s.changedAt)
-		isWriting := found != noDrift && quiet <= waits.Quiet
+		var isNew bool
+		isNew, err = s.refresh(ctx)
+		hasChanged = hasChanged || isNew
+		quiet := waits.Clock.Since(cmp.Or(s.changedAt, start))
+		isWriting := !s.changedAt.IsZero() && quiet <= waits.Quiet
 		mayWrite := slices.ContainsFunc(s.project.Served(), isIncomplete) && quiet <= waits.Rules
 		return err != nil || (len(s.project.Manifests.AllWebhooks()) > 0 && !isWriting && !mayWrite)
 	})
 	if err := cmp.Or(err, ctx.Err()); err != nil || len(s.project.Manifests.AllWebhooks()) > 0 {
-		return found, err
+		return hasChanged, err
 	}
-	return found, &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has "+
+	return hasChanged, &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has "+
 		"registered none within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", limit)}
 }
 

@@ -8,6 +8,7 @@ package samples
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"reflect"
@@ -16,10 +17,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/sender"
@@ -68,62 +69,117 @@ func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	return set, err
 }
 
+// group has samples with a common setup: the author's, or those of some cases.
+type group struct {
+	setup   []Object
+	samples []*check.Sample
+	// added has the webhooks and the webhook rules that come and go with the setup.
+	added []*manifests.Webhook
+}
+
 func (s *Sampler) collect(ctx context.Context) error {
 	s.sender.Clear(ctx)
-	shared, err := s.placeWritten(ctx)
+	lasting := s.storedWebhooks()
+	written, err := s.writtenGroup(ctx)
+	if err == nil && len(written.added) > 0 { // these may get samples that were only setup
+		written, err = s.writtenGroup(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	var written []*check.Sample
-	for _, sample := range s.written {
-		if sample.Role == Usable {
-			sample.Setup = shared
-			written = append(written, sample.Sample)
-		}
+	groups := append([]group{written}, s.caseGroups(ctx)...)
+	s.usable = nil
+	for _, g := range groups {
+		s.usable = append(s.usable, g.samples...)
 	}
-	groups := [][]*check.Sample{written}
-	reserved := append(slices.Collect(maps.Keys(s.namespaces)), metav1.NamespaceSystem, s.project.Manifests.Namespace)
-	for _, set := range groupsOf(s.project.Tables.Tables, reserved) {
-		s.moved.Insert(set.Moved...)
-		groups = append(groups, s.seedsOf(ctx, set))
-	}
-	s.usable = slices.Concat(groups...)
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
 	}
 	s.chooseSeeds(ctx, groups)
-	for _, sample := range slices.Concat(s.generatedSamples(s.usable), s.pods(ctx, s.usable)) {
-		var known []Object
-		if sample.Source == check.OwnPod {
-			known = []Object{edit.NewNamespace(edit.NamespaceOf(sample.Object), nil)}
+	pods := s.pods(ctx, s.usable)
+	for _, pod := range pods {
+		if pod.Source == check.OwnPod {
+			pod.Setup = slices.Concat(written.setup, pod.Setup)
 		}
-		s.installNamespace(ctx, sample.Object, known)
-		if sample.Workload == nil {
-			sample.Setup = slices.Concat(shared, sample.Setup)
-		}
-		s.usable = append(s.usable, sample)
+	}
+	s.usable = slices.Concat(s.usable, s.generatedSamples(ctx, lasting, groups), pods)
+	for _, pod := range pods {
+		s.installNamespace(ctx, pod.Object, []Object{edit.NewNamespace(edit.NamespaceOf(pod.Object), nil)})
 	}
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
 	}
-	s.resolvePods(ctx, written)
+	s.resolvePods(ctx, written.samples)
 	s.moveDeniedSamples(ctx)
 	s.stopVaryingBarePods(ctx)
 	return nil
 }
 
+// storedWebhooks returns copies of the webhooks that are stored now.
+func (s *Sampler) storedWebhooks() (copies []*manifests.Webhook) {
+	for _, h := range s.project.Manifests.AllWebhooks() {
+		if h.IsStored() {
+			copies = append(copies, new(*h))
+		}
+	}
+	return copies
+}
+
+// writtenGroup returns the author's samples. Those that no webhook gets are the setup of the others.
+func (s *Sampler) writtenGroup(ctx context.Context) (group, error) {
+	setup, err := s.placeWritten(ctx)
+	if err != nil {
+		return group{}, err
+	}
+	g := group{setup: setup, added: s.sender.ObserveSetup(ctx, setup)}
+	for _, sample := range s.written {
+		if sample.Role == Usable {
+			sample.Setup = setup
+			g.samples = append(g.samples, sample.Sample)
+		}
+	}
+	return g, nil
+}
+
+// caseGroups returns the samples of the cases.
+func (s *Sampler) caseGroups(ctx context.Context) (groups []group) {
+	reserved := append(slices.Collect(maps.Keys(s.namespaces)), metav1.NamespaceSystem, s.project.Manifests.Namespace)
+	for _, set := range groupsOf(s.project.Tables.Tables, reserved) {
+		s.moved.Insert(set.Moved...)
+		g := group{setup: s.setupOf(ctx, set)}
+		g.added = s.sender.ObserveSetup(ctx, g.setup)
+		g.samples = s.seedsOf(ctx, set, g.setup)
+		groups = append(groups, g)
+	}
+	return groups
+}
+
 // chooseSeeds completes the setups in each group of samples, and chooses those of the cases that get variations.
-func (s *Sampler) chooseSeeds(ctx context.Context, groups [][]*check.Sample) {
+func (s *Sampler) chooseSeeds(ctx context.Context, groups []group) {
 	seen := sets.New[string]()
-	for _, group := range groups {
-		results := s.resolve(ctx, group)
-		for _, sample := range group {
-			if r := results[sample]; r != nil && r.Allowed() && s.mayReach(r) && !seen.HasAll(traits(r)...) {
+	for i, g := range groups {
+		results := s.resolve(ctx, g.samples)
+		for _, sample := range g.samples {
+			r := results[sample]
+			if r == nil || !r.Allowed() || !s.mayReach(r) {
+				continue
+			}
+			own := traits(r)
+			if kind := sample.Object["kind"]; g.mayHavePolicyFor(kind) { // only this setup can show a bypass
+				own = append(own, fmt.Sprint(kind, " in group ", i))
+			}
+			if !seen.HasAll(own...) {
 				sample.Source = check.Admitted
-				seen.Insert(traits(r)...)
+				seen.Insert(own...)
 			}
 		}
 	}
+}
+
+// mayHavePolicyFor reports whether a case expects that an object of a kind is denied with the setup.
+func (g group) mayHavePolicyFor(kind any) bool {
+	isDenied := func(s *check.Sample) bool { return s.Source == check.Denied && s.Object["kind"] == kind }
+	return len(g.setup) > 0 && slices.ContainsFunc(g.samples, isDenied)
 }
 
 // mayReach reports whether a webhook has got a created object, or waits for other requests about it.
@@ -143,49 +199,6 @@ func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 			sample.Object = moved
 		}
 	}
-}
-
-// generatedSamples returns a sample of each kind that a webhook needs and that has none.
-func (s *Sampler) generatedSamples(written []*check.Sample) (generated []*check.Sample) {
-	for _, plain := range plainSamples(s.project) {
-		r := s.api.ResourceOf(plain.Object)
-		if r == nil {
-			continue
-		}
-		for _, h := range s.project.Manifests.AllWebhooks() {
-			selection := project.Selection{Webhook: h}
-			isNeeded := selection.Names(r) || r.IsConvertedBy(h)
-			if isNeeded && !s.hasSampleFor(selection, r, slices.Concat(written, generated)) {
-				generated = append(generated, s.selectedForm(selection, plain))
-			}
-		}
-	}
-	return generated
-}
-
-// hasSampleFor reports whether a sample of a resource has the namespace and the labels that a selection
-// asks for. Only samples that get variations count.
-func (s *Sampler) hasSampleFor(selection project.Selection, r *check.Resource, samples []*check.Sample) bool {
-	namespace, labels := selection.Namespace(), sets.KeySet(selection.Labels(r))
-	return slices.ContainsFunc(samples, func(sample *check.Sample) bool {
-		if !sample.IsVaried() || s.api.ResourceOf(sample.Object) != r {
-			return false
-		}
-		isInNamespace := !r.IsNamespaced || namespace == check.Namespace || namespace == edit.NamespaceOf(sample.Object)
-		ownLabels, _ := edit.Get(sample.Object, "metadata", "labels").(Object)
-		return isInNamespace && sets.KeySet(ownLabels).IsSuperset(labels)
-	})
-}
-
-// selectedForm returns a plain sample with a name, and with the namespace and the labels of a selection.
-func (s *Sampler) selectedForm(selection project.Selection, plain *check.Sample) *check.Sample {
-	r := s.api.ResourceOf(plain.Object)
-	object := edit.With(plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
-	object = s.api.InNamespace(object, selection.Namespace())
-	for key, value := range selection.Labels(r) {
-		object = edit.With(object, value, "metadata", "labels", key)
-	}
-	return &check.Sample{Object: object, Source: plain.Source}
 }
 
 // authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing
@@ -217,18 +230,4 @@ func (s *Sampler) authorizeUsers(ctx context.Context) error {
 		s.api.Install(ctx, binding),
 		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(binding), binding).Err(),
 		s.api.WaitUntilInEffect(ctx))
-}
-
-// plainSamples returns an object of each common built-in kind, and of each version of each CRD.
-func plainSamples(o *project.Project) (samples []*check.Sample) {
-	for _, object := range generate.Builtin() {
-		samples = append(samples, &check.Sample{Object: object.Object, Source: check.Builtin})
-	}
-	for _, crd := range o.Manifests.CRDs {
-		for _, version := range generate.ServedVersions(crd) {
-			object := generate.Custom(crd, version).Object
-			samples = append(samples, &check.Sample{Object: object, Source: check.FromSchema})
-		}
-	}
-	return samples
 }

@@ -1,15 +1,19 @@
 package samples_test
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // prepare returns the set for the author's samples, as YAML.
@@ -75,5 +79,72 @@ func TestGeneratedSampleIsSelected(t *testing.T) {
 	namespace := set.Namespace(edit.NamespaceOf(object))
 	if edit.Get(object, "metadata", "labels", "a") != "b" || edit.Get(namespace, "metadata", "labels", "c") != "d" {
 		t.Errorf("got %v in %v, want the labels of the selectors", object, namespace)
+	}
+}
+
+// TestSelectorsExcludeEachOther has webhooks of which at most one gets each request, as injectors do.
+func TestSelectorsExcludeEachOther(t *testing.T) {
+	t.Parallel()
+	const noA, noB = "{key: a, operator: DoesNotExist}", "{key: b, operator: DoesNotExist}"
+	var configurations []string
+	for i, selectors := range [][2]string{
+		{"{key: a, operator: In, values: [one]}, " + noB, ""},
+		{"{key: a, operator: In, values: [one, two]}, {key: a, operator: NotIn, values: [one]}, " + noB, ""},
+		{"{key: b, operator: Exists}", ""},
+		{noA + ", " + noB, "{key: a, operator: In, values: [one]}"},
+		{noA + ", " + noB, "{key: a, operator: In, values: [two]}"},
+		{noA + ", " + noB, noA},
+	} {
+		named := strings.Replace(checktest.ConfigMaps, "{name: test}", fmt.Sprintf("{name: test-%d}", i), 1)
+		configurations = append(configurations, fmt.Sprintf("%s  namespaceSelector: {matchExpressions: [%s]}\n"+
+			"  objectSelector: {matchExpressions: [%s]}\n", named, selectors[0], selectors[1]))
+	}
+	w := checktest.Start(t, checktest.NewProject(t, strings.Join(configurations, "---")))
+	usable := usableFor(t, w)
+	for _, h := range w.Manifests.Webhooks {
+		reaches := func(s *check.Sample) bool { return w.Send(t.Context(), s.Creation()).Called(h) }
+		if !slices.ContainsFunc(usable, reaches) {
+			t.Errorf("no sample reaches %s", h)
+		}
+	}
+}
+
+func usableFor(t *testing.T, w *undertest.Webhook) []*check.Sample {
+	set, err := samples.NewSampler(w.Project, w.API, w.Program, w.Sender).Prepare(t.Context())
+	checktest.NoError(t, err)
+	return set.Usable
+}
+
+func TestNoSampleForAnotherServer(t *testing.T) {
+	t.Parallel()
+	const server = `---
+apiVersion: v1
+kind: Service
+metadata: {name: test, namespace: test}
+spec: {selector: {a: test}, ports: [{port: 443}]}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: test, namespace: test, labels: {a: test}}
+spec: {containers: [{name: a, image: a}]}
+---`
+	other := strings.NewReplacer("test", "other", "configmaps", "pods").Replace(checktest.ConfigMaps + server)
+	p := checktest.NewProject(t, checktest.ConfigMaps+server+other)
+	p.Config.Run = &config.Run{}
+	if got := usableFor(t, checktest.Start(t, p)); len(got) != 1 || got[0].Object["kind"] != "ConfigMap" {
+		t.Errorf("got %v, want only a ConfigMap", got)
+	}
+}
+
+func TestEachSetupWithADenialGetsVariations(t *testing.T) {
+	t.Parallel()
+	const cases = "{name: allowed-X, setup: &X [{apiVersion: v1, kind: Secret, metadata: {name: X}}], " +
+		"create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}, " +
+		"{name: denied-X, setup: *X, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: deny}}, expect: denied}"
+	p := checktest.NewProject(t, checktest.ConfigMaps)
+	p.Tables = checktest.Tables(t, strings.ReplaceAll(cases, "X", "a")+", "+strings.ReplaceAll(cases, "X", "b"))
+	varied := slices.DeleteFunc(usableFor(t, checktest.Start(t, p)), func(s *check.Sample) bool { return !s.IsVaried() })
+	if len(varied) != 2 {
+		t.Errorf("got variations for %v, want them for a sample of each setup", varied)
 	}
 }

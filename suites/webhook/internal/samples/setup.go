@@ -38,10 +38,11 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 			continue
 		}
 		r := s.api.ResourceOf(sample.Object)
+		namespace := s.project.NamespaceFor(r, sample.Object)
 		if r.IsNamespaced && edit.Get(sample.Object, "metadata", "namespace") == nil {
-			home = cmp.Or(home, s.project.NamespaceFor(r))
+			home = cmp.Or(home, namespace)
 		}
-		sample.Role, sample.Object = Usable, s.api.InNamespace(sample.Object, s.project.NamespaceFor(r))
+		sample.Role, sample.Object = Usable, s.api.InNamespace(sample.Object, namespace)
 	}
 	var onlySetup []*Written
 	for _, sample := range s.written {
@@ -136,46 +137,60 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 	return setup, s.sender.ReplaceSetup(ctx, setup)
 }
 
-// seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
-func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup) (seeds []*check.Sample) {
-	place := func(object Object) Object {
-		object = s.api.InNamespace(object, edit.NameOf(set.Namespace))
-		plain := edit.NewNamespace(edit.NamespaceOf(object), nil)
-		s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, plain}))
-		return object
-	}
-	for _, sample := range set.Samples {
-		if s.isNamed(sample.Object) {
-			sample.Object = place(sample.Object)
-			seeds = append(seeds, sample)
-		}
-	}
-	for _, name := range set.Labeled {
+// place returns an object of some cases in its namespace, which it creates.
+func (s *Sampler) place(ctx context.Context, set *caseGroup, object Object) Object {
+	object = s.api.InNamespace(object, edit.NameOf(set.Namespace))
+	name := edit.NamespaceOf(object)
+	s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, edit.NewNamespace(name, nil)}))
+	if slices.Contains(set.Labeled, name) {
 		s.labelNamespace(ctx, edit.With(set.Namespace, name, "metadata", "name"))
 	}
-	var setup []Object
+	return object
+}
+
+// setupOf returns the objects that exist for the samples of some cases.
+func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup []Object) {
 	for _, object := range set.Objects {
 		switch {
-		case s.api.ResourceOf(object) == nil: // the case reports it
-		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(place(object)):
+		case !s.isServedWith(ctx, setup, object): // the case reports it
+		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(s.place(ctx, set, object)):
 			// Steps would remove it.
 		case object["kind"] == "Namespace":
 			_ = s.api.Install(ctx, object) // the case reports an error
 		default:
-			setup = append(setup, s.mutated(ctx, place(object), setup))
+			setup = append(setup, s.mutated(ctx, s.place(ctx, set, object), setup))
 		}
 	}
-	for _, sample := range seeds {
-		sample.Setup = setup
+	return setup
+}
+
+// isServedWith reports whether the API server serves the kind of an object while a setup exists.
+// The program may define the kind for that setup.
+func (s *Sampler) isServedWith(ctx context.Context, setup []Object, object Object) bool {
+	if !s.api.IsLateKind(object) {
+		return true
+	}
+	s.sender.Prepare(ctx, check.Step{Setup: setup})
+	s.program.AwaitKind(ctx, object)
+	return s.api.ResourceOf(object) != nil && s.api.ServesNow(ctx, object)
+}
+
+// seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
+func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup, setup []Object) (seeds []*check.Sample) {
+	for _, sample := range set.Samples {
+		if s.isServedWith(ctx, setup, sample.Object) && s.isNamed(sample.Object) {
+			sample.Object, sample.Setup = s.place(ctx, set, sample.Object), setup
+			seeds = append(seeds, sample)
+		}
 	}
 	return seeds
 }
 
-// labelNamespace adds the labels and the annotations of a Namespace to the stored one, if a sample is in it.
+// labelNamespace adds the labels and the annotations of a Namespace to the stored one.
 func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
 	name := edit.NameOf(labeled)
 	answer := s.api.Do(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
-	if answer.Err() != nil { // it has no sample, or the case reports the error
+	if answer.Err() != nil { // the case reports the error
 		return
 	}
 	for _, path := range edit.Leaves(labeled) {

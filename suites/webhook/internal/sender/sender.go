@@ -67,7 +67,10 @@ func New(
 		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
 		registration: registration, counts: counts, exits: newExits(), finalizes: map[schema.GroupResource]bool{},
 	}
-	s.storage = &storage{api: api, clock: p.Waits.Clock, deleteAsUser: s.DeleteAsUser, uids: map[string]string{}}
+	s.storage = &storage{
+		api: api, clock: p.Waits.Clock, program: program, registration: registration, deleteAsUser: s.DeleteAsUser,
+		uids: map[string]string{},
+	}
 	return s
 }
 
@@ -138,10 +141,18 @@ func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	return r
 }
 
+// arrange gives the API server the objects and the webhooks for a step. It reports whether the API
+// server has accepted the objects.
+func (s *Sender) arrange(ctx context.Context, step check.Step) bool {
+	isArranged := s.storage.arrange(ctx, step)
+	s.registration.FollowSetup(ctx, s.Setup())
+	return isArranged
+}
+
 // arrangeFor is like arrange, but lets the informers of the webhook see the changes.
 func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	waits := !s.storage.hasSetup(step) || (step.AwaitsInformers && !s.storage.isArranged(step))
-	isArranged := s.storage.arrange(ctx, step)
+	isArranged := s.arrange(ctx, step)
 	if waits && s.program.Proxy().IsUsed() {
 		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
 	}
@@ -151,12 +162,25 @@ func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 // Prepare gives the API server the state that a step needs, and waits until the caches of the
 // webhook can have it.
 func (s *Sender) Prepare(ctx context.Context, step check.Step) {
-	s.storage.arrange(ctx, step)
+	s.arrange(ctx, step)
 	s.program.WaitForCaches(ctx)
 }
 
 // Clear removes the objects of earlier steps from the API server.
-func (s *Sender) Clear(ctx context.Context) { s.storage.arrange(ctx, check.Step{}) }
+func (s *Sender) Clear(ctx context.Context) { s.arrange(ctx, check.Step{}) }
+
+// Store gives the API server the objects of a step. It neither calls nor registers a webhook.
+func (s *Sender) Store(ctx context.Context, step check.Step) {
+	s.storage.discardObject(ctx)
+	s.storage.arrange(ctx, step)
+}
+
+// ObserveSetup lets the steps with a setup have the webhooks that the program stores for it. It
+// returns what [registration.Manager.ObserveSetup] does.
+func (s *Sender) ObserveSetup(ctx context.Context, setup []Object) []*manifests.Webhook {
+	store := func(objects []Object) { s.storage.arrange(ctx, check.Step{Setup: objects}) }
+	return s.registration.ObserveSetup(ctx, setup, store)
+}
 
 // Setup returns the objects that exist for the last step. The caller must not change them.
 func (s *Sender) Setup() []Object { return s.storage.state.setup }
@@ -229,6 +253,7 @@ func (s *Sender) convert(ctx context.Context, step check.Step) *check.Result {
 	s.storage.state.object, s.storage.state.isChanged = object, true
 	defer s.storage.removeObject(ctx)
 	defer s.program.Proxy().HoldWrites(from.Resource)() // so that controllers do not change the object
+	s.registration.AddCandidate(step)
 	send := func(method, path string, body any) *client.Response {
 		return s.exchange(ctx, r, apiclient.NewRequest(apiclient.SetupUser(), method, path, body))
 	}
@@ -326,6 +351,9 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
 	user := cmp.Or(step.User, s.api.User())
+	if !isDryRun && step.Verb == check.Create {
+		s.registration.AddCandidate(check.Step{Old: object, Setup: step.Setup})
+	}
 	answer := s.exchange(ctx, r, apiclient.NewRequest(*user, method, path, s.storage.withRealUIDs(body)))
 	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
 		*object = s.storage.withWrittenUIDs(*object)
@@ -370,7 +398,7 @@ func (s *Sender) AddsFinalizer(ctx context.Context, step check.Step) bool {
 		finalizers := edit.Path{"metadata", "finalizers"}
 		return err == nil && !reflect.DeepEqual(finalizers.Get(stored), finalizers.Get(s.storage.state.stored))
 	}
-	if _, isKnown := s.finalizes[kind]; !isKnown && s.program.Proxy().IsUsed() && s.storage.arrange(ctx, step) {
+	if _, isKnown := s.finalizes[kind]; !isKnown && s.program.Proxy().IsUsed() && s.arrange(ctx, step) {
 		s.finalizes[kind] = s.project.Waits.Until(ctx, s.project.Waits.Caches, hasNew)
 	}
 	return s.finalizes[kind]

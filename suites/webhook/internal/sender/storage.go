@@ -16,12 +16,16 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 )
 
 // storage gives the API server the objects that a step needs, and removes those of earlier steps.
 type storage struct {
-	api   *apiclient.Client
-	clock clock.PassiveClock
+	api          *apiclient.Client
+	clock        clock.PassiveClock
+	program      *program.Program
+	registration *registration.Manager
 	// deleteAsUser deletes an object with a request that webhooks get.
 	deleteAsUser    func(context.Context, Object)
 	needsRealWrites bool
@@ -62,15 +66,30 @@ func (s *storage) arrange(ctx context.Context, step check.Step) bool {
 		return true
 	}
 	s.removeObject(ctx)
-	isArranged := s.hasSetup(step) || s.replaceSetup(ctx, step.Setup) == nil
+	isArranged := true
+	if !s.hasSetup(step) {
+		isArranged = s.replaceSetup(ctx, step.Setup) == nil
+		if object := objectOf(step); object != nil && len(step.Setup) > 0 {
+			s.program.AwaitKind(ctx, object)
+		}
+	}
 	if step.Old != nil && isArranged {
 		isArranged = s.store(ctx, step.Old, step.IsDeleting)
 	}
 	return isArranged && s.api.Err() == nil
 }
 
+// objectOf returns the object that a step is about, or nil.
+func objectOf(step check.Step) Object {
+	if step.Old != nil {
+		return step.Old
+	}
+	return step.Body
+}
+
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (s *storage) store(ctx context.Context, object Object, isDeleting bool) bool {
+	s.registration.AddCandidate(check.Step{Old: object, Setup: s.state.setup})
 	answer := s.api.Create(ctx, s.withRealUIDs(check.AsInCluster(object)))
 	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		s.state.gap = reports.Gap{
@@ -93,35 +112,43 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 	return answer.Err() == nil
 }
 
-// removeObject removes the object that the last step has stored.
+// removeObject removes the object that the last step has stored, and lets the webhook undo its side
+// effects.
 func (s *storage) removeObject(ctx context.Context) {
-	if object := s.state.object; object != nil {
-		if s.needsRealWrites && !s.state.isDeleting { // the webhook may have to undo its side effects
-			s.deleteAsUser(ctx, object)
-		}
-		s.api.Fail(s.api.Remove(ctx, object))
+	if s.state.object != nil && s.needsRealWrites && !s.state.isDeleting {
+		s.deleteAsUser(ctx, s.state.object)
+	}
+	s.discardObject(ctx)
+}
+
+// discardObject is like removeObject, but no webhook sees it.
+func (s *storage) discardObject(ctx context.Context) {
+	if s.state.object != nil {
+		s.api.Fail(s.api.Remove(ctx, s.state.object))
 	}
 	s.state = state{setup: s.state.setup}
 }
 
 // replaceSetup replaces the objects to which samples may refer.
 func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
-	contains := func(list []Object, object Object) bool {
-		return slices.ContainsFunc(list, func(other Object) bool { return reflect.DeepEqual(object, other) })
-	}
+	kept, hasLateKind := s.keptFor(setup), false
 	for _, object := range slices.Backward(s.state.setup) {
-		if !contains(setup, object) {
+		if !contains(kept, object) {
 			delete(s.uids, edit.UIDOf(object))
 			s.api.Fail(s.api.Remove(ctx, object))
+			hasLateKind = hasLateKind || s.api.IsLateKind(object)
 		}
 	}
 	var errs []error
 	var installed []Object
 	for _, object := range setup {
 		var err error
-		if !contains(s.state.setup, object) {
+		if !contains(kept, object) {
+			s.program.AwaitKind(ctx, object)
+			s.registration.AddCandidate(check.Step{Old: object, Setup: installed})
 			err = s.install(ctx, object)
 			s.setUpAt = s.clock.Now()
+			hasLateKind = hasLateKind || s.api.IsLateKind(object)
 		}
 		if err == nil {
 			installed = append(installed, object)
@@ -129,7 +156,26 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 		errs = append(errs, err)
 	}
 	s.state.setup = installed
+	if hasLateKind { // the program has to start or to stop a watch, which takes longer than an event
+		s.program.WaitForCaches(ctx)
+	}
 	return errors.Join(errs...)
+}
+
+// keptFor returns the objects of the current setup that can stay for the next one. An object of a
+// late kind cannot stay if an earlier one goes, because its CRD may go with that.
+func (s *storage) keptFor(next []Object) (kept []Object) {
+	for i, object := range s.state.setup {
+		mayLoseKind := len(kept) < i && s.api.IsLateKind(object)
+		if contains(next, object) && !mayLoseKind {
+			kept = append(kept, object)
+		}
+	}
+	return kept
+}
+
+func contains(list []Object, object Object) bool {
+	return slices.ContainsFunc(list, func(other Object) bool { return reflect.DeepEqual(object, other) })
 }
 
 // install creates an object of the setup, and remembers its uid if others can refer to it.

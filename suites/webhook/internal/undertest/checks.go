@@ -9,6 +9,7 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -52,6 +53,7 @@ func (w *Webhook) checkAsStored(
 		summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
 		summaries = withLastingFailures(summaries, first)
 		if err == nil {
+			w.removeObjects(ctx)
 			isRewritten, err = w.Registration.AwaitComplete(ctx)
 		}
 	}
@@ -63,6 +65,14 @@ func (w *Webhook) checkAsStored(
 		err = w.Registration.Verify(ctx)
 	}
 	return summaries, statistics, err
+}
+
+// removeObjects removes the objects of the last step, because webhooks can come and go with them.
+func (w *Webhook) removeObjects(ctx context.Context) {
+	if w.Program.LacksServer().Reason == "" && w.Program.MayWriteWebhooks(ctx) {
+		w.Sender.Store(ctx, check.Step{})
+		w.Registration.FollowSetup(ctx, nil)
+	}
 }
 
 // withLastingFailures adds the crashes and the rejected patches of the first pass to the summaries
@@ -225,6 +235,17 @@ func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []
 		_ = utiljson.Unmarshal(r.Calls[0].Request.OldObject.Raw, &old) // a creation has none
 		return old == nil || edit.UIDOf(old) != edit.UIDOf(object)
 	})
+}
+
+// Lint returns the findings of package lint, also for the webhooks as they are with each setup.
+func (w *Webhook) Lint() (findings []lint.Finding) {
+	add := func() { findings = append(findings, lint.Check(w.Manifests, w.Waits.Clock.Now())...) }
+	if w.Registration == nil { // only the manifests are checked
+		add()
+	} else {
+		w.Registration.InEachState(add)
+	}
+	return findings
 }
 
 // BackgroundTrace returns the stack traces that the program has printed without a review, or "".

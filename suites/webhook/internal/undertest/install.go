@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -59,7 +60,13 @@ func (w *Webhook) installPostponed(ctx context.Context, postponed []manifest.Obj
 	if err := w.API.Rediscover(ctx, w.Manifests.CRDs); err != nil {
 		return err
 	}
+	defer w.API.EndInstallation()
+	isCustom := func(o manifest.Object) bool { return cmp.Or(w.API.ResourceOf(o.Object), &check.Resource{}).CRD != nil }
+	mayHaveTemplate := slices.ContainsFunc(w.Manifests.Installed, isCustom) // for which the program defines a kind
 	for _, o := range postponed {
+		if mayHaveTemplate && w.API.ResourceOf(o.Object) == nil {
+			w.Program.AwaitKind(ctx, o.Object)
+		}
 		if !w.API.IsInstallable(o.Object) {
 			w.Undefined = append(w.Undefined, o)
 			continue

@@ -1,15 +1,18 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
@@ -82,21 +85,27 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 	return tests
 }
 
+// Omission is a webhook or a resource that needs no check.
+type Omission struct {
+	Item reports.Item
+	// Reason says why no request can reach it. Otherwise, Cause names the generated object with
+	// which it came and went.
+	Reason, Cause string
+}
+
 // ListWebhooks puts each webhook on a list that was registered at any time, and checks those that
 // have decided a request. Unless only cases have run, it also lists the resources that their rules
-// name. It returns the resources that the API server does not serve.
-func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
+// name. It returns what it leaves off the list.
+func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (omitted []Omission, err error) {
 	var history registration.History
 	if w.Registration != nil {
 		history, err = w.Registration.History(ctx)
 	}
+	search := &causeSearch{webhook: w, ofUser: map[string]sets.Set[registration.Appearance]{}}
+	causeOf := func(a registration.Appearance) string { return search.generatedCause(ctx, a) }
 	for _, h := range w.Manifests.AllWebhooks() {
 		item := check.WebhookItem(h)
-		list.Add(item, reports.Gap{
-			Reason: "no request reaches the webhook",
-			Remedy: "Check the rules, selectors and match conditions. Add the CRDs to the manifests, " +
-				"and a case that the webhook matches.",
-		})
+		list.Add(item, w.whyUnreached(h))
 		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" { // an earlier webhook may have ended all requests
 			list.Add(item, reports.Gap{Reason: lack.Reason, Remedy: lack.Remedy})
 		}
@@ -120,19 +129,72 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			})
 		}
 		if w.hasVaried {
-			unserved = append(unserved, w.listResources(list, h, slices.Concat(h.Rules, history.Rules[h]))...)
+			omitted = append(omitted, w.listResources(list, h, history.Rules[h], causeOf)...)
 		}
 	}
-	listMissed(list, history)
-	return unserved, err
+	omitted = append(omitted, listMissed(list, history, causeOf)...)
+	return omitted, cmp.Or(err, w.API.Err())
 }
 
-// listMissed adds a gap for each webhook that the check has never registered.
-func listMissed(list *reports.Checklist, history registration.History) {
+// whyUnreached returns the gap that a webhook has if no request reaches it.
+func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
+	const maxNames = 5
+	resources, groups := w.matchableResources(h, h.AllRules()), sets.New[string]()
+	for _, named := range resources {
+		if named.Group != "*" && !scheme.Scheme.IsGroupRegistered(named.Group) {
+			groups.Insert(named.Group)
+		}
+	}
+	switch {
+	case len(h.AllRules()) == 0 && !h.IsConversion:
+		return reports.Gap{
+			Reason: "the webhook has no rules",
+			Remedy: "If the program writes them for an object, such as a policy, add a case with that object in its " +
+				"setup. If not, add them to the manifests.",
+		}
+	case h.IsConversion || slices.ContainsFunc(resources, w.API.Serves):
+		return reports.Gap{
+			Reason: "no request reaches the webhook",
+			Remedy: "Add a case that its rules, selectors and match conditions match.",
+		}
+	case len(groups) > 0:
+		return reports.Gap{
+			Reason: "the manifests have no CRD for the resources of the webhook in " +
+				reports.Some(sets.List(groups), maxNames),
+			Remedy: "Add these CRDs to the manifests. Besides --include-crds, charts often need a value for their " +
+				"CRDs: look for it in helm show values.",
+		}
+	}
+	return reports.Gap{
+		Reason: "no request can match the rules of the webhook",
+		Remedy: "Name a resource that the API server serves, with one of its operations.",
+	}
+}
+
+// matchableResources returns the resources in some rules of a webhook that a request can match.
+func (w *Webhook) matchableResources(h *manifests.Webhook, rules []webhookRule) (resources []schema.GroupResource) {
+	for _, rule := range rules {
+		resources = append(resources, lint.MatchableResources(w.Manifests, h, rule)...)
+	}
+	return resources
+}
+
+type webhookRule = admissionregistrationv1.RuleWithOperations
+
+// causeFunc is causeSearch.generatedCause with its context.
+type causeFunc func(registration.Appearance) string
+
+// listMissed adds a gap for each webhook that the check has never registered. It omits those
+// that belong to generated objects.
+func listMissed(list *reports.Checklist, history registration.History, causeOf causeFunc) (omitted []Omission) {
 	for _, h := range history.Missed {
+		if cause := causeOf(registration.AppearanceOf(h)); cause != "" {
+			omitted = append(omitted, Omission{Item: check.WebhookItem(h), Cause: cause})
+			continue
+		}
 		list.Skip(check.WebhookItem(h), reports.Gap{
 			Reason: "the process has registered the webhook only for a while, or after the check",
-			Remedy: "Add its configuration to the manifests.",
+			Remedy: addToSetup + " If no object is the cause, add the configuration to the manifests.",
 		})
 	}
 	for _, h := range history.MissedConversions {
@@ -141,7 +203,11 @@ func listMissed(list *reports.Checklist, history registration.History) {
 			Remedy: "Add the CRD with its conversion to the manifests.",
 		})
 	}
+	return omitted
 }
+
+const addToSetup = "If the program stores it for an object, such as a policy, put that object into the setup of a " +
+	"case. If the program is slow to do so, also increase cacheWait in gatehouse.yaml."
 
 // whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or
 // the zero value.
@@ -156,6 +222,12 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 			Remedy: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
 				"the manifests.",
 		}
+	case h.Origin == manifests.AwaitsSetup && w.hasVaried &&
+		!w.Registration.IsRegisteredForSamples(registration.AppearanceOf(h)):
+		return reports.Gap{
+			Key: key, Reason: "the program has stored the webhook only during a case, so no property has reached it",
+			Remedy: addToSetup,
+		}
 	case w.keepsChanging && len(h.Rewritten) > 0:
 		return reports.Gap{
 			Key: key, Reason: "the program keeps changing the webhook while the checks run",
@@ -168,40 +240,45 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 // kindResource is the kind of the item for a resource in the rules of a webhook.
 const kindResource reports.ItemKind = "resource"
 
+// listResources lists the resources in the rules of a webhook, and in its earlier rules.
 func (w *Webhook) listResources(
-	list *reports.Checklist, h *manifests.Webhook, rules []admissionregistrationv1.RuleWithOperations,
-) (unserved []reports.Item) {
-	for _, named := range resourcesIn(rules) {
-		item := reports.Item{
-			Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position,
-		}
+	list *reports.Checklist, h *manifests.Webhook, earlier []webhookRule, causeOf causeFunc,
+) (omitted []Omission) {
+	rules := slices.Concat(h.AllRules(), earlier)
+	matchable := w.matchableResources(h, rules)
+	current, ofSetups := manifests.ResourcesIn(h.Rules...), manifests.ResourcesIn(h.SetupRules...)
+	shortLived := reports.Gap{Reason: "the program has stored the webhook rule only for a while", Remedy: addToSetup}
+	for _, named := range manifests.ResourcesIn(rules...) {
+		item := reports.Item{Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position}
 		item.Requests = w.Counts.CallsFor(h, named)
+		appearance := registration.AppearanceOf(h).For(named)
+		isCurrent := h.IsStored() && slices.Contains(current, named)
+		isRegistered := isCurrent || w.Registration.IsRegisteredForSamples(appearance)
+		isOnlyOfCase := !isRegistered && slices.Contains(ofSetups, named)
 		switch {
-		case item.Requests > 0:
+		case item.Requests > 0 && !isOnlyOfCase:
 			list.Check(item)
-		case strings.Contains(named.String(), "*") || w.API.Serves(named):
+		case !w.API.Serves(named):
+			const reason = "the API server does not serve it: the manifests have no CRD for it"
+			omitted = append(omitted, Omission{Item: item, Reason: reason})
+		case !slices.Contains(matchable, named):
+			const reason = "no request can match this entry of the webhook rule"
+			omitted = append(omitted, Omission{Item: item, Reason: reason})
+		case isRegistered:
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
-				Remedy: "Add a case or a sample of this kind that the webhook selects.",
+				Remedy: "Add a case or a sample of this kind that the webhook selects. If that does not help, " +
+					"correct apiVersions or scope in the webhook rule.",
 			})
+		case isOnlyOfCase:
+			list.Add(item, shortLived)
 		default:
-			unserved = append(unserved, item)
-		}
-	}
-	return unserved
-}
-
-// resourcesIn returns each resource that some rules name once. The group and the name may be
-// patterns.
-func resourcesIn(rules []admissionregistrationv1.RuleWithOperations) (resources []schema.GroupResource) {
-	for _, r := range rules {
-		for _, group := range r.APIGroups {
-			for _, name := range r.Resources {
-				if named := (schema.GroupResource{Group: group, Resource: name}); !slices.Contains(resources, named) {
-					resources = append(resources, named)
-				}
+			if cause := causeOf(appearance); cause != "" {
+				omitted = append(omitted, Omission{Item: item, Cause: cause})
+			} else {
+				list.Add(item, shortLived)
 			}
 		}
 	}
-	return resources
+	return omitted
 }

@@ -1,0 +1,329 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// These tests have a small policy engine. Its policies are Secrets.
+
+// engine is the controller of a program. It is also the clock of the check, and works before each
+// wait and in each review, so that no test depends on the speed of the machine.
+type engine struct {
+	*fakeClock
+	t *testing.T
+	// reconcile gets the names of the policies.
+	reconcile func(e *engine, policies []string)
+
+	mu       sync.Mutex
+	client   *kubernetes.Clientset
+	policies []string
+	version  atomic.Int32 // counts their changes
+}
+
+func policyNamed(name string) string {
+	return "{apiVersion: v1, kind: Secret, metadata: {name: " + name + "}}"
+}
+
+// After implements clock.Clock.
+func (e *engine) After(d time.Duration) <-chan time.Time {
+	e.work()
+	return e.fakeClock.After(d)
+}
+
+// work reconciles if the policies have changed, and returns their names.
+func (e *engine) work() (policies []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	secrets, err := e.client.CoreV1().Secrets("").List(e.t.Context(), metav1.ListOptions{})
+	if err != nil {
+		e.t.Error(err)
+		return nil
+	}
+	for _, secret := range secrets.Items {
+		policies = append(policies, secret.Name)
+	}
+	if !slices.Equal(policies, e.policies) {
+		e.policies = policies
+		e.version.Add(1)
+		e.reconcile(e, policies)
+	}
+	return policies
+}
+
+// set applies an object, as YAML, or deletes it if it must not exist.
+func (e *engine) set(path, object string, mustExist bool) {
+	request := e.client.RESTClient().Delete()
+	if mustExist {
+		request = e.client.RESTClient().Patch(types.ApplyYAMLPatchType).Body([]byte(object)).
+			Param("fieldManager", "engine").Param("force", "true")
+	}
+	if err := request.AbsPath(path).Do(e.t.Context()).Error(); err != nil && mustExist {
+		e.t.Error(err)
+	}
+}
+
+// review denies red objects. It crashes for a ServiceAccount while no policy exists.
+func (e *engine) review(_ context.Context, r admission.Request) admission.Response {
+	var object metav1.PartialObjectMetadata
+	if err := json.Unmarshal(r.Object.Raw, &object); err != nil {
+		return admission.Errored(http.StatusBadRequest, err)
+	}
+	if len(e.work()) == 0 && r.Kind.Kind == "ServiceAccount" {
+		panic("no policy")
+	}
+	return admission.ValidationResponse(object.Labels["color"] != "red", "not red")
+}
+
+// checkEngine checks an engine. The files are those for project.
+func checkEngine(
+	t *testing.T, reconcile func(*engine, []string), focus string, files map[string]string,
+) reports.Report {
+	t.Helper()
+	all := map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", "colors.yaml": colors + administrator,
+		"red.yaml": colored("ConfigMap", "red"),
+	}
+	maps.Copy(all, files)
+	e := &engine{fakeClock: newFakeClock(), t: t, reconcile: reconcile}
+	o := project(t, nil, all)
+	o.Inputs, o.Focus, o.Handler = 1, focus, func(config *rest.Config) (http.Handler, error) {
+		config.QPS = -1
+		e.client = kubernetes.NewForConfigOrDie(config)
+		return &admission.Webhook{Handler: admission.HandlerFunc(e.review)}, nil
+	}
+	report, err := webhook.CheckWithClock(t.Context(), o, e)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return report
+}
+
+func colored(kind, color string) string {
+	return fmt.Sprintf("{apiVersion: v1, kind: %s, metadata: {name: %s, labels: {color: %[2]s}}}", kind, color)
+}
+
+// blueAndRed returns an allowed and a denied case with a setup.
+func blueAndRed(kind, setup string) string {
+	return fmt.Sprintf("{name: blue-one, setup: [%s], create: %s}, {name: red-one, setup: [%[1]s], create: %[3]s, "+
+		"expect: denied}", setup, colored(kind, "blue"), colored(kind, "red"))
+}
+
+// accountRules lack UPDATE, so users can bypass the webhook.
+const accountRules = `rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], ` +
+	`resources: [serviceaccounts, limitranges]}`
+
+func addsWebhook(e *engine, policies []string) {
+	accounts := strings.NewReplacer(colorsRules, accountRules+"]", "name: colors", "name: accounts").Replace(colors)
+	e.set(configurations+"/accounts", accounts, len(policies) > 0)
+}
+
+func addsRule(e *engine, policies []string) {
+	const mustExist = true
+	configuration := colors
+	if len(policies) > 0 {
+		configuration = strings.Replace(colors, "rules: [", accountRules+", ", 1)
+	}
+	e.set(configurations+"/colors", configuration, mustExist)
+}
+
+func TestWebhookComesWithASetup(t *testing.T) {
+	skipIfShort(t, "it runs the whole check")
+	t.Parallel()
+	for name, reconcile := range map[string]func(*engine, []string){"accounts": addsWebhook, "colors": addsRule} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withoutPolicy := "{name: free, create: " + colored("ServiceAccount", "red") + ", expect: skipped}"
+			files := map[string]string{"test.yaml": "cases: [" + blueAndRed("ServiceAccount", policyNamed("a")) + ", " +
+				withoutPolicy + ", " + redIsDenied + "]"}
+			want := []string{
+				"contract.no-bypass " + name + ".example.com update v1 ServiceAccount metadata.labels.color",
+			}
+			report := checkEngine(t, reconcile, "", files)
+			if got := keys(report, reports.LevelFailure); !slices.Equal(got, want) || len(report.Gaps) > 0 {
+				t.Fatalf("got the failures %q, want %q and no gap:\n%s", got, want, text(report))
+			}
+			if section := fmt.Sprint(report.Section); !strings.Contains(section, "setup exists: CREATE of limitranges") {
+				t.Errorf("the section lacks the rule of the setup: %s", section)
+			}
+			i := slices.IndexFunc(report.Findings, report.Fails)
+			alone := checkEngine(t, reconcile, report.Findings[i].Focus, files)
+			if !slices.Equal(keys(alone, reports.LevelFailure), want) {
+				t.Errorf("the printed command does not show the failure:\n%s", text(alone))
+			}
+		})
+	}
+}
+
+func TestWebhookComesWithASample(t *testing.T) {
+	t.Parallel()
+	report := checkEngine(t, addsWebhook, "contract.samples.admitted", map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
+		"blue.yaml":      policyNamed("a") + "\n---\n" + colored("ServiceAccount", "blue"),
+	})
+	if !strings.Contains(text(report), "accounts.example.com (validating): allowed 1") {
+		t.Errorf("the second sample does not reach the webhook of the first:\n%s", text(report))
+	}
+}
+
+func TestRuleOfEachSetupIsLinted(t *testing.T) {
+	t.Parallel()
+	addsSubresource := func(e *engine, policies []string) {
+		replacer := strings.NewReplacer("configmaps", "pods/"+strings.Join(policies, ""), "name: colors", "name: pods")
+		e.set(configurations+"/pods", replacer.Replace(colors), len(policies) > 0)
+	}
+	caseWith := func(policy string) string {
+		return "{name: with-" + policy + ", setup: [" + policyNamed(policy) + "], create: red.yaml, expect: denied}"
+	}
+	report := checkEngine(t, addsSubresource, "connect-operation|with-", map[string]string{
+		"test.yaml": "cases: [" + caseWith("exec") + ", " + caseWith("resize") + "]",
+	})
+	if !strings.Contains(text(report), "the only operation of pods/exec is CONNECT") {
+		t.Errorf("want a warning for the rule of the first setup:\n%s", text(report))
+	}
+}
+
+func TestShortLivedWebhook(t *testing.T) {
+	skipIfShort(t, "it runs the whole check")
+	t.Parallel()
+	const item = "webhook accounts.example.com (validating)"
+	policyInAStep := "{name: a, steps: [{create: " + policyNamed("a") + "}, {create: " +
+		colored("ServiceAccount", "red") + ", expect: denied}]}"
+	var once sync.Once
+	for name, test := range map[string]struct {
+		reconcile func(*engine, []string)
+		cases     string
+		// note and gap are the ends of keys.
+		note, gap string
+	}{
+		"for a generated object": {reconcile: addsWebhook, note: item},
+		"for an object of the user": {
+			reconcile: addsWebhook, cases: "{name: a, create: " + policyNamed("a") + "}", gap: item,
+		},
+		"for no object": {gap: item, reconcile: func(e *engine, policies []string) {
+			once.Do(func() { addsWebhook(e, policies) })
+			addsWebhook(e, nil)
+		}},
+		"for a step of a case": {reconcile: addsWebhook, cases: policyInAStep, gap: "stored " + item},
+		"for a slow setup of the user too": {
+			cases: "{name: a, setup: [" + policyNamed("slow") + "], create: red.yaml, expect: denied}", gap: item,
+			reconcile: func(e *engine, policies []string) {
+				isSlow := func(name string) bool { return name == "slow" }
+				addsWebhook(e, slices.DeleteFunc(slices.Clone(policies), isSlow))
+				version := e.version.Load()
+				e.AfterFunc(9*time.Second, func() {
+					if e.version.Load() == version {
+						addsWebhook(e, policies)
+					}
+				})
+			},
+		},
+		"a rule for a step of a case": {
+			reconcile: addsRule, cases: policyInAStep,
+			gap: "resource serviceaccounts of colors.example.com (validating)",
+		},
+		"a rule for a generated object": {
+			reconcile: addsRule, note: "resource limitranges of colors.example.com (validating)",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			forPolicies := strings.NewReplacer("configmaps", "secrets, configmaps", "name: colors", "name: policies")
+			report := checkEngine(t, test.reconcile, "", map[string]string{
+				"colors.yaml": colors + "---\n" + forPolicies.Replace(colors) + administrator,
+				"test.yaml":   "cases: [" + redIsDenied + ", " + test.cases + "]",
+			})
+			isNote := func(f reports.Finding) bool {
+				return f.Key == "webhook.stored "+test.note &&
+					strings.HasSuffix(f.Message, "Secret gatehouse-secrets-v1")
+			}
+			if test.note != "" && (!slices.ContainsFunc(report.Findings, isNote) || len(report.Gaps) > 0) {
+				t.Errorf("want a note that names the object, and no gap:\n%s", text(report))
+			}
+			if test.gap != "" && !slices.Contains(gapKeys(report), "gap "+test.gap) {
+				t.Errorf("got the gaps %q, want %q", gapKeys(report), test.gap)
+			}
+		})
+	}
+}
+
+const limit = "{apiVersion: rules.example.com/v1, kind: Limit, metadata: {name: a}}"
+
+// definesKind needs longer than the wait for caches.
+func definesKind(e *engine, policies []string) {
+	const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/limits.rules.example.com"
+	const crd = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: limits.rules.example.com}
+spec:
+  group: rules.example.com
+  scope: Cluster
+  names: {kind: Limit, plural: limits}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]`
+	e.AfterFunc(time.Duration(len(policies))*2*time.Second, func() { e.set(path, crd, len(policies) > 0) })
+}
+
+func TestSetupWaitsForAKind(t *testing.T) {
+	t.Parallel()
+	for focus, want := range map[string]string{
+		"-one": "passed: checked 2 of 2 cases", "contract.no-bypass": "kind: Limit",
+	} {
+		report := checkEngine(t, definesKind, focus, map[string]string{
+			"colors.yaml": strings.Replace(colors, ", UPDATE", "", 1) + administrator,
+			"policy.yaml": policyNamed("a") + "\n---\n" + limit,
+			"test.yaml":   "cases: [" + blueAndRed("ConfigMap", "policy.yaml") + "]",
+		})
+		if !strings.Contains(text(report), want) {
+			t.Errorf("--focus %s: want %q, got:\n%s", focus, want, text(report))
+		}
+	}
+}
+
+func TestAdviceForAKindThatNeverComes(t *testing.T) {
+	t.Parallel()
+	const audit = "---\n{apiVersion: v1, kind: Pod, metadata: {name: audit}, spec: {containers: [{name: a, image: a}]}}"
+	report := checkEngine(t, definesKind, "red-one", map[string]string{
+		"colors.yaml": colors + administrator + audit, "test.yaml": "cases: [" + blueAndRed("ConfigMap", limit) + "]",
+	})
+	if report.Verdict != reports.VerdictFailed ||
+		!strings.Contains(report.Findings[0].Change, "did not run: Pod audit") {
+		t.Errorf("want a failure that names the workload:\n%s", text(report))
+	}
+}
+
+func TestForbiddenRequestForAGeneratedName(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, nil)
+	newHandler := o.Handler
+	o.Focus, o.Handler = "contract.process.permissions", func(config *rest.Config) (http.Handler, error) {
+		for _, path := range []string{"gatehouse", "namespaces/gatehouse/secrets/gatehouse", "widgets"} {
+			kubernetes.NewForConfigOrDie(config).RESTClient().Get().AbsPath("/api/v1", path).Do(t.Context())
+		}
+		return newHandler(config)
+	}
+	report := checkWithClock(t, o, newFakeClock())
+	hasNote := slices.Contains(keys(report, reports.LevelNote), o.Focus+" GET/gatehouse")
+	if want := []string{o.Focus + " GET/secrets", o.Focus + " GET/widgets"}; !hasNote ||
+		!slices.Equal(keys(report, reports.LevelWarning), want) {
+		t.Errorf("want a note, and the warnings %q:\n%s", want, text(report))
+	}
+}

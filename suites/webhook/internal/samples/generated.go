@@ -1,0 +1,117 @@
+package samples
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// This file makes up the samples that the author has not written.
+
+// generatedSamples returns a sample of each kind that a webhook needs and that has none. lasting are
+// the webhooks without a setup. The first group has the author's samples.
+func (s *Sampler) generatedSamples(ctx context.Context, lasting []*manifests.Webhook, groups []group) []*check.Sample {
+	plain := plainSamples(s.project)
+	generated := s.missingSamples(ctx, s.needsOf(lasting, plain), groups[0].setup, s.usable)
+	met := sets.New[string]()
+	for _, g := range groups {
+		var needs []need
+		for _, n := range s.needsOf(g.added, plain) {
+			// Many setups can bring the same webhook rule. One is enough to reach the resource.
+			key := fmt.Sprint(n.Configuration, n.Title(), n.resource.GroupVersionResource)
+			if !met.Has(key) || g.mayHavePolicyFor(n.resource.Kind) {
+				needs = append(needs, n)
+			}
+			met.Insert(key)
+		}
+		generated = append(generated, s.missingSamples(ctx, needs, g.setup, g.samples)...)
+	}
+	return generated
+}
+
+// need is a resource that a webhook gets, with a plain sample of it.
+type need struct {
+	project.Selection
+	resource *check.Resource
+	plain    *check.Sample
+}
+
+// needsOf returns the needs of those webhooks that the program serves.
+func (s *Sampler) needsOf(webhooks []*manifests.Webhook, plain []*check.Sample) (needs []need) {
+	for _, sample := range plain {
+		for _, h := range webhooks {
+			n := need{project.Selection{Webhook: h}, s.api.ResourceOf(sample.Object), sample}
+			if n.resource != nil && (n.Names(n.resource) || n.resource.IsConvertedBy(h)) && s.project.Serves(h) {
+				needs = append(needs, n)
+			}
+		}
+	}
+	return needs
+}
+
+// missingSamples returns samples with a setup for the needs that no existing sample meets.
+func (s *Sampler) missingSamples(
+	ctx context.Context, needs []need, setup []Object, existing []*check.Sample,
+) (generated []*check.Sample) {
+	for _, n := range needs {
+		meets := func(sample *check.Sample) bool {
+			return sample.IsVaried() && s.api.ResourceOf(sample.Object) == n.resource && s.selects(ctx, n, sample.Object)
+		}
+		if slices.ContainsFunc(slices.Concat(existing, generated), meets) {
+			continue
+		}
+		sample := &check.Sample{Object: s.selectedObject(ctx, n), Source: n.plain.Source, Setup: setup}
+		if !slices.ContainsFunc(generated, func(other *check.Sample) bool { return reflect.DeepEqual(sample, other) }) {
+			generated = append(generated, sample)
+		}
+	}
+	return generated
+}
+
+// selectedObject returns the plain sample of a need with a name, and with a namespace and labels
+// that the webhook selects. It creates that namespace.
+func (s *Sampler) selectedObject(ctx context.Context, n need) Object {
+	r := n.resource
+	named := n.WithLabels(edit.With(n.plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name"), r)
+	in := func(namespace string) Object {
+		object := s.api.InNamespace(named, namespace)
+		s.installNamespace(ctx, object, nil)
+		return object
+	}
+	if usual := in(n.Namespace()); s.selects(ctx, n, usual) {
+		return usual
+	}
+	return in(n.OwnNamespace())
+}
+
+// selects reports whether a webhook selects an object in its stored namespace.
+func (s *Sampler) selects(ctx context.Context, n need, object Object) bool {
+	if !n.resource.IsNamespaced {
+		return n.Selects(object, nil)
+	}
+	namespace, err := s.api.Read(ctx, edit.NewNamespace(edit.NamespaceOf(object), nil))
+	return err == nil && n.Selects(object, namespace)
+}
+
+// plainSamples returns an object of each common built-in kind, and of each version of each CRD.
+func plainSamples(o *project.Project) (samples []*check.Sample) {
+	for _, object := range generate.Builtin() {
+		samples = append(samples, &check.Sample{Object: object.Object, Source: check.Builtin})
+	}
+	for _, crd := range o.Manifests.CRDs {
+		for _, version := range generate.ServedVersions(crd) {
+			object := generate.Custom(crd, version).Object
+			samples = append(samples, &check.Sample{Object: object, Source: check.FromSchema})
+		}
+	}
+	return samples
+}

@@ -1,0 +1,113 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
+)
+
+// causeSearch finds the generated objects for which the program has stored a webhook for a while.
+// The checks store objects all the time, so only a repetition shows that one is the cause.
+type causeSearch struct {
+	webhook *Webhook
+	// misses counts the candidates that were not the cause. Each takes a second.
+	misses int
+	// ofUser has the results of broughtByUser.
+	ofUser map[string]sets.Set[registration.Appearance]
+}
+
+const maxMisses = 100
+
+// generatedCause returns the kind and the name of a generated object with which a webhook or its
+// resource comes and goes. It returns "" if it finds none, or if an object of the user has the same
+// effect.
+func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appearance) string {
+	w := s.webhook
+	candidates := w.Registration.Candidates(a)
+	if len(candidates) == 0 || ctx.Err() != nil || w.Err() != nil || w.Program.LacksServer().Reason != "" {
+		return ""
+	}
+	defer w.Forwarder.Pause()()
+	defer w.Sender.Store(ctx, check.Step{})
+	brings := func(step check.Step) bool { return s.comesWith(ctx, a, step) }
+	for _, step := range candidates {
+		switch {
+		case s.misses == maxMisses:
+			return ""
+		case !brings(step):
+			s.misses++
+		case !s.goesWithout(ctx, a, step):
+			return ""
+		case !brings(step) || !s.goesWithout(ctx, a, step): // it came late for the previous candidate
+			s.misses++
+		case s.broughtByUser(ctx, w.ResourceOf(step.Old).Group).Has(a):
+			return ""
+		default:
+			return fmt.Sprint(step.Old["kind"], " ", edit.NameOf(step.Old))
+		}
+	}
+	return ""
+}
+
+// comesWith stores the objects of a step, and reports whether something appears.
+func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, step check.Step) bool {
+	w := s.webhook
+	w.Sender.Store(ctx, step)
+	return w.Waits.Until(ctx, w.Waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
+}
+
+// goesWithout stores only the setup of a step, and reports whether something disappears and stays
+// away.
+func (s *causeSearch) goesWithout(ctx context.Context, a registration.Appearance, step check.Step) bool {
+	w, onlySetup := s.webhook, check.Step{Setup: step.Setup}
+	w.Sender.Store(ctx, onlySetup)
+	isGone := w.Waits.Until(ctx, w.Waits.Rules, func() bool { return !w.Registration.Stored(ctx).Has(a) })
+	return isGone && !s.comesWith(ctx, a, onlySetup)
+}
+
+// broughtByUser returns what the program stores for the user's objects in an API group. Each gets
+// the longest wait, because a policy of the user can take longer than a generated one.
+func (s *causeSearch) broughtByUser(ctx context.Context, group string) sets.Set[registration.Appearance] {
+	if known := s.ofUser[group]; known != nil {
+		return known
+	}
+	w, brought := s.webhook, sets.New[registration.Appearance]()
+	for _, step := range s.usersObjectsIn(group) {
+		w.Sender.Store(ctx, step)
+		w.Waits.Sleep(ctx, max(w.Waits.Rules, w.Waits.Caches))
+		brought = brought.Union(w.Registration.Stored(ctx))
+	}
+	s.ofUser[group] = brought
+	return brought
+}
+
+// usersObjectsIn returns a step for each sample and each setup of the user that has an object in an
+// API group.
+func (s *causeSearch) usersObjectsIn(group string) (steps []check.Step) {
+	w := s.webhook
+	isInGroup := func(object Object) bool { return w.ResourceOf(object).Group == group }
+	add := func(step check.Step) {
+		if !slices.ContainsFunc(steps, func(known check.Step) bool { return reflect.DeepEqual(known, step) }) {
+			steps = append(steps, step)
+		}
+	}
+	for _, sample := range w.Samples().Usable {
+		if slices.ContainsFunc(sample.Setup, isInGroup) {
+			add(check.Step{Setup: sample.Setup})
+		}
+		if isInGroup(sample.Object) && !sample.IsGenerated() && sample.Source != check.Denied {
+			name := cmp.Or(edit.NameOf(sample.Object), generate.Word) // in place of generateName
+			add(check.Step{Setup: sample.Setup, Old: edit.With(sample.Object, name, "metadata", "name")})
+		}
+	}
+	return steps
+}

@@ -1,0 +1,74 @@
+package webhook
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// announcer prints a line for each failure as soon as it is confirmed, because the report can come
+// minutes later. Failures with one cause share a line, as they share an entry in the report.
+type announcer struct {
+	print  func(line string)
+	redact func(string) string
+	// accepted are the keys that the baseline accepts.
+	accepted  []string
+	announced []reports.Finding
+}
+
+// announceFailures passes the results of the cases and of the checks to an announcer.
+func (j *job) announceFailures(a *announcer) {
+	j.webhook.Cases.OnResult = func(c cases.Result) {
+		var result reports.Result
+		result.AddCases([]reports.Case{c.Case})
+		a.announce(result.Findings)
+	}
+	j.run.OnConfirmed = func(f check.Finding) {
+		if !slices.ContainsFunc(a.accepted, f.MayBeReportedAs) {
+			var result reports.Result
+			result.Add(f.Check.Documented(), j.newFinding(f))
+			a.announce(result.Findings)
+		}
+	}
+}
+
+// announce prints the new failures among some findings.
+func (a *announcer) announce(findings []reports.Finding) {
+	for _, f := range findings {
+		isNew := !slices.Contains(a.accepted, f.Key) && !slices.ContainsFunc(a.announced, isSameFailure(f))
+		if f.Level == reports.LevelFailure && isNew {
+			a.announced = append(a.announced, f)
+			a.print("found a failure: " + a.brief(f.Key) + ": " + a.brief(f.Message))
+		}
+	}
+}
+
+// withdraw prints a line for each announced failure that the final findings lack.
+func (a *announcer) withdraw(final []reports.Finding) {
+	for _, f := range a.announced {
+		if !slices.ContainsFunc(final, isSameFailure(f)) {
+			a.print("withdrawn: " + a.brief(f.Key) + ": it is no longer a failure, for example because the program " +
+				"has changed its webhooks")
+		}
+	}
+}
+
+// brief returns the beginning of a text, redacted and in one line.
+func (a *announcer) brief(text string) string {
+	const maxLength = 200
+	line := []rune(strings.Join(strings.Fields(a.redact(text)), " "))
+	if len(line) > maxLength {
+		return string(line[:maxLength]) + "..."
+	}
+	return string(line)
+}
+
+func isSameFailure(f reports.Finding) func(reports.Finding) bool {
+	return func(other reports.Finding) bool {
+		hasSameCause := f.Case == "" && f.Cause != "" && other.Cause == f.Cause
+		return other.Level == reports.LevelFailure && (other.Key == f.Key || hasSameCause)
+	}
+}

@@ -1,0 +1,50 @@
+package webhook_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+func TestFailuresAreAnnounced(t *testing.T) {
+	t.Parallel()
+	o := project(t, func(c corev1.ConfigMap) {
+		if c.Name == "sky" && c.Labels["a"] == "" {
+			panic("correct-horse\n\x1b[2J")
+		}
+	}, map[string]string{
+		"colors.yaml": colors +
+			"---\n{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: correct-horse}}",
+		"test.yaml": "cases: [{create: red.yaml, expect: allowed}]",
+	})
+	o.Focus, o.Inputs = "contract.answers$|red$", 30
+	announced := func() string {
+		var progress strings.Builder
+		o.Progress = &progress
+		checkWithClock(t, o, newFakeClock())
+		return strings.Join(regexp.MustCompile(`(?m)^(found|withdrawn).*\n`).FindAllString(progress.String(), -1), "")
+	}
+	want := regexp.MustCompile(`^found a failure: case \S*red: .*\nfound a failure: contract.answers colors.*panic.*\n$`)
+	if got := announced(); !want.MatchString(got) || strings.Contains(got, "horse") || strings.Contains(got, "\x1b") {
+		t.Errorf("got %q, want a redacted line for the case and one for the crash", got)
+	}
+	o.Baseline = filepath.Join(t.TempDir(), "baseline.yaml")
+	for _, o.WriteBaseline = range []bool{true, false} {
+		if got := announced(); got != "" {
+			t.Errorf("got %q, although the baseline accepts the failures", got)
+		}
+	}
+	entries, err := os.ReadFile(o.Baseline)
+	expired := strings.ReplaceAll(string(entries), "- key:", "- expires: 2020-01-01\n  key:")
+	if err := errors.Join(err, os.WriteFile(o.Baseline, []byte(expired), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if got := announced(); !want.MatchString(got) {
+		t.Errorf("got %q, although the entries have expired", got)
+	}
+}
