@@ -232,6 +232,14 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Change: "Use one namespace for each set of labels.",
 		})
 	}
+	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
+		result.Add(podRule(), reports.Finding{
+			Key: "setup",
+			Message: "the rules ran without these objects of a setup, because the API server does not serve their " +
+				"kinds: " + reports.Some(unserved, maxNames),
+			Change: "Add their CRDs to the manifests, or put the objects for which the program defines them first.",
+		})
+	}
 }
 
 const endedEarly = "the run has ended early"

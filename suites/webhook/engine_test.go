@@ -301,12 +301,15 @@ func TestSetupWaitsForAKind(t *testing.T) {
 func TestAdviceForAKindThatNeverComes(t *testing.T) {
 	t.Parallel()
 	const audit = "---\n{apiVersion: v1, kind: Pod, metadata: {name: audit}, spec: {containers: [{name: a, image: a}]}}"
-	report := checkEngine(t, definesKind, "red-one", map[string]string{
+	report := checkEngine(t, definesKind, "red-one|contract.no-bypass", map[string]string{
 		"colors.yaml": colors + administrator + audit, "test.yaml": "cases: [" + blueAndRed("ConfigMap", limit) + "]",
 	})
 	if report.Verdict != reports.VerdictFailed ||
 		!strings.Contains(report.Findings[0].Change, "did not run: Pod audit") {
 		t.Errorf("want a failure that names the workload:\n%s", text(report))
+	}
+	if notes := keys(report, reports.LevelNote); !slices.Contains(notes, "webhook.pod setup") {
+		t.Errorf("got the notes %q, want one that the rule ran without the object", notes)
 	}
 }
 

@@ -49,10 +49,14 @@ func (p *Program) AwaitKind(ctx context.Context, object Object) {
 	}
 	p.WaitForCaches(ctx) // the program may still have to remove the CRD of an earlier setup
 	waits, lastWrite := p.project.Waits, p.api.LastWrite(func(schema.GroupResource) bool { return true })
-	isServed := func() bool { return p.api.ServesNow(ctx, object) }
-	if waits.Until(ctx, waits.Rules-waits.Clock.Since(lastWrite), isServed) {
+	waits.Until(ctx, waits.Rules-waits.Clock.Since(lastWrite), func() bool {
+		if !p.api.ServesNow(ctx, object) {
+			return false
+		}
+		// The API server lists a new API group only a moment later, when its APIService exists.
 		p.api.Fail(p.api.Rediscover(ctx, p.project.Manifests.CRDs))
-	}
+		return p.api.ResourceOf(object) != nil
+	})
 }
 
 // OtherCRDCreators returns the kinds and the names of the workloads in the manifests that do not

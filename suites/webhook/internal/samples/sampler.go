@@ -41,6 +41,7 @@ type Sampler struct {
 	usable     []*check.Sample
 	namespaces namespaces
 	moved      sets.Set[string]
+	unserved   sets.Set[string]
 }
 
 // NewSampler returns a sampler for a running program.
@@ -62,7 +63,10 @@ func NewSampler(p *project.Project, api *apiclient.Client, program *program.Prog
 // their identity, so that the requests of both passes count for them.
 func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
-	set := Set{Usable: s.usable, Moved: sets.List(s.moved), namespaces: maps.Clone(s.namespaces)}
+	set := Set{
+		Usable: s.usable, Moved: sets.List(s.moved), Unserved: sets.List(s.unserved),
+		namespaces: maps.Clone(s.namespaces),
+	}
 	for _, sample := range s.written {
 		set.Written = append(set.Written, *sample)
 	}
@@ -79,6 +83,7 @@ type group struct {
 
 func (s *Sampler) collect(ctx context.Context) error {
 	s.sender.Clear(ctx)
+	s.unserved = sets.New[string]()
 	lasting := s.storedWebhooks()
 	written, err := s.writtenGroup(ctx)
 	if err == nil && len(written.added) > 0 { // these may get samples that were only setup

@@ -16,6 +16,9 @@ type Set struct {
 	// Moved are the namespaces whose samples are in another one, which has the labels of their
 	// case.
 	Moved []string
+	// Unserved has the kind and the name of each object that a setup lacks, because the API server
+	// does not serve its kind.
+	Unserved []string
 
 	namespaces namespaces
 }

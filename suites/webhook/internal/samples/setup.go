@@ -152,7 +152,8 @@ func (s *Sampler) place(ctx context.Context, set *caseGroup, object Object) Obje
 func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup []Object) {
 	for _, object := range set.Objects {
 		switch {
-		case !s.isServedWith(ctx, setup, object): // the case reports it
+		case !s.isServedWith(ctx, setup, object):
+			s.unserved.Insert(fmt.Sprint(object["kind"], " ", edit.NameOf(object)))
 		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(s.place(ctx, set, object)):
 			// Steps would remove it.
 		case object["kind"] == "Namespace":
