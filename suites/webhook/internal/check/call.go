@@ -60,7 +60,7 @@ func ResponseLimit(h *manifests.Webhook) time.Duration {
 }
 
 // HasHung reports whether the call did not end within its ResponseLimit.
-func (c *Call) HasHung() bool { return c.Took >= ResponseLimit(c.Webhook) }
+func (c *Call) HasHung() bool { return errors.Is(c.Err, deploy.ErrTimeout) }
 
 // IsUntrusted reports whether API servers reject the certificate of the server.
 func (c *Call) IsUntrusted() bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }

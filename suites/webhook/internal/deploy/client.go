@@ -85,6 +85,9 @@ func (s *Endpoint) RequiresClientCertificate(ctx context.Context) bool {
 // Close closes the client's idle connections.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
+// ErrTimeout means that a request has not ended within its time limit.
+var ErrTimeout = errors.New("no answer")
+
 // Answer is the result of a request.
 type Answer struct {
 	// Code, Header and Body are those of the response. Code is 0 if the server has not answered.
@@ -94,7 +97,7 @@ type Answer struct {
 	// Took is the time from the start of the request to the end of the answer.
 	Took time.Duration
 	// Err says why there is no whole response. It wraps a *tls.CertificateVerificationError if the
-	// certificate is the reason.
+	// certificate is the reason, and ErrTimeout if the time limit is.
 	Err error
 }
 
@@ -121,7 +124,7 @@ func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Du
 	answer.Took = time.Since(start)
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded): // a handler that ends because of it may still answer
-		answer.Err = fmt.Errorf("no answer within %s", limit)
+		answer.Err = fmt.Errorf("%w within %s", ErrTimeout, limit)
 	case errors.As(err, new(manifest.TooLargeError)):
 		answer.Err = fmt.Errorf("the answer is larger than %d MiB, which no review needs", maxAnswer>>20)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), isConnectionError(err):

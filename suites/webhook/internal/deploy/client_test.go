@@ -1,6 +1,7 @@
 package deploy_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -48,6 +49,9 @@ func TestClient(t *testing.T) {
 			Do(t.Context(), test.path, nil, test.limit)
 		if !strings.Contains(fmt.Sprint(answer.Err), test.want) {
 			t.Errorf("%s%s: got %v, want %s", test.name, test.path, answer.Err, test.want)
+		}
+		if got := errors.Is(answer.Err, deploy.ErrTimeout); got != (test.path == "/hang") {
+			t.Errorf("%s: got errors.Is(%v, ErrTimeout) = %t", test.path, answer.Err, got)
 		}
 		if got := output(); strings.Contains(got, "out of range") != (test.path == "/panic") {
 			t.Errorf("%s: got the output %q", test.path, got)
