@@ -136,7 +136,7 @@ func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 		target.FakeAPI, target.Envtest)
 	set.Lookup("target").Usage += "; default: that in the configuration, or fakeapi"
 	addKubernetesVersionFlag(command)
-	set.IntVar(&flags.Inputs, "inputs", webhook.DefaultInputs, "try at most `N` variations of each sample")
+	set.IntVar(&flags.Inputs, "inputs", webhook.DefaultInputs, "try about `N` variations of each sample")
 }
 
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.

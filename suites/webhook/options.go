@@ -64,7 +64,7 @@ type Options struct {
 
 	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
-	// Inputs is the largest number of variations of each sample. The default is DefaultInputs.
+	// Inputs is about the number of variations of each sample. The default is DefaultInputs.
 	// If it is negative, only the cases and the samples themselves are sent.
 	Inputs int
 	// Explain adds the answers of the webhooks to the result, also for the cases that pass.

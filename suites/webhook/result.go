@@ -190,6 +190,9 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if r.Title != "" {
 		add(title, cmp.Or(j.objects(r.Step), "no object"))
 	}
+	if r.IsForReader() && f.Input.Sample != nil {
+		add("the other object", j.objects(check.Creation(f.Input.Object())))
+	}
 	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.Message}
 	if c := decidingCall(f); c != nil {
 		call := c.Evidence()

@@ -15,7 +15,7 @@ import (
 // Assessment says whether a webhook is at fault for a request that has failed.
 type Assessment string
 
-// The assessments. All but the first three excuse a wrong answer.
+// The assessments. All but the first four excuse a wrong answer.
 const (
 	// Correct means that the webhooks have given valid answers.
 	Correct Assessment = "correct"
@@ -23,6 +23,9 @@ const (
 	Wrong Assessment = "wrong"
 	// OwnRequest means that the webhook's process has made the request, so no check can repeat it.
 	OwnRequest Assessment = "own-request"
+	// VariedReference means that the API server has rejected a patch that was made from a generated
+	// variation of another object. The check that has varied it reports or counts that.
+	VariedReference Assessment = "varied-reference"
 
 	InvalidInput    Assessment = "invalid-input"
 	WithoutDefaults Assessment = "without-defaults"
@@ -67,6 +70,9 @@ func (r *Result) Assessment() Assessment {
 	}
 	if r.IsDirect && r.Broken != nil { // no API server stores the object
 		return InvalidInput
+	}
+	if r.IsForReader() && r.MayBeWrong() && r.FailedCall() == nil {
+		return VariedReference
 	}
 	return r.assessment
 }

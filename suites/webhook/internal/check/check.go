@@ -20,6 +20,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -62,6 +63,8 @@ type UnderTest interface {
 type Surroundings struct {
 	// Webhooks are all that are under test, also those for conversions.
 	Webhooks []*manifests.Webhook
+	// Manifests are the objects of the installation.
+	Manifests []manifest.Object
 	// User makes the requests for the samples that name no user.
 	User *User
 	// Controller is the user of the controllers in the webhook's process.
@@ -173,6 +176,8 @@ const (
 	Samples
 	// Inputs runs the check for each sample and for each of its variations.
 	Inputs
+	// References runs the check for each object that samples need, and for each of its variations.
+	References
 )
 
 // Input is a sample with edits.
@@ -190,6 +195,11 @@ func (in Input) Object() Object { return in.Edits.Apply(in.Sample.Object) }
 
 // IsEdited reports whether the input differs from its sample.
 func (in Input) IsEdited() bool { return len(in.Edits) > 0 }
+
+// IsMoved reports whether the input has another name or namespace than its sample.
+func (in Input) IsMoved() bool {
+	return in.Edits.Touch("metadata", "name") || in.Edits.Touch("metadata", "namespace")
+}
 
 // String describes the input, without the values of a Secret.
 func (in Input) String() string {

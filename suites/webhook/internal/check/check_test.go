@@ -65,7 +65,7 @@ func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
 func sample() *check.Sample {
 	return &check.Sample{Source: check.Admitted, Object: check.Object{
 		"kind": "Disk", "metadata": check.Object{"name": "a"},
-		"spec": check.Object{"size": int64(1), "class": "fast", "zone": "north"},
+		"spec": check.Object{"size": int64(1), "speed": "fast", "zone": "north"},
 	}}
 }
 
@@ -92,7 +92,7 @@ func run(t *testing.T, tested check.UnderTest, o check.Options) check.Summary {
 
 func isEmptyAndFast(o check.Object) bool {
 	spec, _ := o["spec"].(check.Object)
-	return spec["size"] == int64(0) && spec["class"] == "fast"
+	return spec["size"] == int64(0) && spec["speed"] == "fast"
 }
 
 func TestFindingIsShrunk(t *testing.T) {
@@ -100,7 +100,7 @@ func TestFindingIsShrunk(t *testing.T) {
 	if len(got.Findings) != 1 || got.Findings[0].Key != "w create" {
 		t.Fatalf("got %+v, want one finding", got.Findings)
 	}
-	want := check.Object{"size": int64(0), "class": "fast"}
+	want := check.Object{"size": int64(0), "speed": "fast"}
 	if diff := cmp.Diff(want, got.Findings[0].Result.Body["spec"]); diff != "" {
 		t.Errorf("the spec (-want +got):\n%s", diff)
 	}
@@ -140,9 +140,11 @@ func TestOutcomes(t *testing.T) {
 		"nothing is reached":      {check.Passed(&check.Result{}), other, ""},
 		"none is checked":         {skipped, other, "gap rule r w (validating): w (validating): no time"},
 		"a part is never checked": {check.Join(passed, skipped), other, "gap rule r w (validating): w (validating): no time"},
-		"some are checked":        {passed, skipped, "checked; 2 of 3 inputs were not checked for w (validating): no time"},
-		"another one is checked":  {passed, skipped.For("second"), "gap rule r second: second: no time"},
-		"a finding counts":        {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
+		"some are checked": {
+			passed, skipped, "checked; 2 of 3 inputs were not checked for w (validating); the first one: no time",
+		},
+		"another one is checked": {passed, skipped.For("second"), "gap rule r second: second: no time"},
+		"a finding counts":       {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
 	} {
 		c := &check.Check{Rule: reports.Rule{ID: "r"}, Scope: check.Inputs}
 		c.Run = func(p *check.Pass) check.Outcome {

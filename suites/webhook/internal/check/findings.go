@@ -159,7 +159,8 @@ func (r *run) narrow(f Finding) Finding {
 // canShrink reports whether a finding has an input, a reader, and requests that are fast enough.
 func (r *run) canShrink(f Finding) bool {
 	showsSample := f.ShowsCase && !f.Input.IsEdited() // a case with a smaller object may not settle the finding
-	if f.Origin.Scope != Inputs || f.Result == nil || showsSample {
+	hasVariations := f.Origin.Scope == Inputs || f.Origin.Scope == References
+	if !hasVariations || f.Result == nil || showsSample {
 		return false
 	}
 	if r.IsKnown != nil && r.IsKnown(f) {

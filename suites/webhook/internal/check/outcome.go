@@ -97,6 +97,11 @@ func (o Outcome) HasFailed() bool {
 	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == failed })
 }
 
+// IsNotChecked reports whether a part of the outcome could not be checked.
+func (o Outcome) IsNotChecked() bool {
+	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == notChecked })
+}
+
 // conclude records the outcome of a pass.
 func (p *Pass) conclude(o Outcome) {
 	reached := sets.New[string]()

@@ -180,7 +180,9 @@ func (r *run) closeAccount() Summary {
 
 // hasFinding reports whether some findings of the checks show the failure of a result.
 func (r *run) hasFinding(wrong *Result, findingsOf func(*Summary) []Finding) bool {
-	shows := func(f Finding) bool { return f.Result != nil && f.Result.showsFailureOf(wrong) }
+	shows := func(f Finding) bool { // the finding for a varied reference is only a warning
+		return f.Result != nil && f.Result.Assessment() != VariedReference && f.Result.showsFailureOf(wrong)
+	}
 	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
 		return slices.ContainsFunc(findingsOf(r.summaries[c]), shows)
 	})
@@ -189,7 +191,7 @@ func (r *run) hasFinding(wrong *Result, findingsOf func(*Summary) []Finding) boo
 // replay shows a result to the checks that observe all requests. To confirm their findings, it makes the step again.
 func (r *run) replay(wrong *Result) {
 	origin := &Check{isReplay: true, Run: func(p *Pass) Outcome {
-		if wrong.Input.IsBatch && wrong.Verb == Create { // so that it can be narrowed
+		if wrong.Input.IsBatch && wrong.Verb == Create && !wrong.IsForReader() { // so that it can be narrowed
 			p.Created()
 		} else {
 			p.Repeat(wrong.Step)

@@ -93,6 +93,13 @@ func (a *attempt) remember(step Step, send func(Step) *Result) *Result {
 // DoUnobserved makes a step whose result no other check sees, unless it has a wrong answer.
 func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
 
+// Try is like Repeat, but no other check sees the result unless it has a wrong response.
+func (p *Pass) Try(step Step) *Result {
+	r := p.send(step)
+	p.Count(r, p.Input)
+	return p.use(r)
+}
+
 // Convert stores an object and reads it in another version of its kind. The Object of the result has no
 // metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
 func (p *Pass) Convert(object Object, version string) *Result {
@@ -171,7 +178,7 @@ const editingID = "update"
 // Editing returns the update that makes the edits of the input in its stored sample.
 func (p *Pass) Editing() Step {
 	old := p.Base().Stored()
-	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+	if old == nil || p.IsMoved() {
 		return Step{Verb: Patch}
 	}
 	step := Update(editingID, "UPDATE", old, p.ApplyTo(old))

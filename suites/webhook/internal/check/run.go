@@ -18,7 +18,7 @@ import (
 type Options struct {
 	Checks  []*Check
 	Samples []*Sample
-	// Inputs is the largest number of variations of a sample. If there are several generated
+	// Inputs is about the number of variations of a sample. If there are several generated
 	// samples, each of them gets half as many.
 	Inputs int
 	// Given are variations of the samples that run in addition, and first.
@@ -94,6 +94,7 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	}
 	runOnce(true)
 	r.runInputs()
+	r.runReferences()
 	r.readLateTraces() // before a check restarts the process
 	runOnce(false)
 	r.readLateTraces()
@@ -145,11 +146,16 @@ func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 	}
 }
 
+// runnable returns the checks with some scopes that have what they need.
+func (r *run) runnable(scopes ...Scope) []*Check {
+	return slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
+		return !slices.Contains(scopes, c.Scope) || r.tested.Lacks(c.Needs).Reason != ""
+	})
+}
+
 // runInputs gives each sample to the checks, and then each of their variations.
 func (r *run) runInputs() {
-	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
-		return c.Scope == Once || r.tested.Lacks(c.Needs).Reason != ""
-	})
+	checks := r.runnable(Samples, Inputs)
 	ofSample := map[*Sample]*attempt{}
 	for i, s := range r.Samples {
 		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
@@ -197,7 +203,7 @@ func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
 		a, rest := r.newAttempt(), slices.Clone(in.Edits)
 		a.ofSample, a.brokenForSample, a.hanging = ofSample.results, ofSample.broken, ofSample.hanging.Clone()
 		for _, c := range checks {
-			if c.Scope == Inputs && len(a.broken) == 0 { // a crash is reported once
+			if c.Scope != Samples && len(a.broken) == 0 { // a crash is reported once
 				r.evaluate(c, in, a)
 			}
 		}

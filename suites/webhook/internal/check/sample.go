@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
@@ -30,6 +31,8 @@ type Sample struct {
 	Setup []Object
 	// Workload is the sample whose controller creates a WorkloadPod.
 	Workload *Sample
+	// Readers are the samples that need a Referenced object.
+	Readers []Reader
 
 	// isShrunk means that the object lacks fields that its source has.
 	isShrunk bool
@@ -47,6 +50,7 @@ const (
 	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Similar     Source = "similar"      // like an admitted sample, so it is not varied
+	Referenced  Source = "referenced"   // an object in the setup of other samples; see [References]
 )
 
 // String returns the version, the kind and the name of the sample.
@@ -59,6 +63,22 @@ func (s *Sample) String() string {
 // Creation returns the step that creates the sample, for checks that have no input.
 func (s *Sample) Creation() Step { return s.Complete(Creation(s.Object)) }
 
+// CreationWith returns the step that creates the sample while another object replaces the one with
+// an index in its setup. If that object is nil, the setup only lacks the old one.
+func (s *Sample) CreationWith(index int, replacement Object) Step {
+	step := s.Creation()
+	step.Setup, step.Timing = slices.Clone(s.Setup), Early
+	switch uid := edit.UIDOf(s.Setup[index]); {
+	case replacement == nil:
+		step.Setup = slices.Delete(step.Setup, index, index+1)
+	case uid != "": // the objects that it owns refer to it
+		step.Setup[index] = edit.With(replacement, uid, "metadata", "uid")
+	default:
+		step.Setup[index] = replacement
+	}
+	return step
+}
+
 // Complete returns a step with the user and the setup of the sample, unless it has its own.
 func (s *Sample) Complete(step Step) Step {
 	step.User = cmp.Or(step.User, s.User)
@@ -70,7 +90,7 @@ func (s *Sample) Complete(step Step) Step {
 
 // IsVaried reports whether the sample is meant to be allowed, and gets variations.
 func (s *Sample) IsVaried() bool {
-	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema}, s.Source)
+	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema, Referenced}, s.Source)
 }
 
 // IsGenerated reports whether Gatehouse has made up the sample.
@@ -79,6 +99,22 @@ func (s *Sample) IsGenerated() bool { return s.Source == Builtin || s.Source == 
 // mayBeInvalid reports whether nobody has said that API servers accept the sample.
 func (s *Sample) mayBeInvalid() bool {
 	return s.isShrunk || slices.Contains([]Source{Denied, FromSchema, Similar}, s.Source)
+}
+
+// GroupBySetup returns the selected samples, in groups with equal setups.
+func GroupBySetup(samples []*Sample, isSelected func(*Sample) bool) (groups [][]*Sample) {
+	for _, s := range samples {
+		if !isSelected(s) {
+			continue
+		}
+		hasSameSetup := func(group []*Sample) bool { return reflect.DeepEqual(group[0].Setup, s.Setup) }
+		if i := slices.IndexFunc(groups, hasSameSetup); i >= 0 {
+			groups[i] = append(groups[i], s)
+		} else {
+			groups = append(groups, []*Sample{s})
+		}
+	}
+	return groups
 }
 
 // Item returns the item for a sample.

@@ -33,8 +33,8 @@ type Step struct {
 	IsDeleting bool
 	// Setup are the other objects that exist. If it is nil, they are those of the sample.
 	Setup []Object
-	// IsEarly means that a denial counts even if the caches of a webhook may still lack the setup.
-	IsEarly bool
+	// Timing says how much time the caches of a webhook get to see the setup.
+	Timing Timing
 	// User makes the request. The default is that of the sample.
 	User *User
 	// Version is the one in which Get reads Old.
@@ -79,6 +79,18 @@ const (
 	DryRun
 	// Real is never a dry run. Its effect is undone before the next step.
 	Real
+)
+
+// Timing says when the request of a step is made.
+type Timing int
+
+const (
+	// UntilAllowed repeats a denied request as long as the caches may lack the setup.
+	UntilAllowed Timing = iota
+	// Early makes the request once, shortly after the setup was stored.
+	Early
+	// AfterCaches makes it once, after the full wait for caches.
+	AfterCaches
 )
 
 // Webhooks is a selection of the webhooks under test.
@@ -299,6 +311,11 @@ func (r *Result) IsConvertedForPatch() bool {
 
 // HasReached reports whether a webhook has got the request.
 func (r *Result) HasReached() bool { return len(r.Calls) > 0 }
+
+// HasTraces reports whether the program has printed a stack trace for the request.
+func (r *Result) HasTraces() bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return len(c.Traces) > 0 })
+}
 
 // reached returns the names of the webhooks that have got the request.
 func (r *Result) reached() (names []string) {

@@ -45,6 +45,9 @@ func (t tally) with(p part) tally {
 // note says how many inputs were not checked. subject follows in the message.
 func (t tally) note(item reports.Item, key, subject string) reports.Finding {
 	count := fmt.Sprintf("%d of %d inputs were not checked", t.notChecked, t.notChecked+t.checked)
+	if t.notChecked > 1 { // the others may have other reasons
+		subject += "; the first one"
+	}
 	return reports.Finding{Key: key, Item: item, Message: count + subject + ": " + t.why.Reason, Change: t.why.Remedy}
 }
 

@@ -84,7 +84,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	defer waits.Clock.AfterFunc(waits.Caches, release).Stop() // some webhooks wait for their informers
 	var early []*check.Result
 	for _, step := range steps {
-		step.IsEarly = true
+		step.Timing = check.Early
 		early = append(early, p.Repeat(step.Named("create-right-after-"+id, "CREATE right after "+needed)))
 	}
 	release()

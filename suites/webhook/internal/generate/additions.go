@@ -19,6 +19,9 @@ type Addition struct {
 	Key string
 	// IsObject means that the value is a struct or a map.
 	IsObject bool
+	// IsNearTop means that this is the first value of a field whose parent exists, or that is at
+	// most as deep as spec.tls.enabled.
+	IsNearTop bool
 }
 
 // The level of an absent field is the number of absent objects around it.
@@ -32,8 +35,7 @@ const (
 // batch has the first values of one level, where objects are empty, or one more value for each field. The status has
 // its own batches. The most useful ones come first.
 func Additions(object Object, schema *Schema) (batches [][]Addition) {
-	a := &adder{batches: map[int][]Addition{}}
-	a.visit(object, cmp.Or(schema, &Schema{}), nil)
+	a := collect(object, schema)
 	for _, rank := range slices.Sorted(maps.Keys(a.batches)) {
 		var content, status []Addition
 		for _, added := range a.batches[rank] {
@@ -48,9 +50,21 @@ func Additions(object Object, schema *Schema) (batches [][]Addition) {
 	return slices.DeleteFunc(batches, func(batch []Addition) bool { return batch == nil })
 }
 
+// DottedNames returns a batch with a name with dots for each field outside of the status that may
+// refer to another object, also if the object has that field.
+func DottedNames(object Object, schema *Schema) []Addition { return collect(object, schema).dotted }
+
+func collect(object Object, schema *Schema) *adder {
+	a := &adder{root: cmp.Or(schema, &Schema{}), batches: map[int][]Addition{}}
+	a.visit(object, a.root, nil)
+	return a
+}
+
 // adder collects additions.
 type adder struct {
+	root    *Schema
 	batches map[int][]Addition // by their rank
+	dotted  []Addition
 	words   int
 }
 
@@ -62,9 +76,19 @@ type absence struct {
 	with func(value any) edit.Edit
 }
 
+// directlyAt returns the place of a field whose parent exists.
+func directlyAt(path edit.Path) absence {
+	with := func(value any) edit.Edit { return edit.Edit{Op: edit.Merge, Path: path, Value: value} }
+	return absence{field: path, with: with}
+}
+
 // visit adds what a value lacks. Of a list, it visits the first item.
 func (a *adder) visit(value any, schema *Schema, path edit.Path) {
 	switch value := value.(type) {
+	case string:
+		if len(schema.Enum) == 0 {
+			a.addDottedName(directlyAt(path))
+		}
 	case []any:
 		if len(value) > 0 {
 			a.visit(value[0], edit.Items(schema), path.Child(edit.Index(0)))
@@ -72,8 +96,7 @@ func (a *adder) visit(value any, schema *Schema, path edit.Path) {
 	case Object:
 		for _, name := range sortedKeys(schema.Properties) {
 			if path := path.Child(name); value[name] == nil && isContent(path) {
-				with := func(value any) edit.Edit { return edit.Edit{Op: edit.Merge, Path: path, Value: value} }
-				a.fill(name, edit.Property(schema, name), absence{field: path, with: with})
+				a.fill(name, edit.Property(schema, name), directlyAt(path))
 			}
 		}
 		for _, name := range sortedKeys(value) {
@@ -103,6 +126,9 @@ func (a *adder) fill(name string, schema *Schema, at absence) {
 				}
 			}
 		}
+		if least == Word {
+			a.addDottedName(at)
+		}
 		if least == Word && schema.Pattern == "" && len(schema.Enum) == 0 { // or a lost value seems to have moved
 			a.words++
 			least = fmt.Sprint(Word, a.words)
@@ -130,11 +156,17 @@ func (a *adder) fillInside(name string, least Object, schema *Schema, at absence
 				a.fill(key, edit.Property(schema, key), inside(key))
 			}
 		}
+		for _, key := range sortedKeys(least) { // last, because each edit sets the required fields
+			if least[key] == Word {
+				a.addDottedName(inside(key))
+			}
+		}
 	}
 }
 
 // add puts the values of a field into their batches. Deeper levels take turns with further values.
 func (a *adder) add(at absence, values ...any) {
+	const topDepth = 3
 	for i, value := range values {
 		rank := 2*i + 1
 		if i == 0 {
@@ -142,6 +174,16 @@ func (a *adder) add(at absence, values ...any) {
 		}
 		added := Addition{Edit: at.with(value), Field: at.field, Key: fmt.Sprint(at.field, " ", i)}
 		_, added.IsObject = value.(Object)
+		added.IsNearTop = i == 0 && (at.level == 0 || len(at.field.Field()) <= topDepth)
 		a.batches[rank] = append(a.batches[rank], added)
 	}
+}
+
+// addDottedName adds a name with dots for a string field that may refer to another object.
+func (a *adder) addDottedName(at absence) {
+	if at.level > maxVariedLevel || at.field[0] == "status" || !mayBeReference(at.field, a.root) {
+		return
+	}
+	name := fmt.Sprint(Word, "-", len(a.dotted)+1, Domain)
+	a.dotted = append(a.dotted, Addition{Edit: at.with(name), Field: at.field, Key: fmt.Sprint(at.field, " dots")})
 }

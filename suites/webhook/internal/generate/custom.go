@@ -25,6 +25,11 @@ func IsWord(name string) bool {
 	return strings.TrimRight(strings.TrimSuffix(name, "s"), "0123456789") == Word
 }
 
+// IsMadeUp reports whether a name in an edit is a generated one, and not from a schema or a sample.
+func IsMadeUp(name string) bool {
+	return strings.HasPrefix(name, Word) || strings.HasPrefix(name, copyPrefix)
+}
+
 // Custom returns an object in one version of a custom resource. The object has no name. It has all
 // fields that the schema requires, with values that fit the types, enumerations, bounds, formats
 // and patterns. It may violate CEL rules, so objects that the webhook's author provides are better.

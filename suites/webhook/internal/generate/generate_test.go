@@ -108,6 +108,29 @@ func TestAdditions(t *testing.T) {
 	}
 }
 
+func TestDottedNames(t *testing.T) {
+	schema := parse[*Schema](t, `
+properties:
+  spec:
+    properties:
+      color: &text {type: string}
+      secretName: *text
+      configMaps: {type: array, items: *text}
+      issuerRef: {properties: {name: *text, kind: *text}}
+      sidecar: {required: [name], properties: {name: *text, a: *text, b: *text, c: *text, d: *text}}`)
+	var got []string
+	for _, added := range DottedNames(parse[Object](t, "spec: {secretName: login}"), schema) {
+		got = append(got, added.String())
+	}
+	want := []string{
+		`with spec.configMaps: ["gatehouse-1.example.com"]`, `with spec.issuerRef: {"name":"gatehouse-2.example.com"}`,
+		`with spec.secretName: "gatehouse-3.example.com"`,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 func TestInMutatedFields(t *testing.T) {
 	got := titles(InMutatedFields(nil, parse[Object](t, `{spec: {}}`),
 		parse[Object](t, `{spec: {env: [{name: MODE, value: fast}], policy: {a: 1, b: 2}}}`)))

@@ -17,6 +17,7 @@ var valuesYAML []byte
 // values is the content of values.yaml, which explains the fields.
 type values struct {
 	Strings    []namedValues
+	References []string
 	Conditions []string
 	Metadata   []edit.Edits
 	Pod        []edit.Edits
@@ -46,4 +47,39 @@ func wellKnown(name string) []any {
 		}
 	}
 	return nil
+}
+
+// Domain is the end of generated names with dots. The names of most objects may have dots, but
+// those of volumes and containers may not.
+const Domain = ".example.com"
+
+// IsReference reports whether the path of a string field says that it has the name of another
+// object, as secretName and configMapRef.name do.
+func IsReference(path edit.Path) bool {
+	text := strings.ToLower(strings.Join(path.Field(), ""))
+	for _, suffix := range []string{"names", "name"} {
+		text = strings.TrimSuffix(text, suffix)
+	}
+	return slices.ContainsFunc(table().References, func(end string) bool {
+		return strings.HasSuffix(text, end) || strings.HasSuffix(text, end+"s")
+	})
+}
+
+// mayBeReference is like IsReference, but is also true for the name in a small struct. Larger ones,
+// such as containers, have names of their own.
+func mayBeReference(path edit.Path, root *Schema) bool {
+	const maxFields = 4
+	last := len(path) - 1
+	fields := len(edit.SchemaAt(root, path[:last]).Properties)
+	return IsReference(path) || (path[last] == "name" && fields > 0 && fields <= maxFields)
+}
+
+// IsKnownValid reports whether a generated value is not a guess: the schema lists it, or it is an
+// image in a field for one.
+func IsKnownValid(value any, schema *Schema) bool {
+	text, isText := value.(string)
+	if !isText {
+		return false
+	}
+	return (len(schema.Enum) > 0 && text != "") || slices.Contains(wellKnown("image"), value)
 }

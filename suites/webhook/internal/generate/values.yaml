@@ -10,6 +10,9 @@ strings:
 - {names: [url], values: ["https://gatehouse.example.com/path"]}
 - {names: [timezone], values: [Etc/UTC]}
 
+# The ends of the names of fields that refer to another object. They may also be in the plural, or be followed by "name".
+references: [ref, reference, secret, configmap, claim, serviceaccount, class]
+
 # Types of conditions in a status.
 conditions: [Ready, Complete]
 

@@ -47,6 +47,15 @@ func Variations(object Object, schema *Schema) []edit.Edits {
 	return v.sorted()
 }
 
+// FirstRemovals returns the few most useful variations that only remove a field.
+func FirstRemovals(object Object) []edit.Edits {
+	const limit = 4
+	removals := slices.DeleteFunc(Variations(object, nil), func(edits edit.Edits) bool {
+		return edits[0].Op != edit.Remove || len(edits) > 1
+	})
+	return removals[:min(len(removals), limit)]
+}
+
 // podEdits returns the edits in values.yaml for the fields at a path, if they are the spec of a pod.
 func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
 	if _, isPod := fields["containers"].([]any); !isPod {
@@ -294,6 +303,9 @@ func Status(schema *Schema, conditionType string) Object {
 // identifiers are the fields by which programs recognize the items of a list, besides ports.
 var identifiers = []string{"name", "key", "mountPath"}
 
+// copyPrefix begins the name of a copy of a list item.
+const copyPrefix = "user-"
+
 // renamed returns a copy of a list item with other names and ports, by which programs recognize items.
 func renamed(item any) any {
 	fields, isObject := item.(Object)
@@ -305,7 +317,7 @@ func renamed(item any) any {
 		switch value := value.(type) {
 		case string:
 			if slices.Contains(identifiers, name) {
-				fields[name] = "user-" + value
+				fields[name] = copyPrefix + value
 				if strings.HasPrefix(value, "/") {
 					fields[name] = "/user" + value
 				}
@@ -337,7 +349,7 @@ func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 		for _, list := range []edit.Path{change.Path, change.Path[:len(change.Path)-1]} {
 			if first, hasTexts := list.Child(edit.Index(0)).Get(mutated).(string); hasTexts {
 				items, _ := list.Get(mutated).([]any)
-				v.add(0, edit.Set, list, append([]any{"user-" + first}, items...))
+				v.add(0, edit.Set, list, append([]any{copyPrefix + first}, items...))
 			}
 		}
 		if change.Old != nil || !isContent(change.Path) {

@@ -104,6 +104,10 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 // sendRequests makes the requests that users and controllers make for an object. It reports nothing
 // itself: checks observe the results.
 func sendRequests(p *check.Pass) {
+	if p.Sample.Source == check.Referenced {
+		createReaders(p) // the rule for its outcome is not selected
+		return
+	}
 	created := p.Created()
 	isInvalid := created.Rejected() && created.Stored() == nil
 	if isInvalid || (p.IsEdited() && created.Broken != nil) || p.RepeatsDenial() {

@@ -1,7 +1,6 @@
 package properties
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -28,22 +27,14 @@ func referenceChecks() []*check.Check {
 }
 
 // AllowedSamples returns the samples that webhooks get and allow, grouped by their setups.
-func AllowedSamples(p *check.Pass) (groups [][]*check.Sample) {
-	for _, s := range p.Samples {
+func AllowedSamples(p *check.Pass) [][]*check.Sample {
+	return check.GroupBySetup(p.Samples, func(s *check.Sample) bool {
 		if s.Source == check.Denied {
-			continue
+			return false
 		}
-		if r := p.Do(s.Creation()); !r.Allowed() || len(r.Calls) == 0 {
-			continue
-		}
-		hasSameSetup := func(group []*check.Sample) bool { return reflect.DeepEqual(group[0].Setup, s.Setup) }
-		if i := slices.IndexFunc(groups, hasSameSetup); i >= 0 {
-			groups[i] = append(groups[i], s)
-		} else {
-			groups = append(groups, []*check.Sample{s})
-		}
-	}
-	return groups
+		r := p.Do(s.Creation())
+		return r.Allowed() && r.HasReached()
+	})
 }
 
 func withoutReferences(p *check.Pass) check.Outcome {
@@ -60,26 +51,28 @@ func withoutReferences(p *check.Pass) check.Outcome {
 // varySetup creates samples while an object in their setup is absent or lacks a field. Other checks
 // observe whether the webhook crashes.
 func varySetup(p *check.Pass, samples []*check.Sample) {
-	complete := samples[0].Setup
-	create := func(id, title string, setup []object) {
-		for _, s := range samples {
-			p.Do(check.Step{ID: id, Title: title, Body: s.Object, User: s.User, Setup: setup, IsEarly: true})
-		}
+	for _, s := range samples {
+		step := s.Creation().Named("create-without-setup", "CREATE without the setup")
+		step.Setup, step.Timing = []object{}, check.Early
+		p.Do(step)
 	}
-	create("create-without-setup", "CREATE without the setup", []object{})
-	const perObject = 4
-	for i, other := range complete {
-		edits := slices.DeleteFunc(generate.Variations(other, nil), func(edits edit.Edits) bool {
-			return edits[0].Op != edit.Remove || len(edits) > 1
-		})
-		for _, e := range edits[:min(len(edits), perObject)] {
-			setup := slices.Clone(complete)
-			setup[i] = asAdmitted(p, e.Apply(other), slices.Delete(slices.Clone(complete), i, i+1))
-			if setup[i] != nil {
-				create("create-with-setup"+e.Paths(), "CREATE with an object in the setup "+e.String(), setup)
+	setup := samples[0].Setup
+	for i, other := range setup {
+		for _, e := range generate.FirstRemovals(other) {
+			varied := asAdmitted(p, e.Apply(other), slices.Delete(slices.Clone(setup), i, i+1))
+			if varied == nil {
+				continue
+			}
+			for _, s := range samples {
+				p.Do(afterRemoval(s.CreationWith(i, varied), e))
 			}
 		}
 	}
+}
+
+// afterRemoval names a step in whose setup an object lacks a field.
+func afterRemoval(step check.Step, removal edit.Edits) check.Step {
+	return step.Named("create-with-setup"+removal.Paths(), "CREATE with an object in the setup "+removal.String())
 }
 
 // asAdmitted returns an object with the defaults that admission gives it while some other objects
@@ -89,13 +82,10 @@ func asAdmitted(p *check.Pass, o object, others []object) object {
 		return o
 	}
 	step := check.Creation(o).Named("create-varied-setup", "CREATE of a setup object that lacks a field")
-	step.Setup, step.IsEarly = others, true
+	step.Setup, step.Timing = others, check.Early
 	r := p.DoUnobserved(step)
 	if !r.Allowed() {
 		return nil
-	}
-	if uid := edit.Get(o, "metadata", "uid"); uid != nil { // the objects that it owns refer to it
-		return edit.With(r.Stored(), uid, "metadata", "uid")
 	}
 	return r.Stored()
 }

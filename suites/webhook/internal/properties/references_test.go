@@ -14,6 +14,20 @@ import (
 func referenceFaults() []Fault {
 	const palette = "{apiVersion: v1, kind: ConfigMap, metadata: {name: green}, data: {code: 0f0}}"
 	return []Fault{
+		{Rule: "valid-result.references", Name: "makes a label of another object's field", Inputs: 10,
+			Key:     "mutate.example.com Pod metadata.labels FieldValueInvalid example.com/v1 Widget spec.lid",
+			Want:    `is allowed, but then the Pod cannot be created: metadata.labels: Invalid value: "has lid"`,
+			Replace: ForPods, Setup: Widget, Admitted: Pod,
+			Mutate: func(r *Review) {
+				path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/widgets/small"
+				widget, err := r.Client.RESTClient().Get().AbsPath(path).DoRaw(r.HTTP.Context())
+				if err == nil {
+					r.Set("small", "metadata", "labels", "widget")
+				}
+				if !r.IsFixed && bytes.Contains(widget, []byte(`"lid"`)) {
+					r.Set("has lid", "metadata", "labels", "form")
+				}
+			}},
 		{Rule: "removable.references", Name: "needs another object until the end",
 			Key: "validate.example.com Widget finalize-without-setup", Want: "deleted first: unknown color",
 			Setup: palette,

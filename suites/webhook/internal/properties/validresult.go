@@ -59,6 +59,17 @@ func validResultChecks() []*check.Check {
 			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
 		Scope: check.Samples, Run: ifPatched(generatedName),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.references", Level: reports.LevelWarning,
+			Statement: "If a mutating webhook reads another object, such as the custom resource that a pod names, it " +
+				"gives a valid result for each allowed variation of that object.",
+			Effect: "Users can store an object with which other objects, such as their pods, cannot be created.",
+			Change: "Correct the patch, or reject the object that it is made from: in its CRD or in a validating " +
+				"webhook. If the object asks for the denial, accept the warning in a baseline.",
+			Source: GoodPractices,
+		},
+		Scope: check.References, IsKeyedByInput: true, Run: createReaders,
 	}}
 }
 

@@ -119,7 +119,7 @@ func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *ch
 // mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may
 // lack it.
 func (s *Sender) mayLackSetup(step check.Step) bool {
-	return !step.IsEarly && len(step.Setup) > 0 && s.program.Proxy().IsUsed() &&
+	return step.Timing == check.UntilAllowed && len(step.Setup) > 0 && s.program.Proxy().IsUsed() &&
 		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
 }
 
@@ -155,6 +155,9 @@ func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	isArranged := s.arrange(ctx, step)
 	if waits && s.program.Proxy().IsUsed() {
 		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
+	}
+	if step.Timing == check.AfterCaches {
+		s.program.WaitForCaches(ctx)
 	}
 	return isArranged
 }

@@ -150,7 +150,7 @@ func (w *Webhook) Samples() samples.Set {
 func (w *Webhook) Surroundings() check.Surroundings {
 	account := w.Manifests.WebhookAccount()
 	return check.Surroundings{
-		Webhooks:   w.Manifests.AllWebhooks(),
+		Webhooks: w.Manifests.AllWebhooks(), Manifests: w.Manifests.All,
 		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.Sender.AddsFinalizer,
 		Managers: w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
 		User: w.API.User(),
