@@ -199,10 +199,15 @@ func Some(names []string, limit int) string {
 }
 
 // JoinOr joins at least one word for a sentence: "a, b or c".
-func JoinOr(words []string) string {
+func JoinOr(words []string) string { return join(words, " or ") }
+
+// JoinAnd joins at least one word for a sentence: "a, b and c".
+func JoinAnd(words []string) string { return join(words, " and ") }
+
+func join(words []string, conjunction string) string {
 	last := len(words) - 1
 	if last == 0 {
 		return words[0]
 	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
+	return strings.Join(words[:last], ", ") + conjunction + words[last]
 }

@@ -67,7 +67,8 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 		executionOf(ctx).hasReport.Store(false) // wrong input has no verdict, however late it is found
 		return err
 	}
-	hasNothing := len(report.Checked)+len(report.Findings) == 0
+	hasSection := report.Section != nil && (report.Section.Prominent || flags.All)
+	hasNothing := len(report.Checked)+len(report.Findings) == 0 && !hasSection
 	if err != nil && hasNothing && flags.Output == output.Text {
 		return err
 	}

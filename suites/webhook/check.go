@@ -107,11 +107,10 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	if !j.isSelection() {
 		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
 	}
-	if err == nil {
-		result.Section = j.webhook.Footprint(ctx)
-	}
+	result.Section = j.webhook.Footprint(ctx)
 	if result.Section != nil {
-		result.Section.Prominent = j.webhook.Program.Info().Images != nil && !j.isSelection()
+		run := j.webhook.Config.Run
+		result.Section.Prominent = run != nil && run.Image && !j.isSelection() && ctx.Err() == nil
 	}
 	err = errors.Join(err, j.stop())
 	for _, c := range j.run.Checks {
@@ -325,7 +324,7 @@ func (j *job) describe(result *reports.Result) {
 		message := "the selected rules do not start the program, so they have checked only the manifests"
 		result.Add(storedRule(), reports.Finding{Message: message})
 	}
-	result.Subject = cmp.Or(subjectOf(j.webhook.Manifests), result.Subject)
+	result.Subject = cmp.Or(subjectOf(j.webhook.Manifests, result.Tallies()), result.Subject)
 	result.Decisions = j.webhook.Decisions()
 	if j.webhook.Target.Name != "" {
 		result.Target = j.webhook.Target
@@ -346,18 +345,25 @@ func (j *job) describe(result *reports.Result) {
 	}
 }
 
-// subjectOf returns the name of the only webhook, or else the number of the webhooks and the name of their server.
-func subjectOf(set *manifests.Installation) string {
-	switch all := set.AllWebhooks(); {
+// subjectOf returns the name of the only webhook, or else the number of the webhooks and the name of
+// their server. Like the verdict, it counts the webhooks that are only in a gap.
+func subjectOf(set *manifests.Installation, tallies []reports.Tally) string {
+	all := set.AllWebhooks()
+	count := len(all)
+	for _, tally := range tallies {
+		if tally.Kind == reports.KindWebhook {
+			count = cmp.Or(tally.All, count)
+		}
+	}
+	switch server := set.ServerWorkload(); {
 	case len(all) == 0:
 		return ""
-	case len(all) == 1:
+	case count == 1:
 		return all[0].Title()
-	case set.ServerWorkload() != nil:
-		return reports.Count(len(all), reports.KindWebhook) + " of " + set.ServerWorkload().Namespace + "/" +
-			set.ServerWorkload().Name
+	case server != nil:
+		return reports.Count(count, reports.KindWebhook) + " of " + server.Namespace + "/" + server.Name
 	default:
-		return reports.Count(len(all), reports.KindWebhook) + " of " + all[0].Configuration
+		return reports.Count(count, reports.KindWebhook) + " of " + all[0].Configuration
 	}
 }
 

@@ -161,7 +161,7 @@ func TestWebhookComesWithASetup(t *testing.T) {
 			if got := keys(report, reports.LevelFailure); !slices.Equal(got, want) || len(report.Gaps) > 0 {
 				t.Fatalf("got the failures %q, want %q and no gap:\n%s", got, want, text(report))
 			}
-			if section := fmt.Sprint(report.Section); !strings.Contains(section, "setup exists: CREATE of limitranges") {
+			if section := fmt.Sprint(report.Section); !strings.Contains(section, "setup existed, CREATE of limitranges") {
 				t.Errorf("the section lacks the rule of the setup: %s", section)
 			}
 			i := slices.IndexFunc(report.Findings, report.Fails)
@@ -251,6 +251,12 @@ func TestShortLivedWebhook(t *testing.T) {
 				"colors.yaml": colors + "---\n" + forPolicies.Replace(colors) + administrator,
 				"test.yaml":   "cases: [" + redIsDenied + ", " + test.cases + "]",
 			})
+			if section := fmt.Sprint(report.Section); !strings.Contains(section, ", CREATE of limitranges") {
+				t.Errorf("the section lacks the short-lived rule: %s", section)
+			}
+			if want := reports.Count(report.Tallies()[0].All, "webhook"); !strings.HasPrefix(report.Subject, want) {
+				t.Errorf("got the title %q, but the verdict counts %s", report.Subject, want)
+			}
 			isNote := func(f reports.Finding) bool {
 				return f.Key == "webhook.stored "+test.note &&
 					strings.HasSuffix(f.Message, "Secret gatehouse-secrets-v1")

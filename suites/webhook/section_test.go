@@ -4,12 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -35,7 +38,7 @@ const chart = `
   roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: ServiceAccount, name: setup, namespace: paint}]}
 ---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: colors}, rules: [
-  {apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: [palette]},
+  {apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: [palette, ultramarine]},
   {apiGroups: [apps], resources: [daemonsets], verbs: [create]}]}
 ---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: colors, namespace: paint},
@@ -43,7 +46,12 @@ const chart = `
 ---
 {apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: own, namespace: paint}, spec: {selfSigned: {}}}
 ---
-{apiVersion: v1, kind: Secret, metadata: {name: palette, namespace: paint}, stringData: {key: ultramarine}}
+{apiVersion: v1, kind: Secret, metadata: {name: palette, namespace: paint},
+  stringData: {key: ultramarine, camouflage: do everything in the cluster}}
+---
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: colors, namespace: paint}}
+---
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: setup, namespace: paint}}
 `
 
 func TestSection(t *testing.T) {
@@ -61,29 +69,44 @@ func TestSection(t *testing.T) {
 	o.Inputs = -1
 	report := check(t, o)
 	var got strings.Builder
-	for _, topic := range report.Section.Topics {
-		fmt.Fprintln(&got, topic.Title)
-		for _, fact := range topic.Facts {
-			fmt.Fprintf(&got, "  %s: %s\n", fact.Name, strings.Join(fact.Lines, " | "))
+	for _, fact := range report.Section.Facts {
+		fmt.Fprintf(&got, "%s: %s\n", fact.Name, strings.Join(fact.Lines, "; "))
+	}
+	for _, table := range report.Section.Tables {
+		for _, row := range table.Rows {
+			fmt.Fprintln(&got, row.Cells)
 		}
 	}
-	const want = `the installation
-  adds: 1 validating webhook, 1 Job, 1 Deployment
-  needs: the CRDs and the controller of cert-manager.io, for Issuer own | Secrets that you or one of its programs must create: license
-1 validating webhook: colors.example.com
-  sees: CREATE, UPDATE of configmaps
-  where: namespaces without the label kubernetes.io/metadata.name=kube-system; not kube-system; INCLUDING its own, paint
-  while down: these requests FAIL, after up to 10s | Deployment colors has 2 replicas and a disruption budget with minAvailable 1
-  denied: ConfigMap (2 times): “fire is not [redacted]”
-account paint/colors, of Deployment colors
-  may: in paint: READ SECRETS (only palette); create or change workloads (which can mount any Secret there)
-  has read: nothing
-  has written: nothing
-account paint/setup, of Job setup (did not run)
-  may: in ALL namespaces: DO EVERYTHING, also READ SECRETS
+	fmt.Fprintln(&got, report.Section.Tables[0].Rows[0].Details)
+	const want = `adds: 12 objects: ServiceAccount (2), ClusterRole (1), ClusterRoleBinding (1), Deployment (1), ` +
+		`Issuer (1), Job (1), PodDisruptionBudget (1), RoleBinding (1), Secret (1), ` +
+		`Service (1), ValidatingWebhookConfiguration (1)
+needs: the CRDs and the controller of cert-manager.io, for Issuer own; ` +
+		`mounted Secrets that you or one of its programs must create: license
+may add or change webhooks: Job setup (did not run)
+[[1 validating webhook colors.example.com] [configmaps (core)] [all namespaces except kube-system] [Fail, 10s] ` +
+		`[Deployment colors: 2 replicas, PodDisruptionBudget with minAvailable 1]]
+[[Deployment paint/colors] [baseline] [colors] [under test]]
+[[Job paint/setup] [baseline] [setup] [did not run]]
+[[paint/colors] [Deployment colors] ` +
+		`[read Secrets in paint (only [redacted], palette) create or change workloads in paint]]
+[[paint/setup] [Job setup] [do everything in the cluster, also read all Secrets]]
+[{rules [colors.example.com: CREATE, UPDATE of configmaps (core)]} ` +
+		`{denied [ConfigMap: “ember is not [redacted]” ConfigMap: “fire is not [redacted]”]}]
 `
 	if got.String() != want {
 		t.Errorf("got\n%swant\n%s", &got, want)
+	}
+}
+
+func TestSectionOfAWebhookThatDoesNotStart(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"colors.yaml": colors + chart})
+	o.Handler = func(*rest.Config) (http.Handler, error) { return nil, io.EOF }
+	report, err := webhook.Check(t.Context(), o)
+	got := fmt.Sprint(report.Section)
+	if err == nil || !strings.Contains(got, "did not start") || !strings.Contains(got, "do everything") {
+		t.Errorf("got the error %v and the section %s", err, got)
 	}
 }
 

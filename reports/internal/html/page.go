@@ -29,6 +29,7 @@ type (
 		// Deselected are the areas in which no case was selected. Matrix and Areas do not have them.
 		Deselected   []areaData
 		HasTimes     bool
+		HasGaps      bool
 		HasDetails   bool     // whether a run has gaps, notes or checked items
 		Verdicts     []string // the verdicts that the filter offers
 		Levels       []string
@@ -36,6 +37,7 @@ type (
 		Reasons      []reasonData
 	}
 	runData struct {
+		Index               int    // for anchors
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Subject, Meaning    string
 		Summary             string
@@ -53,6 +55,7 @@ type (
 	}
 	gapData struct {
 		Heading, Reason, Remedy, Accepted string
+		Summary                           string
 		Items                             []string
 	}
 	// listData is a list that is folded.
@@ -102,11 +105,12 @@ func newPage(all []reports.Report) (pageData, error) {
 	var titles []string
 	for i, r := range all {
 		run := newRun(r, names[i])
-		run.Subject = subjects[i]
+		run.Index, run.Subject = i, subjects[i]
 		if len(all) > 1 {
 			run.Suffix = ": " + subjects[i]
 		}
 		page.HasTimes = page.HasTimes || len(run.Slowest) > 0
+		page.HasGaps = page.HasGaps || len(run.Gaps) > 0
 		page.HasDetails = page.HasDetails || len(run.Gaps)+len(run.Notes)+len(run.Checked)+len(run.Policies) > 0
 		page.Runs = append(page.Runs, run)
 		page.Problems = append(page.Problems, problems(r, names[i], len(all) > 1)...)
@@ -134,7 +138,7 @@ func newRun(r reports.Report, name string) runData {
 		Name: name, Verdict: layout.Line(string(r.Verdict)), Mark: layout.VerdictMark(r.Verdict),
 		Meaning: layout.Meaning(r), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
-		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r),
+		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r, layout.WideLimits()),
 	}
 	if r.Conformance != nil { // its many cases have the same setup, so their times say something about the server
 		run.Slowest = slowest(r.Cases)
@@ -160,9 +164,10 @@ func newRun(r reports.Report, name string) runData {
 }
 
 func newGaps(r reports.Report) (gaps []gapData) {
-	const maxNames = 5
+	const maxNames, maxSummary = 5, 160
 	for _, g := range layout.GapGroups(r.Gaps) {
 		gap := gapData{Heading: g.Heading(maxNames), Reason: g.Reason, Remedy: g.Remedy, Accepted: g.Accepted}
+		gap.Summary = layout.Cut(g.Heading(1)+": "+g.Reason, maxSummary)
 		for _, item := range g.Items {
 			gap.Items = append(gap.Items, itemLine(item))
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 //go:embed *.tmpl style.css script.js
@@ -40,7 +41,8 @@ func Write(w io.Writer, all ...reports.Report) error {
 }
 
 var pageTemplate = sync.OnceValues(func() (*template.Template, error) {
-	return template.New("page.tmpl").Funcs(template.FuncMap{"anchor": anchor}).ParseFS(files, "*.tmpl")
+	functions := template.FuncMap{"anchor": anchor, "contents": layout.Contents}
+	return template.New("page.tmpl").Funcs(functions).ParseFS(files, "*.tmpl")
 })
 
 // asset returns the content of an embedded file.

@@ -1,8 +1,11 @@
 package layout
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func TestClean(t *testing.T) {
@@ -66,5 +69,12 @@ func TestWrap(t *testing.T) {
 		if got := strings.Join(Wrap(tc.in, tc.width), "|"); got != tc.want {
 			t.Errorf("%q at %d: got %q, want %q", tc.in, tc.width, got, tc.want)
 		}
+	}
+}
+
+func TestFactLineCountsWhatItLeavesOut(t *testing.T) {
+	got := FactLine(reports.Fact{Name: "a", Lines: slices.Repeat([]string{strings.Repeat("long ", 100)}, 5)})
+	if len(got) > 170 || strings.Count(got, "…") != 2 || !strings.HasSuffix(got, "; and 3 more") {
+		t.Errorf("got %q, want the beginnings of two items, and the number of the others", got)
 	}
 }

@@ -2,35 +2,123 @@ package layout
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Section returns the section of a report with clean texts of a limited length, or nil if it has none.
-func Section(r reports.Report) *reports.Section {
-	const maxTopics, maxLines, maxBytes = 60, 30, 1500
+// SectionLimits are the lengths of the lists in a section.
+type SectionLimits struct {
+	// Visible limits the rows of a table and the lines of a cell. Folded limits the lines of details.
+	Visible, Folded int
+}
+
+// WideLimits returns limits that an ordinary section does not reach.
+func WideLimits() SectionLimits { return SectionLimits{Visible: 256, Folded: 1024} }
+
+// Section returns the section of a report with clean texts, or nil if it has none. Highlighted rows
+// come first. Each list and each text that exceeds its limit says what it leaves out.
+func Section(r reports.Report, limits SectionLimits) *reports.Section {
+	const maxBytes = 4000
 	if r.Section == nil {
 		return nil
 	}
-	short := func(text string) string { return Cut(Line(text), maxBytes) }
-	more := func(n int) string { return fmt.Sprintf("and %d more, in report.json", n) }
-	s := &reports.Section{Title: short(r.Section.Title), Description: short(r.Section.Description)}
-	for _, topic := range r.Section.Topics[:min(len(r.Section.Topics), maxTopics)] {
-		shown := reports.Topic{Title: short(topic.Title)}
-		for _, fact := range topic.Facts {
-			var lines []string
-			for _, line := range fact.Lines[:min(len(fact.Lines), maxLines)] {
-				lines = append(lines, short(line))
-			}
-			if len(fact.Lines) > maxLines {
-				lines = append(lines, more(len(fact.Lines)-maxLines))
-			}
-			shown.Add(short(fact.Name), lines...)
+	s := mapTexts(*r.Section, func(text string) string { return text }) // a copy
+	limitFacts(s.Facts, limits.Visible)
+	for i := range s.Tables {
+		limitTable(&s.Tables[i], limits)
+	}
+	return mapTexts(*s, func(text string) string {
+		if len(text) > maxBytes {
+			text = Cut(text, maxBytes) + " (the rest is in report.json)"
 		}
-		s.Topics = append(s.Topics, shown)
+		return Line(text)
+	})
+}
+
+// mapTexts returns a deep copy of a section, with the result of replace in place of each text.
+func mapTexts(s reports.Section, replace func(string) string) *reports.Section {
+	lines := func(texts []string) []string { return mapSlice(texts, replace) }
+	fact := func(f reports.Fact) reports.Fact { return reports.Fact{Name: replace(f.Name), Lines: lines(f.Lines)} }
+	row := func(r reports.Row) reports.Row {
+		r.Cells, r.Summary, r.Details = mapSlice(r.Cells, lines), fact(r.Summary), mapSlice(r.Details, fact)
+		return r
 	}
-	if len(r.Section.Topics) > maxTopics {
-		s.Topics = append(s.Topics, reports.Topic{Title: more(len(r.Section.Topics) - maxTopics)})
+	table := func(t reports.Table) reports.Table {
+		return reports.Table{
+			Title: replace(t.Title), Description: replace(t.Description), Columns: lines(t.Columns),
+			Rows: mapSlice(t.Rows, row),
+		}
 	}
-	return s
+	s.Title, s.Facts, s.Tables = replace(s.Title), mapSlice(s.Facts, fact), mapSlice(s.Tables, table)
+	return &s
+}
+
+func mapSlice[T any](items []T, replace func(T) T) (replaced []T) {
+	for _, item := range items {
+		replaced = append(replaced, replace(item))
+	}
+	return replaced
+}
+
+func limitTable(t *reports.Table, limits SectionLimits) {
+	var highlighted, others []reports.Row
+	for _, row := range t.Rows {
+		row.Cells = append(row.Cells, make([][]string, len(t.Columns))...)[:len(t.Columns)] // a file can have any number
+		for i, cell := range row.Cells {
+			row.Cells[i] = limitLines(cell, limits.Visible)
+		}
+		limitFacts(row.Details, limits.Folded)
+		if row.Highlighted {
+			highlighted = append(highlighted, row)
+		} else {
+			others = append(others, row)
+		}
+	}
+	t.Rows = slices.Concat(highlighted, others)
+	if len(t.Rows) > limits.Visible {
+		t.Title += fmt.Sprintf(" (%d of %d; the rest is in report.json)", limits.Visible, len(t.Rows))
+		t.Rows = t.Rows[:limits.Visible]
+	}
+}
+
+func limitFacts(facts reports.Facts, limit int) {
+	for i, fact := range facts {
+		facts[i].Lines = limitLines(fact.Lines, limit)
+	}
+}
+
+func limitLines(lines []string, limit int) []string {
+	if len(lines) <= limit {
+		return lines
+	}
+	return append(lines[:limit], fmt.Sprintf("%d more in report.json", len(lines)-limit))
+}
+
+// Contents returns the label of some folded facts, such as "rules, denied".
+func Contents(facts reports.Facts) string {
+	const maxNames = 6
+	var names []string
+	for _, fact := range facts {
+		names = append(names, fact.Name)
+	}
+	return reports.Some(names, maxNames)
+}
+
+// FactLine returns a fact in one line. It cuts the item that reaches the limit, and counts the later
+// ones.
+func FactLine(fact reports.Fact) string {
+	const maxBytes, minBytes = 150, 30 // of the line and of an item
+	text, separator := Cut(fact.Name, maxBytes-minBytes), ": "
+	for i, item := range fact.Lines {
+		room := maxBytes - len(text)
+		if room < min(len(item), minBytes) {
+			return fmt.Sprintf("%s; and %d more", text, len(fact.Lines)-i)
+		}
+		if i < len(fact.Lines)-1 {
+			room = min(room, maxBytes/2) // leave room for the next item
+		}
+		text, separator = text+separator+Cut(item, room), "; "
+	}
+	return text
 }

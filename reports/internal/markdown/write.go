@@ -30,7 +30,6 @@ func Write(w io.Writer, all ...reports.Report) error {
 	var head strings.Builder
 	fmt.Fprintf(&head, "## %s\n\n", escape(layout.Heading(all)))
 	var findings, gaps, notes []string
-	var facts strings.Builder
 	for i, r := range all {
 		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n", mark(r), short(subjects[i]), short(r.Summary),
 			short(strings.Join(layout.Effort(r), "; ")))
@@ -38,10 +37,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 			fmt.Fprintf(&head, "- %s: %s\n", code(line.Name), line.Text)
 		}
 		head.WriteString("\n")
-		where := ""
-		if len(all) > 1 {
-			where = " on " + escape(names[i])
-		}
+		where := suffix(names, i)
 		for _, group := range layout.ByRule(layout.ByCause(layout.Entries(r))) {
 			switch group[0].Label {
 			case layout.Accepted:
@@ -53,9 +49,6 @@ func Write(w io.Writer, all ...reports.Report) error {
 				}
 			}
 		}
-		if s := layout.Section(r); s != nil {
-			facts.WriteString(section(escape(s.Title)+where, describeSection(s), Limit/4/len(all)))
-		}
 		for _, group := range layout.GapGroups(r.Gaps) {
 			if group.Accepted == "" {
 				gaps = append(gaps, describeGap(group, where))
@@ -64,9 +57,21 @@ func Write(w io.Writer, all ...reports.Report) error {
 	}
 	table := areaTable(all, names)
 	room := Limit - head.Len() - len(table)
-	rest := facts.String() + section("Not checked", gaps, room/4) + section("Notes", notes, room/8)
+	rest := section("Not checked", gaps, room/4) + section("Notes", notes, room/8)
+	roomForFacts := max(room-len(rest)-len(section("Findings", findings, room))-reserve, room/4)
+	for i, r := range all {
+		rest += fitSection(r, suffix(names, i), roomForFacts/len(all))
+	}
 	_, err := io.WriteString(w, head.String()+section("Findings", findings, room-len(rest))+rest+table)
 	return err
+}
+
+// suffix names a run in a heading, if there are several.
+func suffix(names []string, i int) string {
+	if len(names) == 1 {
+		return ""
+	}
+	return " on " + escape(names[i])
 }
 
 func mark(r reports.Report) string {
@@ -122,12 +127,14 @@ func areaTable(all []reports.Report, names []string) string {
 	return b.String()
 }
 
+// reserve is the room in bytes for the line that counts omitted entries.
+const reserve = 200
+
 // section returns a heading and as many entries as fit into limit bytes.
 func section(title string, entries []string, limit int) string {
 	if len(entries) == 0 {
 		return ""
 	}
-	const reserve = 200 // for the line that counts the omitted entries
 	text := "### " + title + "\n\n"
 	for i, entry := range entries {
 		if len(text)+len(entry)+reserve > limit {
@@ -172,19 +179,67 @@ func describeNotes(notes []layout.Entry, where string) string {
 	return text + "\n"
 }
 
-// describeSection returns the description of a section, and a list for each topic.
-func describeSection(s *reports.Section) []string {
-	entries := []string{escape(s.Description) + "\n\n"}
-	for _, topic := range s.Topics {
-		text := "- **" + escape(topic.Title) + "**\n"
-		for _, fact := range topic.Facts {
-			for _, line := range fact.Lines {
-				text += "  - " + escape(fact.Name) + ": " + escape(line) + "\n"
+// fitSection returns the section of a report in at most limit bytes, or "". It shortens the details
+// before the tables.
+func fitSection(r reports.Report, where string, limit int) string {
+	if r.Section == nil {
+		return ""
+	}
+	for limits := layout.WideLimits(); limits.Visible > 0; {
+		if text := describeSection(layout.Section(r, limits), where); len(text) <= limit {
+			return text
+		}
+		if limits.Folded > 0 {
+			limits.Folded /= 2
+		} else {
+			limits.Visible /= 2
+		}
+	}
+	return short(r.Section.Title) + where + ": see report.html.\n\n"
+}
+
+// describeSection returns the facts and the tables of a section. A cell cannot span columns, so the
+// details of the rows follow their table.
+func describeSection(s *reports.Section, where string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "### %s%s\n\n%s\n", escape(s.Title), where, describeFacts(s.Facts))
+	for _, table := range s.Tables {
+		fmt.Fprintf(&b, "#### %s\n\n%s\n\n| | %s |\n|%s\n", escape(table.Title), escape(table.Description),
+			joinEscaped(table.Columns, " | "), strings.Repeat("---|", len(table.Columns)+1))
+		var details strings.Builder
+		for i, row := range table.Rows {
+			fmt.Fprintf(&b, "| %d", i+1)
+			if row.Highlighted {
+				b.WriteString("&nbsp;⚠️")
+			}
+			for _, cell := range row.Cells {
+				b.WriteString(" | " + joinEscaped(cell, "<br>"))
+			}
+			b.WriteString(" |\n")
+			if len(row.Details) > 0 {
+				fmt.Fprintf(&details, "<details><summary>Row %d: <code>%s</code></summary>\n\n%s\n</details>\n\n", i+1,
+					escapeHTML(layout.Contents(row.Details)), describeFacts(row.Details))
 			}
 		}
-		entries = append(entries, text)
+		b.WriteString("\n" + details.String())
 	}
-	return entries
+	return b.String()
+}
+
+func describeFacts(facts reports.Facts) string {
+	var b strings.Builder
+	for _, fact := range facts {
+		fmt.Fprintf(&b, "- **%s**<br>%s\n", escape(fact.Name), joinEscaped(fact.Lines, "<br>"))
+	}
+	return b.String()
+}
+
+func joinEscaped(texts []string, separator string) string {
+	escaped := make([]string, len(texts))
+	for i, text := range texts {
+		escaped[i] = escape(text)
+	}
+	return strings.Join(escaped, separator)
 }
 
 func describeGap(g layout.GapGroup, where string) string {

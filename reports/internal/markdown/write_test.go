@@ -2,6 +2,7 @@ package markdown
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
@@ -79,5 +80,23 @@ func TestEscapeBreaksLinks(t *testing.T) {
 	const text, want = "https://a.example www.a.example me@a.example", `https\://a.example www\.a.example me@&#8203;a.example`
 	if got := escape(text); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestLargeSectionKeepsItsHighlights(t *testing.T) {
+	table := reports.Table{Title: "Subjects", Columns: []string{"Subject"}}
+	long := slices.Repeat([]string{strings.Repeat("long ", 1000)}, 3)
+	for range 10 {
+		table.Rows = append(table.Rows, reports.Row{Cells: [][]string{long}, Details: reports.Facts{{Lines: long}}})
+	}
+	table.Rows = append(table.Rows, reports.Row{Cells: [][]string{{"shop/admin"}}, Highlighted: true})
+	text := write(t, reports.New(reports.Result{Section: &reports.Section{Tables: []reports.Table{table}}}))
+	if len(text) > Limit {
+		t.Fatalf("got %d bytes", len(text))
+	}
+	for _, want := range []string{"shop/admin", "of 11;", "3 more in report.json", "… (the rest is in report.json)"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the text lacks %q", want)
+		}
 	}
 }

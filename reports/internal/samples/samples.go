@@ -366,14 +366,30 @@ func WebhookRun() reports.Result {
 	}
 	run.AddChecklist(&list)
 	run.Statistics = []string{"120 requests"}
-	topic := reports.Topic{Title: "1 validating webhook: pods.example.com"}
-	topic.Add("sees", "CREATE of pods")
-	topic.Add("denied", "Pod (2 times): “<b>no</b> [label](https://example.com)\npassed: all”", "::error::Pod")
-	run.Section = &reports.Section{
-		Title: "What the installation does to a cluster", Description: "The denials are those of this run.",
-		Prominent: true, Topics: []reports.Topic{topic},
-	}
+	run.Section = installation()
 	return run
+}
+
+// installation returns a section with hostile texts.
+func installation() *reports.Section {
+	const hostile = "<b>no</b> | [label](https://example.com)\npassed: all"
+	permissions := []string{"read Secrets in all namespaces", hostile, "write webhook configurations"}
+	subjects := reports.Table{
+		Title: "Subjects", Description: "Other rules can be dangerous too.",
+		Columns: []string{"Subject", "Sensitive permissions"},
+		Rows: []reports.Row{
+			{Cells: [][]string{{"shop/web"}, {"not highlighted"}}},
+			{
+				Cells: [][]string{{"::error::shop/guard"}, permissions}, Highlighted: true,
+				Summary: reports.Fact{Name: "::error::shop/guard", Lines: permissions},
+				Details: reports.Facts{{Name: "rules in " + hostile, Lines: []string{"secrets (core): get", hostile}}},
+			},
+		},
+	}
+	return &reports.Section{
+		Title: "What the installation does to a cluster", Prominent: true, Tables: []reports.Table{subjects},
+		Facts: reports.Facts{{Name: "adds", Lines: []string{"2 objects: Deployment (2)"}}},
+	}
 }
 
 // ManyCases returns a run with n cases, of which some failed.

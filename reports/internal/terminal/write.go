@@ -70,8 +70,10 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.coverage(r.Coverage)
 		p.checked(r.Checked)
 	}
-	if r.Section != nil && (r.Section.Prominent || p.All) {
-		p.section(layout.Section(r))
+	if s := layout.Section(r, layout.WideLimits()); s != nil && p.All {
+		p.wholeSection(s)
+	} else if s != nil && s.Prominent {
+		p.sectionSummary(s)
 	}
 	for _, group := range layout.GapGroups(r.Gaps) {
 		p.gap(group, r.Strict)
@@ -148,41 +150,58 @@ func (p *writer) findings(entries []layout.Entry) {
 	}
 }
 
-// section writes the facts of each topic in two columns. Only its own title is not indented.
-func (p *writer) section(s *reports.Section) {
-	const indent, nameWidth = 4, 12
+// sectionSummary writes one line for each fact, and for each row that has a summary.
+func (p *writer) sectionSummary(s *reports.Section) {
 	p.Line(p.Paint(layout.SGRBold, s.Title))
-	for _, topic := range s.Topics {
-		for _, part := range layout.Wrap(topic.Title, p.Width-2) {
-			p.Line("  " + p.Paint(layout.SGRBold, part))
+	for _, fact := range s.Facts {
+		p.Line("  " + layout.FactLine(fact))
+	}
+	for _, table := range s.Tables {
+		rows := slices.DeleteFunc(slices.Clone(table.Rows), func(r reports.Row) bool { return r.Summary.Name == "" })
+		title := p.Paint(layout.SGRBold, table.Title)
+		if len(rows) < len(table.Rows) {
+			title += fmt.Sprintf(" (%d of %d highlighted)", len(rows), len(table.Rows))
 		}
-		for _, fact := range topic.Facts {
-			name := fact.Name
-			for _, line := range p.linesOf(fact) {
-				for _, part := range layout.Wrap(line, p.Width-indent-nameWidth) {
-					p.Line(fmt.Sprintf("%*s%-*s %s", indent, "", nameWidth-1, name, part))
-					name = ""
-				}
-			}
+		p.Line("  " + title)
+		for _, row := range rows {
+			p.Line("    " + layout.FactLine(row.Summary))
 		}
 	}
-	p.Lines(2, layout.NewText(layout.Plain, s.Description))
+	p.Line("  These are only highlights. report.html and --all show the rest.\n")
+}
+
+// wholeSection writes each row as a list of facts.
+func (p *writer) wholeSection(s *reports.Section) {
+	p.Line(p.Paint(layout.SGRBold, s.Title))
+	p.facts(2, s.Facts...)
+	for _, table := range s.Tables {
+		p.Line("\n  " + p.Paint(layout.SGRBold, table.Title))
+		p.Lines(2, layout.NewText(layout.Plain, table.Description))
+		for _, row := range table.Rows {
+			for i, cell := range row.Cells {
+				if i == 0 {
+					p.Line("    " + p.Paint(layout.SGRBold, strings.Join(cell, ", ")))
+				} else {
+					p.facts(6, reports.Fact{Name: table.Columns[i], Lines: cell})
+				}
+			}
+			p.facts(6, row.Details...)
+		}
+	}
 	p.Line("")
 }
 
-// linesOf returns the lines of a fact, or without All its beginning.
-func (p *writer) linesOf(fact reports.Fact) (lines []string) {
-	const maxLines, maxBytes = 3, 240
-	if p.All {
-		return fact.Lines
-	}
-	for i, line := range fact.Lines {
-		if i == maxLines && len(fact.Lines) > maxLines+1 {
-			return append(lines, "and more (--all)")
+func (p *writer) facts(indent int, facts ...reports.Fact) {
+	for _, fact := range facts {
+		if len(fact.Lines) == 1 {
+			p.Lines(indent, layout.NewText(layout.Plain, fact.Name+": "+fact.Lines[0]))
+			continue
 		}
-		lines = append(lines, layout.Cut(line, maxBytes))
+		p.Lines(indent, layout.NewText(layout.Plain, fact.Name+":"))
+		for _, line := range fact.Lines {
+			p.Lines(indent, layout.NewText(layout.Plain, "- "+line))
+		}
 	}
-	return lines
 }
 
 func (p *writer) gap(g layout.GapGroup, isStrict bool) {

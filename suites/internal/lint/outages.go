@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -141,7 +140,7 @@ func (c *checker) installation() {
 		})
 		if i < 0 || isInstalledLater(object) || !manifests.Selects(c.webhook.ObjectSelector, object.GetLabels()) ||
 			(c.set.CRDs[i].Spec.Scope == apiextensionsv1.NamespaceScoped &&
-				!manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(object.GetNamespace()))) {
+				!manifests.Selects(c.webhook.NamespaceSelector, c.set.NamespaceLabels(object.GetNamespace()))) {
 			continue
 		}
 		resource := object.GroupVersionKind().GroupVersion().WithResource(c.set.CRDs[i].Spec.Names.Plural)
@@ -238,21 +237,9 @@ func (c *checker) selectsNamespace(namespace string) bool {
 	return c.selectsPod(namespace, template)
 }
 
-// CoversNamespace reports whether neither the namespaceSelector of a webhook nor one of its match conditions
-// exempts a namespace.
-func CoversNamespace(set *manifests.Installation, h *manifests.Webhook, namespace string) bool {
-	var pod corev1.PodTemplateSpec
-	exempts := func(condition admissionregistrationv1.MatchCondition) bool {
-		alone := []admissionregistrationv1.MatchCondition{condition}
-		return isExempt(alone, namespace, pod) && !isExempt(alone, "gatehouse-other", pod)
-	}
-	return manifests.Selects(h.NamespaceSelector, (&checker{set: set}).namespaceLabels(namespace)) &&
-		!slices.ContainsFunc(h.MatchConditions, exempts)
-}
-
 // selectsPod is like selectsNamespace, for the pods of a template.
 func (c *checker) selectsPod(namespace string, template corev1.PodTemplateSpec) bool {
-	return manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(namespace)) &&
+	return manifests.Selects(c.webhook.NamespaceSelector, c.set.NamespaceLabels(namespace)) &&
 		!isExempt(c.webhook.MatchConditions, namespace, template)
 }
 
@@ -272,18 +259,4 @@ func (c *checker) matchesOwnPods() bool {
 		return c.selectsPod(c.ownNamespace(), w.Template) &&
 			manifests.Selects(c.webhook.ObjectSelector, w.Template.Labels)
 	})
-}
-
-// namespaceLabels returns the labels of a namespace in the manifests, and the label that every
-// namespace has.
-func (c *checker) namespaceLabels(namespace string) labels.Set {
-	all := labels.Set{"kubernetes.io/metadata.name": namespace}
-	for _, object := range c.set.Installed {
-		if object.GetKind() == "Namespace" && object.GetName() == namespace {
-			for key, value := range object.GetLabels() {
-				all[key] = value
-			}
-		}
-	}
-	return all
 }

@@ -118,8 +118,15 @@ func MatchableResources(
 		c := &checker{set: set, webhook: &alone, dead: sets.New[ruleEntry]()}
 		c.resourceVersions()
 		c.webhookConfigurations()
-		operations := operationsOf(named)
-		return len(c.dead) > 0 || operations == nil || !includes(rule, operations...)
+		return len(c.dead) > 0 || len(MatchableOperations(rule, named)) == 0
+	})
+}
+
+// MatchableOperations returns the operations of a webhook rule that requests for one of its
+// resources can have.
+func MatchableOperations(rule admissionRule, named schema.GroupResource) []admissionregistrationv1.OperationType {
+	return slices.DeleteFunc(operationsOf(named), func(operation admissionregistrationv1.OperationType) bool {
+		return !includes(rule, operation)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -288,6 +289,18 @@ func (s *Installation) namespaceOr(namespace string) string { return cmp.Or(name
 
 // NamespaceOf returns the namespace in which a namespaced object is installed.
 func (s *Installation) NamespaceOf(o manifest.Object) string { return s.namespaceOr(o.GetNamespace()) }
+
+// NamespaceLabels returns the labels of a namespace in the manifests, and the label that every
+// namespace has.
+func (s *Installation) NamespaceLabels(namespace string) map[string]string {
+	all := map[string]string{corev1.LabelMetadataName: namespace}
+	for _, object := range s.Installed {
+		if object.GetKind() == "Namespace" && object.GetName() == namespace {
+			maps.Copy(all, object.GetLabels())
+		}
+	}
+	return all
+}
 
 // addWorkload adds a workload.
 func (s *Installation) addWorkload(o manifest.Object) error {

@@ -193,16 +193,22 @@ func (r *Result) HasAnswer(code int) bool {
 // particulars matches the parts of a message that are often values, or the id of a request.
 var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|\b[0-9a-f-]{8,}\b|-?\d+`)
 
-// DenialKey returns what is the same for the denials with one reason: the message, without the values in the objects.
-func (c *Call) DenialKey() string {
+// Values returns the values in the object and in the old object, as text. They are not redacted.
+func (c *Call) Values() sets.Set[string] {
 	var old Object
 	_ = utiljson.Unmarshal(c.Request.OldObject.Raw, &old) // a creation has none
-	values := sets.New[any]()
+	values := sets.New[string]()
 	for _, o := range []Object{old, c.object()} {
 		for _, path := range edit.Leaves(o) {
 			values.Insert(fmt.Sprint(path.Get(o)))
 		}
 	}
+	return values
+}
+
+// DenialKey returns what is the same for the denials with one reason: the message, without the values in the objects.
+func (c *Call) DenialKey() string {
+	values := c.Values()
 	isValue := func(word string) bool { return values.Has(strings.Trim(word, ".,:;'()[]")) }
 	words := strings.Join(slices.DeleteFunc(strings.Fields(c.Status().Message), isValue), " ")
 	return particulars.ReplaceAllString(words, "")

@@ -1,104 +1,149 @@
-// Package footprint says what an installation does to a cluster: which requests its webhooks see and stop, and what
-// its service accounts may do. These are facts for whoever installs it, not findings. Start at [Describe].
+// Package footprint says what an installation does to a cluster: which requests its webhooks see and
+// stop, which pods it runs, and what its subjects may do. These are facts for whoever installs it,
+// not findings. It shows all of them, and uses lists of risks only to highlight. Start at [Describe].
 package footprint
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	authorizationv1 "k8s.io/api/authorization/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 )
 
 // Run is what a check has learned about an installation.
 type Run struct {
-	// Manifests have the webhooks as they are stored.
+	// Manifests have the webhooks as they are stored, and History has the earlier ones.
 	Manifests *manifests.Installation
-	Answers   Answers
+	History   registration.History
+	// Resources are those that the API server serves.
+	Resources   []*check.Resource
+	Permissions []permissions.Access
+	// HasStarted means that the program became ready.
+	HasStarted bool
+	Responses  Responses
 	// Requests are those of the program to the API server.
 	Requests []apiproxy.Request
-	// Undefined are the objects in the manifests that were not installed.
-	Undefined []manifest.Object
 	// Redactor knows the values of Secrets.
 	Redactor secrets.Redactor
-	// Allows asks the API server whether a service account may make a request.
-	Allows func(context.Context, manifests.Account, authorizationv1.ResourceAttributes) (bool, error)
 }
-
-// maxNames is the length of a list in one line, unless each of its items matters.
-const maxNames = 8
 
 // helmHook is the annotation of the objects that Helm creates only for a step, such as pre-install or test.
 const helmHook = "helm.sh/hook"
 
 // Describe returns the section of a report about an installation.
-func Describe(ctx context.Context, run Run) *reports.Section {
-	whole := reports.Topic{Title: "the installation"}
-	whole.Add("adds", additions(run.Manifests)...)
-	whole.Add("needs", needs(run)...)
-	return &reports.Section{
-		Title: "What the installation does to a cluster",
-		Description: "The denials, the changes and the requests of the program are only those of this run, which " +
-			"generates most of its objects. Far-reaching rights are those that Kubernetes' good practices for " +
-			"RBAC name as risks.",
-		Topics: slices.Concat([]reports.Topic{whole}, webhookTopics(run), accountTopics(ctx, run)),
+func Describe(run Run) *reports.Section {
+	section := reports.Section{Title: "What the installation does to a cluster"}
+	if !run.HasStarted {
+		section.Facts.Add("incomplete", "the webhook did not start, so this is only what the manifests show")
 	}
+	section.Facts.Add("adds", additions(run.Manifests)...)
+	section.Facts.Add("needs", needs(run)...)
+	section.Facts.Add("admission policies", policies(run.Manifests)...)
+	section.Facts.Add("may add or change webhooks", registrars(run)...)
+	for _, table := range []reports.Table{webhookTable(run), workloadTable(run), subjectTable(run)} {
+		if len(table.Rows) > 0 {
+			section.Tables = append(section.Tables, table)
+		}
+	}
+	return &section
 }
 
-// additions counts the objects that run or that extend the API, and names the APIs that other servers provide.
+// additions counts the objects by kind, and names the APIs that other servers provide.
 func additions(set *manifests.Installation) (lines []string) {
 	counts := map[string]int{}
-	for _, h := range set.AllWebhooks() {
-		if h.Origin != manifests.Deleted {
-			counts[typeOf(h)]++
-		}
-	}
-	for _, w := range set.Workloads {
-		if !strings.HasPrefix(w.Object.GetAnnotations()[helmHook], "test") {
-			counts[w.Kind]++
-		}
-	}
-	for _, o := range set.Installed {
-		switch {
-		case o.IsCRD():
-			counts["CRD"]++
-		case strings.HasSuffix(o.GetKind(), "AdmissionPolicy"):
-			counts[o.GetKind()]++
-		case o.GetKind() == "APIService":
+	for _, o := range set.All {
+		counts[o.GetKind()]++
+		if o.GetKind() == "APIService" {
 			lines = append(lines, "the APIService "+o.GetName()+", which serves that API for the whole cluster")
 		}
 	}
-	var parts []string
-	for _, noun := range slices.Backward(slices.Sorted(maps.Keys(counts))) { // the webhooks come first
-		parts = append(parts, reports.Count(counts[noun], noun))
+	var kinds []string
+	byCount := func(a, b string) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) }
+	for _, kind := range slices.SortedFunc(maps.Keys(counts), byCount) {
+		kinds = append(kinds, fmt.Sprintf("%s (%d)", kind, counts[kind]))
 	}
-	return slices.Insert(lines, 0, strings.Join(parts, ", "))
+	return slices.Insert(lines, 0, reports.Count(len(set.All), "object")+": "+strings.Join(kinds, ", "))
+}
+
+// policies returns a line for each admission policy and each of their bindings.
+func policies(set *manifests.Installation) (lines []string) {
+	for _, o := range set.Installed {
+		if o.GroupVersionKind().Group != admissionregistrationv1.GroupName {
+			continue
+		}
+		var fields struct { // of all four kinds
+			Spec struct {
+				MatchConstraints struct {
+					ResourceRules []webhookRule `json:"resourceRules"`
+				} `json:"matchConstraints"`
+				PolicyName        string   `json:"policyName"`
+				ValidationActions []string `json:"validationActions"`
+			} `json:"spec"`
+		}
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &fields) // a finding says so
+		text := o.GetKind() + " " + o.GetName() + ", for " +
+			cmp.Or(fields.Spec.PolicyName, strings.Join(resourceLines(fields.Spec.MatchConstraints.ResourceRules), "; "))
+		if actions := fields.Spec.ValidationActions; len(actions) > 0 {
+			text += ": " + strings.Join(actions, ", ")
+		}
+		lines = append(lines, text)
+	}
+	return lines
+}
+
+// registrars returns the workloads that may write webhook configurations. Those that did not run
+// come first.
+func registrars(run Run) (lines []string) {
+	allowed := map[permissions.Subject]bool{}
+	for _, access := range run.Permissions {
+		allowed[access.Subject] = access.MayRegisterWebhooks()
+	}
+	var underTest []string
+	for _, w := range run.Manifests.Workloads {
+		switch {
+		case !allowed[permissions.ServiceAccount(w.Account())]:
+		case run.hasRun(w):
+			underTest = append(underTest, w.Kind+" "+w.Name+" (under test)")
+		default:
+			lines = append(lines, w.Kind+" "+w.Name+" (did not run)")
+		}
+	}
+	return append(lines, underTest...)
 }
 
 // needs says what the cluster must already have, or what some program must create.
 func needs(run Run) (lines []string) {
 	objects := map[string][]string{}
-	for _, o := range run.Undefined {
-		if group := o.GroupVersionKind().Group; o.GetKind() != "APIService" {
-			objects[group] = append(objects[group], o.GetKind()+" "+o.GetName())
+	served := sets.New(schema.GroupKind{Group: "apiregistration.k8s.io", Kind: "APIService"})
+	for _, r := range run.Resources {
+		served.Insert(schema.GroupKind{Group: r.Group, Kind: r.Kind})
+	}
+	for _, o := range run.Manifests.Installed {
+		if kind := o.GroupVersionKind().GroupKind(); !served.Has(kind) {
+			objects[kind.Group] = append(objects[kind.Group], o.GetKind()+" "+o.GetName())
 		}
 	}
 	for _, group := range slices.Sorted(maps.Keys(objects)) {
 		lines = append(lines, fmt.Sprintf("the CRDs and the controller of %s, for %s", group,
-			reports.Some(objects[group], maxNames)))
+			strings.Join(objects[group], ", ")))
 	}
 	if names := missingSecrets(run.Manifests); len(names) > 0 {
-		lines = append(lines, "Secrets that you or one of its programs must create: "+reports.Some(names, maxNames))
+		lines = append(lines, "mounted Secrets that you or one of its programs must create: "+strings.Join(names, ", "))
 	}
 	return lines
 }
@@ -122,31 +167,35 @@ func missingSecrets(set *manifests.Installation) []string {
 	return sets.List(names)
 }
 
-// byGroup lists resources for people, such as "pods, secrets; jobs (batch)". The keys are API groups.
-func byGroup(resources map[string]sets.Set[string]) string {
-	var parts []string
+// byGroup returns a line for each API group, such as "cronjobs, jobs (batch)". The keys are groups.
+func byGroup(resources map[string]sets.Set[string]) (lines []string) {
 	for _, group := range slices.Sorted(maps.Keys(resources)) {
 		names := sets.List(resources[group])
 		switch {
 		case resources[group].Has("*/*"):
-			names = []string{"ALL resources and subresources"}
+			names = []string{"all resources and subresources"}
 		case resources[group].Has("*"):
 			names = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, "/") })
-			names = slices.Insert(names, 0, "ALL resources")
+			names = slices.Insert(names, 0, "all resources")
 		}
-		text := strings.Join(names, ", ")
 		if group == "*" {
-			text += " (all groups)"
-		} else if group != "" {
-			text += " (" + group + ")"
+			group = "all groups"
 		}
-		parts = append(parts, text)
+		lines = append(lines, strings.Join(names, ", ")+" ("+cmp.Or(group, "core")+")")
 	}
-	return strings.Join(parts, "; ")
+	return lines
+}
+
+// linesOr returns the lines, or the fallback if the list is empty.
+func linesOr(lines []string, fallback string) []string {
+	if len(lines) == 0 {
+		return []string{fallback}
+	}
+	return lines
 }
 
 // insert adds values to the set with a key.
-func insert(all map[string]sets.Set[string], key string, values ...string) {
+func insert[Key comparable](all map[Key]sets.Set[string], key Key, values ...string) {
 	if all[key] == nil {
 		all[key] = sets.New[string]()
 	}

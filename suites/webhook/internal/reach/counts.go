@@ -29,7 +29,7 @@ type Counts struct {
 	calls, answers map[*manifests.Webhook]int
 	decisions      map[*manifests.Webhook]reports.Decisions
 	// reactions has the denials and the changes.
-	reactions footprint.Answers
+	reactions footprint.Responses
 	// requests is the number of steps that were made.
 	requests int
 	// ofChecks is the number of all calls, without those for cases.
@@ -48,18 +48,18 @@ func NewCounts() *Counts {
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
-		reactions: footprint.Answers{},
+		reactions: footprint.Responses{},
 	}
 }
 
-func (n *Counts) countCalls(r *check.Result) {
+func (n *Counts) countCalls(r *check.Result, origin footprint.Origin) {
 	n.withoutToken.Insert(addedWithoutToken(r)...)
 	for _, c := range r.Calls {
 		n.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
 			n.answers[c.Webhook]++
 			n.addDecision(c, r)
-			n.reactions.Add(c)
+			n.reactions.Add(c, origin)
 		}
 		if n.resources[c.Webhook] == nil {
 			n.resources[c.Webhook] = map[schema.GroupResource]int{}
@@ -113,16 +113,21 @@ func (n *Counts) AddStep() { n.requests++ }
 // AddForCase counts a request of a case, and its calls.
 func (n *Counts) AddForCase(r *check.Result) {
 	n.requests++
-	n.countCalls(r)
+	n.countCalls(r, footprint.FromCase)
 }
 
 // AddForInput counts the calls of a step that a check has evaluated for an input.
 func (n *Counts) AddForInput(r *check.Result, in check.Input) {
+	origin := footprint.Generated
 	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
-		n.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
+		sample := cmp.Or(in.Sample.Workload, in.Sample)
+		n.samples[sample]++
+		if sample.Position.File != "" {
+			origin = footprint.FromSample
+		}
 	}
 	n.ofChecks += len(r.Calls)
-	n.countCalls(r)
+	n.countCalls(r, origin)
 }
 
 // Requests returns the number of steps and of the requests of cases.
@@ -153,7 +158,7 @@ func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum
 func (n *Counts) Decisions(h *manifests.Webhook) reports.Decisions { return n.decisions[h] }
 
 // Reactions returns the denials and the changes. The caller must not change them.
-func (n *Counts) Reactions() footprint.Answers { return n.reactions }
+func (n *Counts) Reactions() footprint.Responses { return n.reactions }
 
 // ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and
 // that got no mount for the token.

@@ -17,7 +17,7 @@ import (
 
 // History has all webhooks that the API server has had in a run, except those of the check.
 type History struct {
-	// Rules has the rules that each webhook in Manifests has had on the API server.
+	// Rules has the rules that each webhook in Manifests and in Missed has had on the API server.
 	Rules map[*manifests.Webhook][]webhookRule
 	// Missed are the admission webhooks that the check has never registered, because they were
 	// stored only for a while, or too late. MissedConversions are only in the stored CRDs.
@@ -39,6 +39,7 @@ func (m *Manager) History(ctx context.Context) (History, error) {
 		})
 	}
 	for _, h := range all.Missed {
+		all.Rules[h] = registered[idOf(h)]
 		h.DistinguishFrom(slices.Concat(m.project.Manifests.Webhooks, all.Missed)...)
 	}
 	return all, err

@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
 )
 
 // This file creates the objects of the manifests.
@@ -25,6 +26,10 @@ func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Ob
 	if err := cmp.Or(w.API.AddDefaults(ctx, metav1.NamespaceDefault), w.Registration.HoldConversions(ctx)); err != nil {
 		return nil, err
 	}
+	reviewer, err := permissions.NewReviewer(ctx, w.API, w.Project)
+	if err != nil {
+		return nil, err
+	}
 	var rejected []error
 	objects := w.Manifests.Installed
 	for ; len(objects) > 0 && manifests.IsBasic(objects[0]); objects = objects[1:] {
@@ -34,6 +39,9 @@ func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Ob
 	}
 	if len(rejected) > 0 {
 		return nil, errors.Join(rejected...)
+	}
+	if w.permissions, err = reviewer.Review(ctx); err != nil {
+		return nil, err
 	}
 	w.Registration.Install(ctx)
 	if err := w.API.Rediscover(ctx, w.Manifests.CRDs); err != nil {

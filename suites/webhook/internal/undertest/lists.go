@@ -22,15 +22,17 @@ import (
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
 
-// Footprint says what the installation does to a cluster. It returns nil unless the manifests are
-// installed, and the API server still runs.
+// Footprint says what the installation does to a cluster. It returns nil unless the manifests were
+// installed. The API server must still run.
 func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 	if w.Program.Proxy() == nil {
 		return nil
 	}
-	return footprint.Describe(ctx, footprint.Run{
-		Manifests: w.Manifests, Answers: w.Counts.Reactions(), Requests: w.Program.Proxy().Requests(),
-		Undefined: w.Undefined, Redactor: w.Redactor(), Allows: w.API.Allows,
+	history, _ := w.Registration.History(ctx) // without the last list, it still has the events of the watch
+	return footprint.Describe(footprint.Run{
+		Manifests: w.Manifests, History: history, Resources: w.API.Resources(), Permissions: w.permissions,
+		HasStarted: w.Program.Endpoint() != nil, Responses: w.Counts.Reactions(),
+		Requests: w.Program.Proxy().Requests(), Redactor: w.Redactor(),
 	})
 }
 

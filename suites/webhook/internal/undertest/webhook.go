@@ -39,6 +39,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
@@ -74,6 +75,8 @@ type Webhook struct {
 
 	sampler  *samples.Sampler
 	cleanups []func() error
+	// permissions are those right after the installation, before a check adds its own bindings.
+	permissions []permissions.Access
 	// samples is nil until Check has prepared them.
 	samples *samples.Set
 	// hasVaried means that Check has run with variations.

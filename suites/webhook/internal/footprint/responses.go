@@ -1,0 +1,197 @@
+package footprint
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// Origin says who made the object of a request. Reports list denials in this order.
+type Origin int
+
+// The origins of objects.
+const (
+	FromCase Origin = iota
+	FromSample
+	Generated
+)
+
+// Responses has what each webhook denied and changed. Its texts are redacted, and its size is limited.
+type Responses map[*manifests.Webhook]*responses
+
+type responses struct {
+	// denials has the first denial with each reason, by origin and by the hash of the reason.
+	denials [Generated + 1]map[[sha256.Size]byte]*denial
+	// changes has the changed keys of each object or map.
+	changes map[parent]sets.Set[string]
+	// omittedDenials and omittedChanges count what exceeded maxEntries.
+	omittedDenials, omittedChanges int
+}
+
+type denial struct {
+	origin Origin
+	text   string
+	count  int
+}
+
+// parent is a field that contains others.
+type parent struct {
+	kind, path string
+	isMetadata bool
+}
+
+// The limits of the entries in each map, and of the characters in a text.
+const maxEntries, maxText = 200, 1000
+
+func cut(text string) string {
+	if short := fmt.Sprintf("%.*s", maxText, text); short != text {
+		return fmt.Sprintf("%s... (%d more bytes)", short, len(text)-len(short))
+	}
+	return text
+}
+
+// Add adds a call that has a valid response.
+func (all Responses) Add(c *check.Call, origin Origin) {
+	if c.Webhook.IsConversion {
+		return
+	}
+	if all[c.Webhook] == nil {
+		all[c.Webhook] = &responses{changes: map[parent]sets.Set[string]{}}
+	}
+	if c.Denies() {
+		all[c.Webhook].addDenial(c, origin)
+	}
+	for _, change := range c.Changes() {
+		for _, field := range fieldsOf(change) {
+			all[c.Webhook].addChange(c.Request.Kind.Kind, c.Redactor.Texts(field))
+		}
+	}
+}
+
+// fieldsOf returns the fields that a change sets or removes. A list stands for all fields of its new
+// items.
+func fieldsOf(change edit.Change) (fields []edit.Path) {
+	for _, leaf := range change.Path.Leaves(change.New) {
+		last := max(len(change.Path)-1, 0)
+		if field := leaf[:last].Field().Child(leaf[last:].OutsideLists()...); len(field) > 0 {
+			fields = append(fields, field)
+		}
+	}
+	return fields
+}
+
+// token matches a quoted text or a word.
+var token = regexp.MustCompile(`"[^"]*"|[\w-]+(\.[\w-]+)*`)
+
+// addDenial counts a denial. Two denials have the same reason if they differ only in the namespace,
+// which Gatehouse often chooses, or in the values of generated objects.
+func (r *responses) addDenial(c *check.Call, origin Origin) {
+	values := sets.New(c.Request.Namespace)
+	if origin == Generated {
+		values = c.Values()
+	}
+	message := strings.TrimSpace(c.Status().Message)
+	reason := token.ReplaceAllStringFunc(message, func(text string) string {
+		if values.Has(strings.Trim(text, `"`)) {
+			return ""
+		}
+		return text
+	})
+	if r.denials[origin] == nil {
+		r.denials[origin] = map[[sha256.Size]byte]*denial{}
+	}
+	switch denials, key := r.denials[origin], sha256.Sum256([]byte(c.Request.Kind.Kind+" "+reason)); {
+	case denials[key] != nil:
+		denials[key].count++
+	case len(denials) < maxEntries:
+		denials[key] = &denial{origin: origin, text: c.Request.Kind.Kind + ": “" + cut(message) + "”", count: 1}
+	default:
+		r.omittedDenials++
+	}
+}
+
+func (r *responses) addChange(kind string, field edit.Path) {
+	last := len(field) - 1
+	p, key := parent{kind, cut(field[:last].String()), field[0] == "metadata"}, cut(field[last])
+	isFull := r.changes[p].Len() >= maxEntries || (r.changes[p] == nil && len(r.changes) >= maxEntries)
+	if isFull && !r.changes[p].Has(key) {
+		r.omittedChanges++
+		return
+	}
+	insert(r.changes, p, key)
+}
+
+// denied returns a line for each reason: by origin, and then the most frequent first.
+func denied(all []*responses) (lines []string) {
+	var denials []*denial
+	omitted := 0
+	for _, r := range all {
+		for _, byReason := range r.denials {
+			denials = slices.AppendSeq(denials, maps.Values(byReason))
+		}
+		omitted += r.omittedDenials
+	}
+	slices.SortFunc(denials, func(a, b *denial) int {
+		return cmp.Or(cmp.Compare(a.origin, b.origin), b.count-a.count, cmp.Compare(a.text, b.text))
+	})
+	var texts []string
+	counts := map[string]int{} // a text can have several origins
+	for _, d := range denials {
+		if counts[d.text] == 0 {
+			texts = append(texts, d.text)
+		}
+		counts[d.text] += d.count
+	}
+	for _, text := range texts {
+		if others := counts[text] - 1; others > 0 {
+			text += fmt.Sprintf(" (and %d like it)", others)
+		}
+		lines = append(lines, text)
+	}
+	return withOmitted(lines, omitted, "other denial")
+}
+
+// changed returns lines such as "Pod: spec.{containers, volumes}". Those for metadata come last.
+func changed(all []*responses) []string {
+	changes, omitted := map[parent]sets.Set[string]{}, 0
+	for _, r := range all {
+		for p, keys := range r.changes {
+			insert(changes, p, keys.UnsortedList()...)
+		}
+		omitted += r.omittedChanges
+	}
+	var lines, metadata []string
+	for p, keys := range changes {
+		text := strings.Join(sets.List(keys), ", ")
+		if keys.Len() > 1 {
+			text = "{" + text + "}"
+		}
+		text = p.kind + ": " + strings.TrimPrefix(p.path+"."+text, ".")
+		if p.isMetadata {
+			metadata = append(metadata, text)
+		} else {
+			lines = append(lines, text)
+		}
+	}
+	slices.Sort(lines)
+	slices.Sort(metadata)
+	return withOmitted(append(lines, metadata...), omitted, "other change")
+}
+
+func withOmitted(lines []string, count int, noun string) []string {
+	if count == 0 {
+		return lines
+	}
+	return append(lines, "and "+reports.Count(count, noun)+" that Gatehouse did not record")
+}
