@@ -161,7 +161,8 @@ func TestWebhookComesWithASetup(t *testing.T) {
 			if got := keys(report, reports.LevelFailure); !slices.Equal(got, want) || len(report.Gaps) > 0 {
 				t.Fatalf("got the failures %q, want %q and no gap:\n%s", got, want, text(report))
 			}
-			if section := fmt.Sprint(report.Section); !strings.Contains(section, "setup existed, CREATE of limitranges") {
+			section := fmt.Sprint(report.Section)
+			if !strings.Contains(section, "setup existed, CREATE of limitranges") {
 				t.Errorf("the section lacks the rule of the setup: %s", section)
 			}
 			i := slices.IndexFunc(report.Findings, report.Fails)

@@ -64,7 +64,9 @@ func mapSlice[T any](items []T, replace func(T) T) (replaced []T) {
 func limitTable(t *reports.Table, limits SectionLimits) {
 	var highlighted, others []reports.Row
 	for _, row := range t.Rows {
-		row.Cells = append(row.Cells, make([][]string, len(t.Columns))...)[:len(t.Columns)] // a file can have any number
+		cells := make([][]string, len(t.Columns)) // a report from a file can have another number
+		copy(cells, row.Cells)
+		row.Cells = cells
 		for i, cell := range row.Cells {
 			row.Cells[i] = limitLines(cell, limits.Visible)
 		}

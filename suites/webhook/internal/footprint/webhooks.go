@@ -31,8 +31,9 @@ func webhookTable(run Run) reports.Table {
 	table := reports.Table{
 		Title:   "Webhooks",
 		Columns: []string{"Webhooks", "Resources", "Namespaces", "failurePolicy and timeout", "Replicas"},
-		Description: "While a webhook is down, its requests are rejected with the failurePolicy Fail, and pass without " +
-			"it with Ignore. Denials and changes are only those of this run, which generates most of its objects.",
+		Description: "While a webhook is down, its requests are rejected with the failurePolicy Fail, and " +
+			"pass without it with Ignore. Denials and changes are only those of this run, which generates most " +
+			"of its objects.",
 	}
 	var keys []string
 	groups := map[string][]*manifests.Webhook{}
