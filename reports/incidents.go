@@ -26,6 +26,8 @@ const (
 	Resent IncidentKind = "server.resent"
 	// LostUpdate means that a probe has repeated a write that had no effect.
 	LostUpdate IncidentKind = "server.lost-update"
+	// Eventually means that a step with eventually got a 500, and was repeated.
+	Eventually IncidentKind = "server.eventually"
 	// Panic means that the server has answered a request with a panic.
 	Panic IncidentKind = "server.panic"
 )
@@ -45,6 +47,7 @@ func (r *Result) AddIncidents(incidents []Incident) {
 	note(outageRule(), "the run waited %s until the cluster was ready; first after: %s", "time")
 	note(resentRule(), "the suite sent %s of its own again; first: %s", "request")
 	note(lostUpdateRule(), "probes repeated %s that had no effect in time; first for %s", "write")
+	note(eventuallyRule(), "steps with eventually got %s with the code 500; first in %s", "response")
 	r.addPanics(incidents)
 }
 

@@ -4,7 +4,7 @@ package reports
 func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), unstableRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
-		probeRule(), outageRule(), resentRule(), lostUpdateRule(), panicRule(), undeletableRule(),
+		probeRule(), outageRule(), resentRule(), eventuallyRule(), lostUpdateRule(), panicRule(), undeletableRule(),
 		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
@@ -102,6 +102,14 @@ func resentRule() Rule {
 		ID: string(Resent), Level: LevelNote, Source: suiteSource,
 		Statement: "The requests with which the suite prepares cases and cleans up work at the first attempt.",
 		Effect:    "The suite sends them again after a lost connection, a 429 or an unexpected 5xx.",
+	}
+}
+
+func eventuallyRule() Rule {
+	return Rule{
+		ID: string(Eventually), Level: LevelNote, Source: suiteSource,
+		Statement: "A step with eventually gets no response with the code 500 while it waits for its result.",
+		Effect:    "The step is repeated, and passes if it gets its result in time.",
 	}
 }
 

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
@@ -172,6 +174,68 @@ func TestStatus503(t *testing.T) {
 			startCluster(t, fakeapi.Options{}, test.handle).expect(t, "--focus "+mutatingCase, test.want)
 		})
 	}
+}
+
+func Test504(t *testing.T) {
+	const slowCase = "^timeouts-failure-policy/timeouts/too-late-under-fail$"
+	ofServer := rejecting(http.StatusGatewayTimeout, isCreateOfConfigMap)
+	ofProxy := func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		http.Error(w, "no backend", http.StatusGatewayTimeout)
+	}
+	for name, test := range map[string]struct {
+		focus   string
+		respond middleware
+		delay   time.Duration
+		want    reports.Verdict
+	}{
+		"for a slow webhook":          {slowCase, ofServer, 0, reports.VerdictNotConformant},
+		"for a fast webhook":          {mutatingCase, ofServer, 0, reports.VerdictError},
+		"of a proxy":                  {slowCase, ofProxy, 0, reports.VerdictError},
+		"after the request's timeout": {slowCase, ofServer, 40 * time.Second, reports.VerdictError},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				if !isCreateOfConfigMap(r) {
+					next.ServeHTTP(w, r)
+					return
+				}
+				next.ServeHTTP(httptest.NewRecorder(), r)
+				time.Sleep(test.delay) // the bubble has its own clock
+				test.respond(w, r, next)
+			}
+			startCluster(t, fakeapi.Options{}, handle).expect(t, "--focus "+test.focus, test.want, "504")
+		})
+	}
+}
+
+// TestFullStorage has a server on which all writes fail from the step of a case on.
+func TestFullStorage(t *testing.T) {
+	for name, focus := range map[string]string{
+		"the case expects a denial":    deniedCase,
+		"the case expects another 500": "^timeouts-failure-policy/timeouts/too-late-under-fail$",
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			var isFull atomic.Bool
+			handle := rejecting(http.StatusInternalServerError, func(r *http.Request) bool {
+				isFull.CompareAndSwap(false, isCreateOfConfigMap(r))
+				return isFull.Load() && r.Method != http.MethodGet
+			})
+			startCluster(t, fakeapi.Options{}, handle).expect(t, "--focus "+focus, reports.VerdictError, "500")
+		})
+	}
+}
+
+func TestEventuallyCountsErrors(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var reads atomic.Int32
+		handle := rejecting(http.StatusInternalServerError, func(r *http.Request) bool {
+			return strings.HasSuffix(r.URL.Path, "/namespaces/kube-public") && reads.Add(1) <= 2
+		})
+		dir := writeTable(t, `{title: t, behaviors: [demo.read], cases: [{name: a}],
+steps: [{http: {path: /api/v1/namespaces/kube-public}, eventually: true}]}`)
+		got := startCluster(t, fakeapi.Options{}, handle).run(t, "--builtin "+dir)
+		expectTexts(t, "the output", got.stdout, "NOTE server.eventually", "2 responses with the code 500")
+	})
 }
 
 func TestUnwrittenBaselineNamesCases(t *testing.T) {

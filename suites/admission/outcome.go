@@ -155,8 +155,8 @@ func (h history) outcome() (_ reports.Case, isFinal bool) {
 		return reports.Case{}, false
 	case answered >= 0 && h.isCutOff:
 		return asGap(h.runs[t.suspect[answered]], reports.CauseUnconfirmed), true
-	case len(t.wrong) == 1 && h.runs[t.wrong[0]].Outcome == reports.Fail && t.right == 0 && !needsRecurrence:
-		// The server has answered. One reset stream could be the fault of the network.
+	case len(t.wrong) == 1 && isDecisionOrPanic(h.runs[t.wrong[0]]) && t.right == 0 && !needsRecurrence:
+		// One reset stream can come from the network, and one 500 from the storage.
 		return h.failure(t.wrong[0]), true
 	}
 	return h.undecided(), true
@@ -177,10 +177,18 @@ func (h history) isOver() bool {
 	return cannotRun || outages >= maxOutages || others[void] >= maxOthers || others[doubtful] >= maxOthers
 }
 
+// isDecision reports whether a wrong run shows a decision of the server, and not an error.
+func isDecision(run runner.Observation) bool {
+	return run.Ending == runner.Mismatch && run.ErrorCode < http.StatusInternalServerError
+}
+
+func isDecisionOrPanic(run runner.Observation) bool {
+	return isDecision(run) || run.Ending == runner.Panic
+}
+
 // isCertain reports whether a wrong run needs no repetition.
 func (known conditions) isCertain(run runner.Observation) bool {
-	isDecision := run.Ending == runner.Mismatch && run.ErrorCode < http.StatusInternalServerError
-	return isDecision && !run.HasSeenOutage && (!known.mayLag() || known.confirmed >= maxConfirmed)
+	return isDecision(run) && !run.HasSeenOutage && (!known.mayLag() || known.confirmed >= maxConfirmed)
 }
 
 // mayLag reports whether a request may reach an API server on which a change is not in effect yet.
@@ -204,7 +212,7 @@ func (h history) excuse(run runner.Observation) reports.Case {
 // occurred before the request, as for a kind that is not served.
 func showsFault(c *format.LoadedCase, run runner.Observation) bool {
 	return !slices.ContainsFunc(run.Failures, func(f reports.Failure) bool {
-		isBeforeRequest := run.Ending == runner.Mismatch && run.ErrorCode < http.StatusInternalServerError && f.Path == ""
+		isBeforeRequest := isDecision(run) && f.Path == ""
 		return isBeforeRequest || !c.ShowsFault(strings.TrimSuffix(f.Step+"."+f.Path, "."))
 	})
 }

@@ -37,6 +37,7 @@ func TestDecide(t *testing.T) {
 		pass      = runner.Observation{Case: reports.Case{Outcome: reports.Pass}, Ending: runner.Passed}
 		mismatch  = ended(runner.Mismatch, 0, "steps[1] expect.error")
 		internal  = ended(runner.Crash, 500, "steps[1] expect")
+		panicked  = ended(runner.Panic, 500, "steps[1] expect")
 		call      = ended(runner.Mismatch, 500, "steps[1] expect")
 		reset     = ended(runner.Crash, 0, "steps[1]") // or a write without effect
 		dropped   = ended(runner.Dropped, 0, "steps[1]")
@@ -89,7 +90,12 @@ func TestDecide(t *testing.T) {
 		{"  a 500 again", plain, own, runs{internal, pass, pass, internal}, "fail"},
 		{"a 500, no answer, then passes", plain, own, runs{internal, noAnswer, pass, pass, pass}, "not-run unstable"},
 		{"a 500, a pass, then no answer", plain, own, runs{internal, pass, noAnswer, noAnswer}, "not-run unstable"},
-		{"  a 500, then never an answer", plain, own, runs{internal, noAnswer, noAnswer}, "fail"},
+		{"a 500, then never an answer", plain, own, runs{internal, noAnswer, noAnswer}, "error with a note"},
+		{"a failed call, then never an answer", plain, own, runs{call, noAnswer, noAnswer}, "error with a note"},
+		{"a 500, then no write works", plain, cluster, runs{internal, other, other}, "error with a note"},
+		{"a 500, then restarts", plain, cluster, runs{internal, outage, outage, outage}, "error with a note"},
+		{"  a panic, then never an answer", plain, own, runs{panicked, noAnswer, noAnswer}, "fail"},
+		{"  a decision, then never an answer", plain, cluster, runs{mismatch, noAnswer, noAnswer}, "fail"},
 		{"  a reset, then never an answer", plain, own, runs{reset, noAnswer, noAnswer}, "error with a note"},
 		{"  a reset again", plain, own, runs{reset, pass, reset}, "fail"},
 		{"  also without the configurations", plain, own, runs{other, other}, "error with a note"},

@@ -60,7 +60,7 @@ func causeOf(r *run, err error, rejection string) string {
 		return "an expression fails: " + generalize(ofExpression.FindStringSubmatch(rejection)[1], r.vars)
 	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
 		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
-	case f.Path == "expect.error.code" && ending != Crash, f.Path == "expect.error.reason":
+	case f.Path == "expect.error.code" && ending == Mismatch, f.Path == "expect.error.reason":
 		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
 	case isUnexpected(r.last.expect, got) && !isDenial && got.Code == http.StatusUnprocessableEntity:
 		return "the object is invalid: " + generalize(rejection, r.vars) // the message names the field

@@ -234,11 +234,11 @@ func (f *fixture) checkEnvironment(ctx context.Context, expect format.Expect, go
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && f.namesOpenPort(got.Problem())
-	if !isUnreachable && (!cluster.IsUnavailable(got.Code) || isAskedFor(expect, got)) {
+	if !isUnreachable && (!cluster.IsUnavailable(got.Code) || f.isAskedFor(expect, got)) {
 		return nil
 	}
 	if f.answersOthers(ctx, got) {
-		return fmt.Errorf("%w, but this one failed with %w", errOnlyThis503, got.CodeErr())
+		return fmt.Errorf("%w, but this one failed with %w", errOnlyThis, got.CodeErr())
 	}
 	return fmt.Errorf("the request failed with %w", got.CodeErr())
 }
@@ -248,10 +248,23 @@ func is503OfServer(got *client.Response) bool {
 	return got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
 }
 
-// answersOthers reports whether the server itself has answered 503, although it answers other requests. A mutating
-// policy that still lacks the schema of a new kind is only late.
+// isOfServer reports whether a 503 or a 504 shows how the API server works, and not that it is
+// unavailable. A correct server on a slow machine also answers 504, so that counts only for a test
+// webhook that is slow on purpose, and only before the timeout of the request.
+func (f *fixture) isOfServer(got *client.Response) bool {
+	const writeTimeout = 34 * time.Second // kube-apiserver's limit for each write
+	if got.Code != http.StatusGatewayTimeout {
+		return is503OfServer(got)
+	}
+	hasSlowWebhook := f.run.webhooks != nil && f.run.webhooks.WasSlow()
+	isEarly := got.Duration < writeTimeout && !isOverdue(f.run.last.action.request, got.Duration)
+	return got.Field("kind") == "Status" && hasSlowWebhook && isEarly
+}
+
+// answersOthers reports whether the server itself answered 503 or 504, although it answers other
+// requests. A mutating policy that still lacks the schema of a new kind is only late.
 func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool {
-	if !is503OfServer(got) || strings.Contains(got.Problem(), cluster.UnknownKind) {
+	if !f.isOfServer(got) || strings.Contains(got.Problem(), cluster.UnknownKind) {
 		return false
 	}
 	isAnswered, _ := f.run.runner.exists(cluster.SendOnce(ctx), "/api/v1/namespaces/"+f.run.vars.Namespace)
@@ -260,12 +273,12 @@ func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool 
 
 // isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An
 // expectation without a code matches almost any error. It counts only if its exact wording matches too.
-func isAskedFor(expect format.Expect, got *client.Response) bool {
+func (f *fixture) isAskedFor(expect format.Expect, got *client.Response) bool {
 	if expect.Error == nil || expect.Error.Code != 0 {
 		return !isUnexpected(expect, got)
 	}
 	differences, _ := compare.Error(expect.Error, got, format.Exact) // the step reports an invalid expectation
-	return len(differences) == 0 || is503OfServer(got)
+	return len(differences) == 0 || f.isOfServer(got)
 }
 
 // mayShowFault reports whether the running step may show a known fault of the server, which can have any code.

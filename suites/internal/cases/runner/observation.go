@@ -23,7 +23,8 @@ type Observation struct {
 	// one of the cluster's own rules is proven to have disturbed it.
 	reports.Case
 	Ending Ending
-	// ErrorCode is that of the last response if the case did not expect such an error, or else 0.
+	// ErrorCode is that of the last response if the case did not expect such an error, or if it is a
+	// 500 that names no webhook and no policy. Otherwise it is 0.
 	ErrorCode int
 	// IsLast means that the case must not run again: its objects are still there, or another run could hide
 	// a mismatch.
@@ -44,8 +45,10 @@ const (
 	Mismatch Ending = "mismatch"
 	// Crash means an unexpected 500 that names no webhook and no policy, a reset stream, or a write without effect.
 	Crash Ending = "crash"
-	// Dropped means that the server has closed the connection or answered 503 itself, but has then answered a control
-	// request.
+	// Panic means a response which says that the server panicked.
+	Panic Ending = "panic"
+	// Dropped means that the server closed the connection, answered 503 itself, or answered 504 for a
+	// slow test webhook, but then answered a control request.
 	Dropped Ending = "dropped"
 	// NoAnswer means any other closed or refused connection, the code 429, 502, 503 or 504, an error in an outage,
 	// expired credentials, or an interruption.
@@ -58,7 +61,7 @@ const (
 var (
 	errOnlyWithCase = errors.New("the API server aborts a request that it answers without the case's configurations")
 	errAlsoWithout  = errors.New("a request is aborted, also without the case's configurations")
-	errOnlyThis503  = errors.New("the API server answers other requests")
+	errOnlyThis     = errors.New("the API server answers other requests")
 )
 
 // Observe is like UserTables.Run, for a fixture. It also returns how the case has ended.
@@ -102,7 +105,7 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 		o.Ending = endingOfError(err, left)
 	}
 	isIncomplete := errors.Is(err, errUnchecked) || (err != nil && hasMismatch)
-	isExplained := o.HasSeenOutage || errors.Is(err, cluster.ErrRenewed) || (hasMismatch && o.Ending == Crash)
+	isExplained := o.HasSeenOutage || errors.Is(err, cluster.ErrRenewed) || (hasMismatch && o.Ending != Mismatch)
 	o.IsLast = left != nil || (isIncomplete && !isExplained)
 	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
 	err = cluster.JoinErrors(err, left)
@@ -129,15 +132,21 @@ func whyVoid(s *Runner, rule string, err error) (reports.NotRunCause, string) {
 
 // endingOfMismatch returns the ending of a run with failures, and the value of ErrorCode.
 func endingOfMismatch(last *lastRequest) (_ Ending, errorCode int) {
-	if last == nil || last.got == nil || !isUnexpected(last.expect, last.got) {
+	if last == nil || last.got == nil || last.got.Succeeded() {
 		return Mismatch, 0
 	}
-	_, rule := cluster.RuleIn(last.got.Problem())
-	isInternal := last.got.Code == http.StatusInternalServerError || is503OfServer(last.got)
-	if cluster.IsPanic(last.got) || (isInternal && rule == "") {
-		return Crash, last.got.Code
+	got := last.got
+	_, rule := cluster.RuleIn(got.Problem())
+	isInternal := rule == "" && (got.Code == http.StatusInternalServerError || is503OfServer(got))
+	switch {
+	case cluster.IsPanic(got):
+		return Panic, got.Code
+	case isInternal && isUnexpected(last.expect, got):
+		return Crash, got.Code
+	case isInternal, isUnexpected(last.expect, got): // an error of the storage can have the expected code
+		return Mismatch, got.Code
 	}
-	return Mismatch, last.got.Code
+	return Mismatch, 0
 }
 
 // endingOfError returns the ending of a run without failures. left is the error of its cleanup.
@@ -153,7 +162,7 @@ func endingOfError(err, left error) Ending {
 		return NoAnswer
 	case isAny(cluster.ErrNoEffect), isReset && !isAny(errAlsoWithout):
 		return Crash
-	case isAny(errOnlyWithCase, errOnlyThis503):
+	case isAny(errOnlyWithCase, errOnlyThis):
 		return Dropped
 	case cluster.IsClosed(err), utilnet.IsConnectionRefused(err), cluster.IsUnavailable(cluster.CodeOf(err)):
 		return NoAnswer

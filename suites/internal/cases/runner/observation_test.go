@@ -42,7 +42,7 @@ func TestEndingOfErrors(t *testing.T) {
 func TestPanicIsACrash(t *testing.T) {
 	got := &client.Response{Code: 500, Body: []byte("panic: nil pointer dereference")}
 	last := &lastRequest{expect: format.Expect{Error: &format.ExpectError{Code: 500}}, got: got}
-	if ending, _ := endingOfMismatch(last); ending != Crash {
+	if ending, _ := endingOfMismatch(last); ending != Panic {
 		t.Errorf("got the ending %q", ending)
 	}
 }

@@ -171,6 +171,9 @@ func (r *run) retry(
 		if cluster.IsPanic(got) {
 			return got, failures, nil
 		}
+		if got.Code == http.StatusInternalServerError {
+			r.runner.monitor.Report(reports.Eventually, r.c.ID+" "+r.journal.part)
+		}
 		select {
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
@@ -30,6 +31,7 @@ type Servers struct {
 	segment string // the first segment of the servers' URL paths
 	ctx     context.Context
 	cancel  context.CancelFunc
+	wasSlow atomic.Bool
 
 	releasePort func()
 
@@ -156,6 +158,7 @@ func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
 			}
 			isFull := s.size > maxRecorded
 			s.calls, s.size = nil, 0
+			s.wasSlow.Store(false)
 			s.mu.Unlock()
 			if isFull {
 				return nil, fmt.Errorf("record the webhook calls: %w", manifest.TooLargeError(maxRecorded))
@@ -171,6 +174,13 @@ func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
 		}
 	}
 }
+
+// minTimeout is the smallest timeoutSeconds of a webhook.
+const minTimeout = time.Second
+
+// WasSlow reports whether a server has held back a response on purpose since the last Drain, in a
+// way that can exceed the timeout of its webhook.
+func (s *Servers) WasSlow() bool { return s.wasSlow.Load() }
 
 // Close stops the servers and cancels calls in progress. Their URLs then return 404.
 func (s *Servers) Close() {
@@ -225,6 +235,9 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 		}
 		call.Err = err
 		answer = &response{code: http.StatusInternalServerError, body: []byte(err.Error())}
+	}
+	if answer.delay >= minTimeout || len(answer.waitFor) > 0 {
+		s.wasSlow.Store(true)
 	}
 	if !s.waitForCalls(ctx, answer.waitFor) {
 		call.Abandoned = true
