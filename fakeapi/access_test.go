@@ -229,9 +229,9 @@ func TestAccessReviews(t *testing.T) {
 	subject := &authorizationv1.SubjectAccessReview{
 		Spec: authorizationv1.SubjectAccessReviewSpec{User: "ann", ResourceAttributes: list},
 	}
-	if answer, err := asAdmin.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), subject,
-		metav1.CreateOptions{}); err != nil || !answer.Status.Allowed {
-		t.Errorf("SubjectAccessReview: %+v, %v", answer, err)
+	if response, err := asAdmin.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), subject,
+		metav1.CreateOptions{}); err != nil || !response.Status.Allowed {
+		t.Errorf("SubjectAccessReview: %+v, %v", response, err)
 	}
 	if _, err := asAnn.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), subject,
 		metav1.CreateOptions{}); !apierrors.IsForbidden(err) {
@@ -241,23 +241,23 @@ func TestAccessReviews(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default"},
 		Spec:       authorizationv1.SubjectAccessReviewSpec{User: "bob", ResourceAttributes: list},
 	}
-	if answer, err := asAdmin.AuthorizationV1().LocalSubjectAccessReviews("default").Create(t.Context(), local,
-		metav1.CreateOptions{}); err != nil || answer.Status.Allowed {
-		t.Errorf("LocalSubjectAccessReview: %+v, %v", answer, err)
+	if response, err := asAdmin.AuthorizationV1().LocalSubjectAccessReviews("default").Create(t.Context(), local,
+		metav1.CreateOptions{}); err != nil || response.Status.Allowed {
+		t.Errorf("LocalSubjectAccessReview: %+v, %v", response, err)
 	}
 	self := &authorizationv1.SelfSubjectAccessReview{
 		Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: list},
 	}
-	if answer, err := asAnn.AuthorizationV1().SelfSubjectAccessReviews().Create(t.Context(), self,
-		metav1.CreateOptions{}); err != nil || !answer.Status.Allowed {
-		t.Errorf("SelfSubjectAccessReview: %+v, %v", answer, err)
+	if response, err := asAnn.AuthorizationV1().SelfSubjectAccessReviews().Create(t.Context(), self,
+		metav1.CreateOptions{}); err != nil || !response.Status.Allowed {
+		t.Errorf("SelfSubjectAccessReview: %+v, %v", response, err)
 	}
 	rules := &authorizationv1.SelfSubjectRulesReview{
 		Spec: authorizationv1.SelfSubjectRulesReviewSpec{Namespace: "default"},
 	}
-	answer, err := asAnn.AuthorizationV1().SelfSubjectRulesReviews().Create(t.Context(), rules, metav1.CreateOptions{})
-	if err != nil || len(answer.Status.ResourceRules) == 0 || len(answer.Status.NonResourceRules) == 0 {
-		t.Errorf("SelfSubjectRulesReview: %+v, %v", answer, err)
+	response, err := asAnn.AuthorizationV1().SelfSubjectRulesReviews().Create(t.Context(), rules, metav1.CreateOptions{})
+	if err != nil || len(response.Status.ResourceRules) == 0 || len(response.Status.NonResourceRules) == 0 {
+		t.Errorf("SelfSubjectRulesReview: %+v, %v", response, err)
 	}
 }
 
@@ -298,9 +298,9 @@ func TestServiceAccountToken(t *testing.T) {
 	}
 	for token, authenticated := range map[string]bool{request.Status.Token: true, "unknown": false} {
 		review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}
-		answer, err := admin.AuthenticationV1().TokenReviews().Create(t.Context(), review, metav1.CreateOptions{})
-		if err != nil || answer.Status.Authenticated != authenticated {
-			t.Errorf("TokenReview of %q: %+v, %v; want authenticated %v", token, answer, err, authenticated)
+		response, err := admin.AuthenticationV1().TokenReviews().Create(t.Context(), review, metav1.CreateOptions{})
+		if err != nil || response.Status.Authenticated != authenticated {
+			t.Errorf("TokenReview of %q: %+v, %v; want authenticated %v", token, response, err, authenticated)
 		}
 	}
 }

@@ -28,12 +28,12 @@ func testManagerSubresources(t *testing.T, c client.Client) {
 		t.Errorf("scale %+v, %v", scale, err)
 	}
 
-	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "robot"}}
-	if err := c.Create(ctx, account); err != nil {
+	serviceAccount := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "robot"}}
+	if err := c.Create(ctx, serviceAccount); err != nil {
 		t.Fatal(err)
 	}
 	token := &authenticationv1.TokenRequest{}
-	if err := c.SubResource("token").Create(ctx, account, token); err != nil || token.Status.Token == "" {
+	if err := c.SubResource("token").Create(ctx, serviceAccount, token); err != nil || token.Status.Token == "" {
 		t.Errorf("token %+v, %v", token.Status, err)
 	}
 

@@ -36,11 +36,11 @@ func TestTokens(t *testing.T) {
 		const secret, reviews = "/api/v1/namespaces/default/secrets", "POST /apis/authentication.k8s.io/v1/tokenreviews"
 		core := clientFor(s, s.server.RESTConfig()).CoreV1()
 		s.must("POST /api/v1/namespaces/default/serviceaccounts", "metadata: {name: robot}")
-		account, err := core.ServiceAccounts("default").Get(s.Context(), "robot", metav1.GetOptions{})
+		serviceAccount, err := core.ServiceAccounts("default").Get(s.Context(), "robot", metav1.GetOptions{})
 		if err != nil {
 			s.Fatal(err)
 		}
-		public, private := serviceaccount.LegacyClaims(*account, corev1.Secret{ObjectMeta: account.ObjectMeta})
+		public, private := serviceaccount.LegacyClaims(*serviceAccount, corev1.Secret{ObjectMeta: serviceAccount.ObjectMeta})
 		token, err := signer.GenerateToken(s.Context(), public, private)
 		if err != nil {
 			s.Fatal(err)
@@ -90,13 +90,13 @@ func TestTokenOfWebSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.CloseIdleConnections()
-	answer, err := client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusNotFound {
-		t.Errorf("got %s, want 404, which only the administrator gets", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusNotFound {
+		t.Errorf("got %s, want 404, which only the administrator gets", response.Status)
 	}
 }
 

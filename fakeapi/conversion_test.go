@@ -76,9 +76,9 @@ func TestServiceAddressesOfConversion(t *testing.T) {
 			crd, "application/apply-patch+yaml")
 		mustDo(t, server, "PATCH", "/apis/example.com/v1/things/a?fieldManager=test",
 			`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/apply-patch+yaml")
-		answer := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
-		if answer.code != want.code || !strings.Contains(string(answer.body), want.body) {
-			t.Errorf("service %s: %d %s; want %d with %s", service, answer.code, answer.body, want.code, want.body)
+		response := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
+		if response.code != want.code || !strings.Contains(string(response.body), want.body) {
+			t.Errorf("service %s: %d %s; want %d with %s", service, response.code, response.body, want.code, want.body)
 		}
 	}
 }
@@ -117,17 +117,17 @@ func TestConversionsOfList(t *testing.T) {
 		{"/apis/example.com/v1/things", 0},
 	} {
 		conversions.Store(0)
-		if answer := do(t, server, "GET", read.path, ""); answer.code != http.StatusOK ||
+		if response := do(t, server, "GET", read.path, ""); response.code != http.StatusOK ||
 			conversions.Load() != read.want {
-			t.Errorf("GET %s: %d with %d conversions, want %d\n%s", read.path, answer.code, conversions.Load(),
-				read.want, answer.body)
+			t.Errorf("GET %s: %d with %d conversions, want %d\n%s", read.path, response.code, conversions.Load(),
+				read.want, response.body)
 		}
 	}
 	mustDo(t, server, "PATCH", "/apis/example.com/v1/things/a", `{"by":"hand"}`, "application/merge-patch+json")
 	conversions.Store(0)
-	if answer := do(t, server, "GET", path, ""); conversions.Load() != 1 ||
-		!strings.Contains(string(answer.body), `"generation":2`) {
-		t.Errorf("after a change: %d conversions, want 1\n%s", conversions.Load(), answer.body)
+	if response := do(t, server, "GET", path, ""); conversions.Load() != 1 ||
+		!strings.Contains(string(response.body), `"generation":2`) {
+		t.Errorf("after a change: %d conversions, want 1\n%s", conversions.Load(), response.body)
 	}
 }
 
@@ -148,9 +148,9 @@ func TestEndlessAnswerOfConversion(t *testing.T) {
 		"application/json")
 	mustDo(t, server, "POST", "/apis/example.com/v1/things",
 		`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/json")
-	answer := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
-	if want := "the answer has more than 67108864 bytes"; !strings.Contains(string(answer.body), want) {
-		t.Errorf("got %d %.300s, want %q", answer.code, answer.body, want)
+	response := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
+	if want := "the answer has more than 67108864 bytes"; !strings.Contains(string(response.body), want) {
+		t.Errorf("got %d %.300s, want %q", response.code, response.body, want)
 	}
 }
 
@@ -173,7 +173,7 @@ func thingCRD(client string) string {
 // mustDo sends a request that must succeed.
 func mustDo(t testing.TB, server *fakeapi.Server, method, path, body, contentType string) {
 	t.Helper()
-	if answer := do(t, server, method, path, body, "Content-Type", contentType); answer.code >= http.StatusBadRequest {
-		t.Fatalf("%s %s: %d %s", method, path, answer.code, answer.body)
+	if response := do(t, server, method, path, body, "Content-Type", contentType); response.code >= http.StatusBadRequest {
+		t.Fatalf("%s %s: %d %s", method, path, response.code, response.body)
 	}
 }

@@ -160,9 +160,9 @@ func TestSizeOfObjects(t *testing.T) {
 	s := script{t, start(t, fakeapi.Options{History: -1})}
 	s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
 	create := func(name, content string) string {
-		answer := do(t, s.server, "POST", "/apis/example.com/v1/as",
+		response := do(t, s.server, "POST", "/apis/example.com/v1/as",
 			`{"apiVersion": "example.com/v1", "kind": "A", "metadata": {"name": "`+name+`"}, `+content+`}`)
-		return fmt.Sprint(answer.code, " ", answer.body)
+		return fmt.Sprint(response.code, " ", response.body)
 	}
 	for size, want := range map[int]string{
 		1400: "managedFields", 1700: "etcdserver: request is too large", 2100: "trying to send message larger than max",

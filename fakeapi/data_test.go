@@ -33,10 +33,10 @@ const gadgetCRD = `{
 // items returns the objects at a path, in JSON.
 func items(t *testing.T, server *fakeapi.Server, path string) string {
 	t.Helper()
-	answer := do(t, server, http.MethodGet, path, "")
+	response := do(t, server, http.MethodGet, path, "")
 	var list struct{ Items json.RawMessage }
-	if err := json.Unmarshal([]byte(answer.body), &list); err != nil || len(list.Items) == 0 {
-		t.Fatalf("GET %s: %d %s", path, answer.code, answer.body)
+	if err := json.Unmarshal([]byte(response.body), &list); err != nil || len(list.Items) == 0 {
+		t.Fatalf("GET %s: %d %s", path, response.code, response.body)
 	}
 	return string(list.Items)
 }
@@ -136,19 +136,19 @@ func TestDataOfKilledServer(t *testing.T) {
 	}
 
 	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{Dir: directory}})
-	if answer := do(t, server, http.MethodGet, "/apis/example.com/v1/gadgets", ""); answer.code != http.StatusOK {
-		t.Errorf("the CRD has no effect: %d %s", answer.code, answer.body)
+	if response := do(t, server, http.MethodGet, "/apis/example.com/v1/gadgets", ""); response.code != http.StatusOK {
+		t.Errorf("the CRD has no effect: %d %s", response.code, response.body)
 	}
-	if answer := do(t, server, http.MethodGet, "/api/v1/namespaces/default", ""); answer.code != http.StatusOK {
-		t.Errorf("the server does not create the objects that are missing: %d %s", answer.code, answer.body)
+	if response := do(t, server, http.MethodGet, "/api/v1/namespaces/default", ""); response.code != http.StatusOK {
+		t.Errorf("the server does not create the objects that are missing: %d %s", response.code, response.body)
 	}
 	for end := time.Now().Add(testTimeout); ; time.Sleep(time.Millisecond) {
-		answer := do(t, server, http.MethodGet, "/api/v1/namespaces/ending", "")
-		if answer.code == http.StatusNotFound {
+		response := do(t, server, http.MethodGet, "/api/v1/namespaces/ending", "")
+		if response.code == http.StatusNotFound {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the namespace still exists: %s", answer.body)
+			t.Fatalf("the namespace still exists: %s", response.body)
 		}
 	}
 }

@@ -28,12 +28,12 @@ type Server struct {
 	options  Options
 	identity *server.Identity
 	tokens   authenticator.Token // of the administrator and of Options.Access.Users
-	// accountTokens signs and verifies the tokens of service accounts.
-	accountTokens *registry.Tokens
-	credentials   credentials
-	listener      *server.Listener
-	data          data
-	store         *store.Store
+	// serviceAccountTokens signs and verifies the tokens of service accounts.
+	serviceAccountTokens *registry.Tokens
+	credentials          credentials
+	listener             *server.Listener
+	data                 data
+	store                *store.Store
 	// continued is true if the store began with the objects of an earlier server.
 	continued bool
 	// notLoaded and loadWarnings are the results of NotLoaded and LoadWarnings.
@@ -120,7 +120,7 @@ func newServer(options Options, data data) (*Server, error) {
 	if options.Access.ServiceAccountTokens.SigningKey == nil {
 		options.Access.ServiceAccountTokens.SigningKey = credentials.Accounts.PrivateKey
 	}
-	accountTokens, err := registry.NewTokens(registry.TokenOptions(options.Access.ServiceAccountTokens))
+	serviceAccountTokens, err := registry.NewTokens(registry.TokenOptions(options.Access.ServiceAccountTokens))
 	if err != nil {
 		return nil, fmt.Errorf("options: Access.ServiceAccountTokens: %w", err)
 	}
@@ -131,16 +131,16 @@ func newServer(options Options, data data) (*Server, error) {
 		}
 	}
 	s := &Server{
-		mu:            make(lock, 1),
-		options:       options,
-		identity:      identity,
-		tokens:        tokens,
-		accountTokens: accountTokens,
-		credentials:   credentials,
-		data:          data,
-		continued:     snapshot.Revision > 0,
-		recorder:      audit.NewRecorder(recorderOptions),
-		decisions:     server.NewDecisions(options.History, options.Explain),
+		mu:                   make(lock, 1),
+		options:              options,
+		identity:             identity,
+		tokens:               tokens,
+		serviceAccountTokens: serviceAccountTokens,
+		credentials:          credentials,
+		data:                 data,
+		continued:            snapshot.Revision > 0,
+		recorder:             audit.NewRecorder(recorderOptions),
+		decisions:            server.NewDecisions(options.History, options.Explain),
 	}
 	s.decisions.AreBrief = options.Admission.BriefDecisions
 	s.store = store.New(store.Options{

@@ -250,9 +250,9 @@ func TestDryRun(t *testing.T) {
 	}
 	changed := stored.DeepCopy()
 	changed.Data = map[string]string{"a": "b"}
-	if answer, err := configMaps.Update(t.Context(), changed, metav1.UpdateOptions{DryRun: dryRun}); err != nil ||
-		answer.Data["a"] != "b" {
-		t.Errorf("update: %+v, %v", answer, err)
+	if response, err := configMaps.Update(t.Context(), changed, metav1.UpdateOptions{DryRun: dryRun}); err != nil ||
+		response.Data["a"] != "b" {
+		t.Errorf("update: %+v, %v", response, err)
 	}
 	if err := configMaps.Delete(t.Context(), "probe", metav1.DeleteOptions{DryRun: dryRun}); err != nil {
 		t.Errorf("delete: %v", err)

@@ -102,16 +102,16 @@ spec:
 			t.Fatal(err)
 		}
 		request.Header.Set("Content-Type", contentType)
-		answer, err := client.Do(request)
+		response, err := client.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer answer.Body.Close() // the body has been read
-		content, err := io.ReadAll(answer.Body)
+		defer response.Body.Close() // the body has been read
+		content, err := io.ReadAll(response.Body)
 		// A kube-apiserver answers with 500 too if an apply configuration does not fit the schema.
 		isUnfit := bytes.Contains(content, []byte("failed to create typed patch object"))
-		if err != nil || (answer.StatusCode == http.StatusInternalServerError && !isUnfit) {
-			t.Errorf("%d %s %v", answer.StatusCode, content, err)
+		if err != nil || (response.StatusCode == http.StatusInternalServerError && !isUnfit) {
+			t.Errorf("%d %s %v", response.StatusCode, content, err)
 		}
 	})
 }
@@ -157,11 +157,11 @@ func FuzzConversion(f *testing.F) {
 		`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/json")
 	f.Fuzz(func(t *testing.T, text string) {
 		body.Store(&text)
-		answer := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
-		isConverted := answer.code == http.StatusOK && strings.Contains(answer.body, `"apiVersion":"example.com/v2"`)
-		if !isConverted && !strings.Contains(answer.body, "conversion webhook for example.com/v1") &&
-			!strings.Contains(answer.body, "Object 'Kind' is missing") {
-			t.Errorf("%d %s", answer.code, answer.body)
+		response := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
+		isConverted := response.code == http.StatusOK && strings.Contains(response.body, `"apiVersion":"example.com/v2"`)
+		if !isConverted && !strings.Contains(response.body, "conversion webhook for example.com/v1") &&
+			!strings.Contains(response.body, "Object 'Kind' is missing") {
+			t.Errorf("%d %s", response.code, response.body)
 		}
 	})
 }

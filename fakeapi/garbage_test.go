@@ -17,8 +17,8 @@ func init() { utilruntime.ErrorHandlers = utilruntime.ErrorHandlers[:1] }
 // createOwned creates an object with the name owner, and a ConfigMap that it owns.
 func (s script) createOwned(owners, kind string) {
 	s.Helper()
-	answer := s.send("POST "+owners, "{metadata: {name: owner}, "+kind+"}")
-	uid := regexp.MustCompile(`"uid":"[^"]+"`).FindString(answer)
+	response := s.send("POST "+owners, "{metadata: {name: owner}, "+kind+"}")
+	uid := regexp.MustCompile(`"uid":"[^"]+"`).FindString(response)
 	s.must("POST "+configMapsPath, "metadata: {name: owned, ownerReferences: [{name: owner, "+kind+", "+uid+"}]}")
 }
 

@@ -51,16 +51,16 @@ func do(t testing.TB, server *fakeapi.Server, method, path, body string, headers
 	for pair := range slices.Chunk(headers, 2) {
 		request.Header.Set(pair[0], pair[1])
 	}
-	answer, err := client.Do(request)
+	received, err := client.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close() // the body has been read
-	content, err := io.ReadAll(answer.Body)
+	defer received.Body.Close() // the body has been read
+	content, err := io.ReadAll(received.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return response{answer.StatusCode, answer.Header, string(content)}
+	return response{received.StatusCode, received.Header, string(content)}
 }
 
 // The server returns the same errors for invalid requests as kube-apiserver v1.37.3.

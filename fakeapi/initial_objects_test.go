@@ -43,13 +43,13 @@ spec: {type: Exempt}`},
 		{"/apis/networking.k8s.io/v1/servicecidrs/kubernetes", `
 spec: {cidrs: [10.0.0.0/24]}`},
 	} {
-		answer := do(t, server, http.MethodGet, test.path, "")
-		if answer.code != http.StatusOK {
-			t.Errorf("GET %s: %d %s", test.path, answer.code, answer.body)
+		response := do(t, server, http.MethodGet, test.path, "")
+		if response.code != http.StatusOK {
+			t.Errorf("GET %s: %d %s", test.path, response.code, response.body)
 			continue
 		}
 		var got, want map[string]any
-		if err := json.Unmarshal([]byte(answer.body), &got); err != nil {
+		if err := json.Unmarshal([]byte(response.body), &got); err != nil {
 			t.Fatal(err)
 		}
 		if err := yaml.Unmarshal([]byte(test.want), &want); err != nil {

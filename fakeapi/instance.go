@@ -100,7 +100,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		OnlyAPIServer: s.options.API.WithoutControllerManager,
 		Store:         s.store, RuntimeConfig: s.options.API.RuntimeConfig,
 		V1beta1Configurations: s.options.API.V1beta1Configurations, LegacyWorkloads: s.options.API.LegacyWorkloads,
-		Services: resolver, Tokens: s.accountTokens,
+		Services: resolver, Tokens: s.serviceAccountTokens,
 		ServiceRanges: s.options.API.ServiceClusterIPRanges,
 	}
 	reg, err := registry.New(registryOptions)
@@ -140,19 +140,19 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		ReverseMutatingPolicies: s.options.Admission.ReverseMutatingPolicies,
 	}
 	chain := admission.New(chainOptions)
-	handlers, err := s.accountTokens.OpenIDHandlers(s.listener.Address())
+	handlers, err := s.serviceAccountTokens.OpenIDHandlers(s.listener.Address())
 	if err != nil {
 		return nil, nil, err
 	}
 	handlers["/metrics"] = counts
 	router := server.NewRouter(reg, chain, s.listener.Address(), handlers)
-	accounts, err := reg.TokenAuthenticator()
+	serviceAccounts, err := reg.TokenAuthenticator()
 	if err != nil {
 		return nil, nil, err
 	}
-	audiences := s.accountTokens.Audiences()
+	audiences := s.serviceAccountTokens.Audiences()
 	users := authenticator.WrapAudienceAgnosticToken(audiences, s.tokens)
-	credentials := server.NewAuthenticator(s.identity, s.options.Access.Authenticator, users, accounts)
+	credentials := server.NewAuthenticator(s.identity, s.options.Access.Authenticator, users, serviceAccounts)
 	config := server.Config{
 		Authenticator: credentials,
 		Audiences:     audiences,

@@ -118,14 +118,14 @@ func TestProtobuf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		switch answer := decoded.(type) {
+		switch response := decoded.(type) {
 		case *corev1.ConfigMap:
-			if answer.Data["k"] != "v" || answer.UID == "" {
-				t.Errorf("created %+v", answer)
+			if response.Data["k"] != "v" || response.UID == "" {
+				t.Errorf("created %+v", response)
 			}
 		case *metav1.Status:
-			if answer.Reason != metav1.StatusReasonAlreadyExists {
-				t.Errorf("answer %+v", answer)
+			if response.Reason != metav1.StatusReasonAlreadyExists {
+				t.Errorf("answer %+v", response)
 			}
 		}
 	}
@@ -184,9 +184,9 @@ func TestDiscoveryOfCRDsHasNoCBOR(t *testing.T) {
 		t.Errorf("got %v and the error %v", found, err)
 	}
 	for path, isJSON := range map[string]bool{"/apis/apps/v1": false, "/apis/example.com/v1": true} {
-		answer := do(t, s.server, "GET", path, "", "Accept", "application/json;q=0.9,application/cbor")
-		if json.Valid([]byte(answer.body)) != isJSON {
-			t.Errorf("%s: got %q", path, answer.body)
+		response := do(t, s.server, "GET", path, "", "Accept", "application/json;q=0.9,application/cbor")
+		if json.Valid([]byte(response.body)) != isJSON {
+			t.Errorf("%s: got %q", path, response.body)
 		}
 	}
 }

@@ -37,9 +37,9 @@ func TestOpenAPIFollowsCRDs(t *testing.T) {
 		if step.method == http.MethodPatch {
 			contentType = "application/json-patch+json"
 		}
-		answer := do(t, server, step.method, step.path, step.body, "Content-Type", contentType)
-		if answer.code >= 300 {
-			t.Fatalf("%s %s: %d %s", step.method, step.path, answer.code, answer.body)
+		response := do(t, server, step.method, step.path, step.body, "Content-Type", contentType)
+		if response.code >= 300 {
+			t.Fatalf("%s %s: %d %s", step.method, step.path, response.code, response.body)
 		}
 		if step.words == "" {
 			// A controller removes the CRD later, and the documents change just after that.

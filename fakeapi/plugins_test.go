@@ -22,11 +22,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-func podOf(name, account string) *corev1.Pod {
+func podOf(name, serviceAccount string) *corev1.Pod {
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec: corev1.PodSpec{
-			ServiceAccountName: account, Containers: []corev1.Container{{Name: "main", Image: "image"}},
+			ServiceAccountName: serviceAccount, Containers: []corev1.Container{{Name: "main", Image: "image"}},
 		},
 	}
 }
@@ -56,13 +56,13 @@ plugins:
 		&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}},
 	}
 	tests := map[string]struct {
-		options fakeapi.Options
-		account string // of the pod
-		denied  string // the message; empty if the pod is created
-		want    string // the account, the priority, the requested CPU and the number of tolerations
+		options        fakeapi.Options
+		serviceAccount string // of the pod
+		denied         string // the message; empty if the pod is created
+		want           string // the account, the priority, the requested CPU and the number of tolerations
 	}{
 		"default":     {want: "- 0 100m 2"},
-		"any account": {account: "missing", want: "missing 0 100m 2"},
+		"any account": {serviceAccount: "missing", want: "missing 0 100m 2"},
 		"disabled": {
 			options: fakeapi.Options{Admission: fakeapi.Admission{DisablePlugins: []string{
 				"LimitRanger", "Priority", "DefaultTolerationSeconds"}}},
@@ -76,7 +76,7 @@ plugins:
 		"enabled, and the account is missing": {
 			options: fakeapi.Options{
 				Admission: fakeapi.Admission{EnablePlugins: []string{"ServiceAccount"}},
-			}, account: "missing",
+			}, serviceAccount: "missing",
 			denied: `error looking up service account default/missing: serviceaccount "missing" not found`,
 		},
 		"configured": {
@@ -88,7 +88,7 @@ plugins:
 		t.Run(name, func(t *testing.T) {
 			test.options.Objects = objects
 			pods := clientFor(t, start(t, test.options).RESTConfig()).CoreV1().Pods("default")
-			pod, err := pods.Create(t.Context(), podOf("probe", test.account), metav1.CreateOptions{})
+			pod, err := pods.Create(t.Context(), podOf("probe", test.serviceAccount), metav1.CreateOptions{})
 			if test.denied != "" {
 				if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), test.denied) {
 					t.Errorf("error %v, want %s", err, test.denied)
@@ -144,14 +144,14 @@ func TestOptionalPlugins(t *testing.T) {
 
 // summarize returns the fields of a pod that admission plugins set.
 func summarize(pod *corev1.Pod) string {
-	account, priority := "-", "-"
+	serviceAccount, priority := "-", "-"
 	if pod.Spec.ServiceAccountName != "" {
-		account = pod.Spec.ServiceAccountName
+		serviceAccount = pod.Spec.ServiceAccountName
 	}
 	if pod.Spec.Priority != nil {
 		priority = fmt.Sprint(*pod.Spec.Priority)
 	}
-	return fmt.Sprintf("%s %s %s %d", account, priority, pod.Spec.Containers[0].Resources.Requests.Cpu(),
+	return fmt.Sprintf("%s %s %s %d", serviceAccount, priority, pod.Spec.Containers[0].Resources.Requests.Cpu(),
 		len(pod.Spec.Tolerations))
 }
 

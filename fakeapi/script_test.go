@@ -47,14 +47,14 @@ func inBubble(t *testing.T, options fakeapi.Options, run func(script)) {
 }
 
 // withWebhook is like inBubble, with a webhook server in the bubble. The script registers it.
-func withWebhook(t *testing.T, answer func() *admissionv1.AdmissionResponse, run func(s script, clientConfig string)) {
+func withWebhook(t *testing.T, response func() *admissionv1.AdmissionResponse, run func(s script, clientConfig string)) {
 	t.Helper()
 	handle := func(w http.ResponseWriter, r *http.Request) {
 		var review admissionv1.AdmissionReview
 		if json.NewDecoder(r.Body).Decode(&review) != nil {
 			return // the server has stopped
 		}
-		review.Response = answer()
+		review.Response = response()
 		review.Response.UID = review.Request.UID
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(review)
@@ -85,19 +85,19 @@ func (s script) send(request, body string) string {
 		}
 		body = string(encoded)
 	}
-	answer := do(s, s.server, method, path, body, "Content-Type", contentType)
-	return fmt.Sprint(answer.code, " ", answer.body)
+	response := do(s, s.server, method, path, body, "Content-Type", contentType)
+	return fmt.Sprint(response.code, " ", response.body)
 }
 
 // expect checks that the code and the body of the answer match regular expressions, except those
 // that begin with an exclamation mark.
 func (s script) expect(request, body string, patterns ...string) {
 	s.Helper()
-	answer := s.send(request, body)
+	response := s.send(request, body)
 	for _, pattern := range patterns {
 		expression, isAbsent := strings.CutPrefix(pattern, "!")
-		if regexp.MustCompile(expression).MatchString(answer) == isAbsent {
-			s.Errorf("%s: want %s, got %.3000s", request, pattern, answer)
+		if regexp.MustCompile(expression).MatchString(response) == isAbsent {
+			s.Errorf("%s: want %s, got %.3000s", request, pattern, response)
 		}
 	}
 }

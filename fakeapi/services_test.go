@@ -68,9 +68,9 @@ func TestClusterIPIsNotDialed(t *testing.T) {
 	defer server.Stop()
 	check := func(method, path string, code int, message string, wantDialed ...string) {
 		t.Helper()
-		answer := do(t, server, method, path, `{"metadata":{"name":"a"}}`, "Content-Type", "application/json")
-		if answer.code != code || !strings.Contains(string(answer.body), message) {
-			t.Errorf("%s %s: %d %s, want %d with %q", method, path, answer.code, answer.body, code, message)
+		response := do(t, server, method, path, `{"metadata":{"name":"a"}}`, "Content-Type", "application/json")
+		if response.code != code || !strings.Contains(string(response.body), message) {
+			t.Errorf("%s %s: %d %s, want %d with %q", method, path, response.code, response.body, code, message)
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -104,15 +104,15 @@ func TestSkipUnreachableWebhooks(t *testing.T) {
 	if len(skipped) != 2 || <-skipped != "mutate.example.com" || <-skipped != "validate.example.com" {
 		t.Error("the server does not name the two webhooks that it skips")
 	}
-	if answer := do(t, server, "GET", "/apis/example.com/v2/things/a", ""); answer.code == http.StatusOK {
-		t.Errorf("the server skips a conversion webhook: %s", answer.body)
+	if response := do(t, server, "GET", "/apis/example.com/v2/things/a", ""); response.code == http.StatusOK {
+		t.Errorf("the server skips a conversion webhook: %s", response.body)
 	}
 
 	if err := server.StoreRaw(t.Context(), []byte(endpointsOfHook("127.0.0.1"))); err != nil {
 		t.Fatal(err)
 	}
-	answer := do(t, server, "POST", path, body, "Content-Type", "application/json")
-	if !strings.Contains(string(answer.body), "connection refused") || len(skipped) > 0 {
-		t.Errorf("the server skips a webhook that has an address: %d %s", answer.code, answer.body)
+	response := do(t, server, "POST", path, body, "Content-Type", "application/json")
+	if !strings.Contains(string(response.body), "connection refused") || len(skipped) > 0 {
+		t.Errorf("the server skips a webhook that has an address: %d %s", response.code, response.body)
 	}
 }

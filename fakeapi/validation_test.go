@@ -37,9 +37,9 @@ func TestValidationDecisions(t *testing.T) {
 			if tt.verb == "PATCH" {
 				contentType = "application/merge-patch+json"
 			}
-			answer := do(t, server, tt.verb, tt.path, tt.body, "Content-Type", contentType)
+			response := do(t, server, tt.verb, tt.path, tt.body, "Content-Type", contentType)
 			var got string
-			for _, record := range server.Decisions(answer.header.Get("Audit-ID")) {
+			for _, record := range server.Decisions(response.header.Get("Audit-ID")) {
 				for _, step := range record.Steps {
 					if step.Plugin != "CustomResourceDefinition" || step.Configuration != "boxes.example.com" {
 						continue

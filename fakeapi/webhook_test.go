@@ -24,7 +24,7 @@ import (
 
 // webhook starts an admission webhook and returns its client configuration.
 func webhook(
-	t *testing.T, answer func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse,
+	t *testing.T, response func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse,
 ) admissionregistrationv1.WebhookClientConfig {
 	t.Helper()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -33,7 +33,7 @@ func webhook(
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		review.Response = answer(review.Request)
+		review.Response = response(review.Request)
 		review.Response.UID = review.Request.UID
 		review.Request = nil
 		w.Header().Set("Content-Type", "application/json")
@@ -116,11 +116,11 @@ func TestWebhooks(t *testing.T) {
 
 	// The response has a warning. The audit event and the decision record describe the calls.
 	const body = `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"third"}}`
-	answer := do(t, server, "POST", "/api/v1/namespaces/default/configmaps", body, "Content-Type", "application/json")
-	if got := answer.header.Values("Warning"); len(got) != 1 || got[0] != `299 - "take care"` {
+	response := do(t, server, "POST", "/api/v1/namespaces/default/configmaps", body, "Content-Type", "application/json")
+	if got := response.header.Values("Warning"); len(got) != 1 || got[0] != `299 - "take care"` {
 		t.Errorf("warnings: %q", got)
 	}
-	auditID := answer.header.Get("Audit-ID")
+	auditID := response.header.Get("Audit-ID")
 	records := server.Decisions(auditID)
 	if len(records) != 1 || !records[0].Allowed || records[0].AuditID != auditID {
 		t.Fatalf("decisions: %+v", records)
@@ -249,22 +249,22 @@ func TestServiceAddresses(t *testing.T) {
 	})
 	create := func(when, wantError string) {
 		t.Helper()
-		var answer response
+		var response response
 		for {
-			answer = do(t, server, "POST", "/api/v1/namespaces/default/configmaps?dryRun=All",
+			response = do(t, server, "POST", "/api/v1/namespaces/default/configmaps?dryRun=All",
 				`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}`, "Content-Type", "application/json")
 			// The server can still try to use a connection that was just closed.
-			if !strings.Contains(string(answer.body), "EOF") &&
-				!strings.Contains(string(answer.body), "connection reset") {
+			if !strings.Contains(string(response.body), "EOF") &&
+				!strings.Contains(string(response.body), "connection reset") {
 				break
 			}
 		}
-		warning := answer.header.Get("Warning")
+		warning := response.header.Get("Warning")
 		switch {
-		case wantError == "" && (answer.code != http.StatusCreated || warning != `299 - "`+name+` `+name+`:8443"`):
-			t.Errorf("%s: %d %s, warning %q", when, answer.code, answer.body, warning)
-		case wantError != "" && !strings.Contains(string(answer.body), wantError):
-			t.Errorf("%s: %d %s, want %s", when, answer.code, answer.body, wantError)
+		case wantError == "" && (response.code != http.StatusCreated || warning != `299 - "`+name+` `+name+`:8443"`):
+			t.Errorf("%s: %d %s, warning %q", when, response.code, response.body, warning)
+		case wantError != "" && !strings.Contains(string(response.body), wantError):
+			t.Errorf("%s: %d %s, want %s", when, response.code, response.body, wantError)
 		}
 	}
 	create("at first", "")
@@ -302,8 +302,8 @@ func servingCertificate(t *testing.T, name string) (tls.Certificate, []byte) {
 func TestDecisionOnInvalidObject(t *testing.T) {
 	server := start(t, fakeapi.Options{})
 	const body = `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"},"data":{"not a key":""}}`
-	answer := do(t, server, "POST", "/api/v1/namespaces/default/configmaps", body, "Content-Type", "application/json")
-	records := server.Decisions(answer.header.Get("Audit-ID"))
+	response := do(t, server, "POST", "/api/v1/namespaces/default/configmaps", body, "Content-Type", "application/json")
+	records := server.Decisions(response.header.Get("Audit-ID"))
 	if len(records) != 1 || !records[0].Allowed || !strings.Contains(records[0].Failure, `ConfigMap "a" is invalid`) {
 		t.Errorf("decisions: %+v", records)
 	}

@@ -50,9 +50,9 @@ const (
 	// CauseClusterRule: a rule of the cluster's owner has denied a request of the case or warned about it, or
 	// would do that. Reason names it.
 	CauseClusterRule NotRunCause = "cluster-rule"
-	// CauseUnstable: the server has given a wrong answer, and then passed the case. Reason, Failures and
+	// CauseFlaky: the server has given a wrong answer, and then passed the case. Reason, Failures and
 	// Transcript have the wrong answer.
-	CauseUnstable NotRunCause = "unstable"
+	CauseFlaky NotRunCause = "unstable"
 	// CauseShortWaits is like CauseUnstable, but only the later runs had long waits.
 	CauseShortWaits NotRunCause = "short-waits"
 	// CauseUnconfirmed is like CauseUnstable, but the run lost the cluster or was interrupted before
@@ -74,7 +74,7 @@ const (
 
 // Values returns the closed list of causes.
 func (NotRunCause) Values() []string {
-	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseUnstable),
+	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseFlaky),
 		string(CauseShortWaits), string(CauseUnconfirmed), string(CauseKind), string(CauseUsers), string(CauseRoute),
 		string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
 }
@@ -147,8 +147,8 @@ type Failure struct {
 	Expected string `json:"expected,omitempty"`
 	// Actual is the actual value, as YAML.
 	Actual string `json:"actual,omitempty"`
-	// Advice says how to fix the failure, if that is known.
-	Advice string `json:"advice,omitempty"`
+	// Fix says how to fix the failure, if that is known.
+	Fix string `json:"advice,omitempty"`
 	// Cause is the same in the failures of different cases that show the same mistake. It may be empty.
 	Cause string `json:"cause,omitempty"`
 }
@@ -171,8 +171,8 @@ type Step struct {
 	Body string `json:"body,omitempty"`
 	// Code is the HTTP status code, or 0 if there was no response.
 	Code int `json:"code"`
-	// Answer is the body of the response.
-	Answer string `json:"answer,omitempty"`
+	// Response is the body of the response.
+	Response string `json:"answer,omitempty"`
 	// Warnings are the texts of the response's Warning headers.
 	Warnings []string `json:"warnings,omitempty"`
 	// AuditID is the response's Audit-ID header.
@@ -192,21 +192,21 @@ type Call struct {
 	Hook string `json:"hook"`
 	// Review is the AdmissionReview that the API server sent.
 	Review string `json:"review"`
-	// Answer is the response of the webhook.
-	Answer string `json:"answer"`
+	// Response is the response of the webhook.
+	Response string `json:"answer"`
 }
 
 // NotRunReason returns the reason why the case was not run, or the cause if there is no reason.
 func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
-// IsUnstable reports whether the case got a wrong answer that no later run has confirmed.
-func (c Case) IsUnstable() bool {
-	return c.Cause == CauseUnstable || c.Cause == CauseShortWaits || c.Cause == CauseUnconfirmed
+// IsFlaky reports whether the case got a wrong answer that no later run has confirmed.
+func (c Case) IsFlaky() bool {
+	return c.Cause == CauseFlaky || c.Cause == CauseShortWaits || c.Cause == CauseUnconfirmed
 }
 
-// isExcused reports whether the case is a gap of its own: it might have failed.
-func (c Case) isExcused() bool {
-	return slices.ContainsFunc(excuses(), func(e excuse) bool { return e.cause == c.Cause })
+// isWaived reports whether the case is a gap of its own: it might have failed.
+func (c Case) isWaived() bool {
+	return slices.ContainsFunc(waivers(), func(e waiver) bool { return e.cause == c.Cause })
 }
 
 // Item returns the case as an item.
@@ -220,7 +220,7 @@ func (c Case) Key() string { return caseRule().ID + " " + c.ID }
 // Keys returns all keys that the case can have in a baseline: as a failure, and as a gap.
 func (c Case) Keys() []string {
 	keys := []string{c.Key()}
-	for _, e := range excuses() {
+	for _, e := range waivers() {
 		keys = append(keys, e.keyOf(c))
 	}
 	return keys
@@ -239,7 +239,7 @@ func (c Case) Finding() Finding {
 	if c.Outcome == Error {
 		failure = c.Failures[len(c.Failures)-1]
 	}
-	f.Message, f.Change, f.Cause = failure.String(), failure.Advice, failure.Cause
+	f.Message, f.Fix, f.Cause = failure.String(), failure.Fix, failure.Cause
 	f.Position.Line = cmp.Or(failure.Line, c.Line)
 	return f
 }
@@ -259,8 +259,8 @@ func (r *Result) AddCases(cases []Case) {
 		if c.Outcome == Optional {
 			note(optionalRule(), 0, c.Finding().Message)
 		}
-		if c.IsUnstable() {
-			r.Add(unstableRule(), c.Finding())
+		if c.IsFlaky() {
+			r.Add(flakyRule(), c.Finding())
 		}
 		for _, f := range slices.Compact(slices.Clone(c.Wording)) {
 			note(wordingRule(), f.Line, fmt.Sprintf("got %s, want %s", f.Actual, f.Expected))

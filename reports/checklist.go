@@ -54,8 +54,8 @@ type Gap struct {
 	Items []Item `json:"items"`
 	// Reason says why.
 	Reason string `json:"reason"`
-	// Remedy says how to get them checked.
-	Remedy string `json:"remedy,omitempty"`
+	// Fix says how to get them checked.
+	Fix string `json:"remedy,omitempty"`
 	// Accepted says why the baseline accepts the gap. It is empty if the gap counts.
 	Accepted string `json:"accepted,omitempty"`
 }
@@ -108,15 +108,15 @@ func (l *Checklist) Check(item Item) {
 
 // AddCases puts the selected cases on the list. A case is checked if it was executed.
 func (l *Checklist) AddCases(cases []Case) {
-	const remedy = "Remove the cause, and run the case again."
+	const fix = "Remove the cause, and run the case again."
 	for _, c := range cases {
 		switch {
 		case c.Outcome.IsExecuted():
 			l.Check(c.Item())
 		case c.Outcome == Error:
-			l.Add(c.Item(), Gap{Reason: "it ended in an error", Remedy: remedy})
+			l.Add(c.Item(), Gap{Reason: "it ended in an error", Fix: fix})
 		case c.Cause != CauseDeselected:
-			l.Add(c.Item(), Gap{Reason: c.NotRunReason(), Remedy: remedy})
+			l.Add(c.Item(), Gap{Reason: c.NotRunReason(), Fix: fix})
 		}
 	}
 }

@@ -180,17 +180,17 @@ func (BehaviorVerdict) Values() []string {
 func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(r.inFocus(listed), r.Target, r.Cases)
-	deselected, applicable, excused := sets.New[string](), sets.New[string](), sets.New[string]()
+	deselected, applicable, waived := sets.New[string](), sets.New[string](), sets.New[string]()
 	for _, c := range r.Cases {
-		if c.isExcused() {
-			excused.Insert(c.ID)
+		if c.isWaived() {
+			waived.Insert(c.ID)
 		}
 		if c.Cause == CauseDeselected {
 			deselected.Insert(c.ID)
 		} else if c.Cause != CauseVersion {
 			applicable.Insert(c.ID)
 		}
-		if c.Cause == CauseTarget || (c.isExcused() && !c.IsUnstable()) {
+		if c.Cause == CauseTarget || (c.isWaived() && !c.IsFlaky()) {
 			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
 		}
 	}
@@ -202,14 +202,14 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		switch {
 		case b.Verdict != NotChecked && b.Verdict != NotApplicable:
 			list.Check(item)
-		case excused.HasAny(b.Cases...): // see addExcusedCases
+		case waived.HasAny(b.Cases...): // see addExcusedCases
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
 			list.Add(item, Gap{Reason: b.Reason})
 		}
 	}
 	r.AddChecklist(&list)
-	r.addExcusedCases()
+	r.addWaivedCases()
 	r.addFaults()
 	r.warnOfPlainProbes()
 	r.noteNewerServer(listed)
@@ -230,45 +230,45 @@ func (r *Result) inFocus(listed *model.BehaviorList) *model.BehaviorList {
 	return &part
 }
 
-// excuse is a cause for which a case is a gap, even if other cases cover its behaviors.
-type excuse struct {
-	cause          NotRunCause
-	reason, remedy string
+// waiver is a cause for which a case is a gap, even if other cases cover its behaviors.
+type waiver struct {
+	cause       NotRunCause
+	reason, fix string
 }
 
-func excuses() []excuse {
-	return []excuse{
-		{cause: CauseKind, remedy: "If the server should have these APIs, enable them. If not, accept the gap in a " +
+func waivers() []waiver {
+	return []waiver{
+		{cause: CauseKind, fix: "If the server should have these APIs, enable them. If not, accept the gap in a " +
 			"baseline."},
-		{cause: CauseUsers, remedy: "Give the group system:authenticated the right to reach this server. The cases " +
+		{cause: CauseUsers, fix: "Give the group system:authenticated the right to reach this server. The cases " +
 			"impersonate users in this group, and give them all other rights with ClusterRoles."},
-		{cause: CauseRoute, remedy: "With --enable-aggregator-routing, Services need a --webhook-address that is " +
+		{cause: CauseRoute, fix: "With --enable-aggregator-routing, Services need a --webhook-address that is " +
 			"not loopback. If the cluster reaches webhooks only by URL or only through Services, accept the " +
 			"gap in a baseline."},
-		{cause: CauseClusterRule, remedy: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
+		{cause: CauseClusterRule, fix: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
 			"from these rules, or add the labels that they need with --namespace-label."},
 		{
-			cause: CauseUnstable, reason: "the server is unstable: it gave a wrong answer, and then passed: ",
-			remedy: "Look for the cause in the log of the API server. With --out, failures/ has the requests.",
+			cause: CauseFlaky, reason: "the server is unstable: it gave a wrong answer, and then passed: ",
+			fix: "Look for the cause in the log of the API server. With --out, failures/ has the requests.",
 		},
 		{
 			cause: CauseShortWaits, reason: "the server is unstable: it passed only with long waits, after: ",
-			remedy: "Add --long-waits if the cluster has several API servers, or applies changes late. Fewer --procs " +
+			fix: "Add --long-waits if the cluster has several API servers, or applies changes late. Fewer --procs " +
 				"help a busy server. If neither helps, the server is sometimes wrong.",
 		},
 		{
 			cause: CauseUnconfirmed, reason: "the run ended before it could confirm a wrong answer: ",
-			remedy: "Run these cases again.",
+			fix: "Run these cases again.",
 		},
 	}
 }
 
 // keyOf returns the key of a case's gap. Each case has its own, so that a baseline accepts no later excuse.
-func (e excuse) keyOf(c Case) string { return newKey(GapRule(), string(e.cause)+" "+c.ID) }
+func (e waiver) keyOf(c Case) string { return newKey(GapRule(), string(e.cause)+" "+c.ID) }
 
-// addExcusedCases adds a gap for each excused case. Those with the same cause have the same reason, so that people
+// addWaivedCases adds a gap for each excused case. Those with the same cause have the same reason, so that people
 // see one gap. It begins with what costs the most cases.
-func (r *Result) addExcusedCases() {
+func (r *Result) addWaivedCases() {
 	const maxReasons = 3
 	notChecked := sets.New[string]()
 	for _, b := range r.Conformance.Behaviors {
@@ -276,11 +276,11 @@ func (r *Result) addExcusedCases() {
 			notChecked.Insert(b.ID)
 		}
 	}
-	for _, e := range excuses() {
+	for _, e := range waivers() {
 		cases := slices.DeleteFunc(slices.Clone(r.Cases), func(c Case) bool { return c.Cause != e.cause })
 		counts := map[string]int{} // by reason
 		for _, c := range cases {
-			if c.IsUnstable() {
+			if c.IsFlaky() {
 				counts[c.ID+" ("+c.Reason+")"]++
 			} else {
 				counts[c.Reason]++
@@ -291,7 +291,7 @@ func (r *Result) addExcusedCases() {
 		})
 		reason := fmt.Sprintf("for %s, %s%s", Count(len(cases), KindCase), e.reason, Some(reasons, maxReasons))
 		for _, c := range cases {
-			gap := Gap{Key: e.keyOf(c), Reason: reason, Remedy: e.remedy}
+			gap := Gap{Key: e.keyOf(c), Reason: reason, Fix: e.fix}
 			for _, id := range c.Behaviors {
 				if notChecked.Has(id) {
 					gap.Items = append(gap.Items, Item{Kind: KindBehavior, Name: id})
@@ -463,7 +463,7 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 		}
 	}
 	// A server cannot be wrong about a kind that it does not have. The case is still a gap.
-	mightHaveFailed := func(c Case) bool { return c.isExcused() && c.Cause != CauseKind }
+	mightHaveFailed := func(c Case) bool { return c.isWaived() && c.Cause != CauseKind }
 	switch {
 	case len(covering) == 0:
 		return NotChecked, "it has no case"

@@ -48,14 +48,14 @@ func (t TargetInfo) Affects(f model.Fault) bool {
 	return err == nil && f.Affects(release.Binary) && !t.lacks(f)
 }
 
-// Excuses reports whether the server may fail the cases of a fault. Emulating an older version turns off
+// Waives reports whether the server may fail the cases of a fault. Emulating an older version turns off
 // the fixes that have a feature gate.
-func (t TargetInfo) Excuses(f model.Fault) bool {
+func (t TargetInfo) Waives(f model.Fault) bool {
 	release, err := t.Release()
 	if err != nil || t.lacks(f) {
 		return false
 	}
-	return f.Excuses(release.Binary) || (t.EmulatedVersion != "" && f.Excuses(release.Emulated))
+	return f.Waives(release.Binary) || (t.EmulatedVersion != "" && f.Waives(release.Emulated))
 }
 
 // lacks reports whether the server is the fake one, and is known to be better than its release.

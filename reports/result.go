@@ -156,8 +156,8 @@ type Rule struct {
 	Statement string `json:"statement"`
 	// Effect says what users of a cluster see otherwise.
 	Effect string `json:"effect,omitempty"`
-	// Change says what to change.
-	Change string `json:"change,omitempty"`
+	// Fix says what to change.
+	Fix string `json:"change,omitempty"`
 	// Source is the document or the API field behind the rule.
 	Source string `json:"source,omitempty"`
 }
@@ -189,8 +189,8 @@ type Finding struct {
 	Message string `json:"message"`
 	// Effect replaces that of the rule.
 	Effect string `json:"effect,omitempty"`
-	// Change replaces that of the rule.
-	Change string `json:"change,omitempty"`
+	// Fix replaces that of the rule.
+	Fix string `json:"change,omitempty"`
 	// Evidence shows the finding.
 	Evidence []Evidence `json:"evidence,omitempty"`
 	// Case is the id of the case that shows the finding, if there is one.

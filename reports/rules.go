@@ -3,7 +3,7 @@ package reports
 // Rules returns the rules that all commands share.
 func Rules() []Rule {
 	return []Rule{
-		caseRule(), wordingRule(), retryRule(), unstableRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
+		caseRule(), wordingRule(), retryRule(), flakyRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
 		probeRule(), outageRule(), resentRule(), eventuallyRule(), lostUpdateRule(), panicRule(), undeletableRule(),
 		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
@@ -37,7 +37,7 @@ func retryRule() Rule {
 	}
 }
 
-func unstableRule() Rule {
+func flakyRule() Rule {
 	return Rule{
 		ID: "case.unstable", Level: LevelNote, Source: reportsSource,
 		Statement: "A case has the same result in each run.",
@@ -73,7 +73,7 @@ func newerRule() Rule {
 		ID: "server.newer", Level: LevelNote, Source: reportsSource,
 		Statement: "The suite knows the Kubernetes version of the API server.",
 		Effect:    "New features are not checked, and a case can fail because of a deliberate change.",
-		Change:    "Use a newer release of Gatehouse, if there is one.",
+		Fix:       "Use a newer release of Gatehouse, if there is one.",
 	}
 }
 
@@ -83,7 +83,7 @@ func probeRule() Rule {
 		Statement: "The suite can detect when a configuration is in effect. Its probe creates a Lease as a dry " +
 			"run, and expects a rejection from a webhook or policy whose match condition fails.",
 		Effect: "The suite waits for configurations with a simpler probe, which creates ConfigMaps.",
-		Change: "Check these in the API server: admission for Leases and for dry runs, updates of " +
+		Fix: "Check these in the API server: admission for Leases and for dry runs, updates of " +
 			"configurations, the name of the webhook or the expression in errors, and objectSelector. Until " +
 			"selectors work, add --procs 1, or the cases disturb each other.",
 	}
@@ -127,7 +127,7 @@ func panicRule() Rule {
 		ID: string(Panic), Level: LevelWarning, Source: suiteSource,
 		Statement: "The API server does not panic, also for a request that fails no case.",
 		Effect:    "A client gets the error 500 for a valid request.",
-		Change:    "Look for the stack trace in the log of the API server.",
+		Fix:       "Look for the stack trace in the log of the API server.",
 	}
 }
 
@@ -137,7 +137,7 @@ func undeletableRule() Rule {
 		Statement: "The cluster lets the run delete the cluster-scoped kinds that it creates.",
 		Effect: "One harmless object stays in the cluster. The cases that need its kind do not " +
 			"run, and are a gap.",
-		Change: "Exempt objects with the label gatehouse.dev/run, and then run gatehouse conformance cleanup.",
+		Fix: "Exempt objects with the label gatehouse.dev/run, and then run gatehouse conformance cleanup.",
 	}
 }
 
@@ -147,7 +147,7 @@ func GapRule() Rule {
 		ID: "gap", Level: LevelWarning, Source: reportsSource,
 		Statement: "The command checks all of its input.",
 		Effect:    "The verdict is partial, and with --strict the run fails.",
-		Change:    "Follow the advice of the gap, or accept it in a baseline.",
+		Fix:       "Follow the advice of the gap, or accept it in a baseline.",
 	}
 }
 
@@ -166,7 +166,7 @@ func UniqueKeysRule() Rule {
 	return Rule{
 		ID: "input.unique-keys", Level: LevelWarning, Source: reportsSource,
 		Statement: "No mapping in a manifest has a key twice.",
-		Change:    "Remove one of them.",
+		Fix:       "Remove one of them.",
 	}
 }
 
@@ -183,7 +183,7 @@ func ExpiredRule() Rule {
 	return Rule{
 		ID: "baseline.expired", Level: LevelNote, Source: reportsSource,
 		Statement: "No entry of the baseline has expired.",
-		Change:    "Fix the cause, or set a later date.",
+		Fix:       "Fix the cause, or set a later date.",
 	}
 }
 
@@ -192,6 +192,6 @@ func StaleRule() Rule {
 	return Rule{
 		ID: "baseline.unused", Level: LevelNote, Source: reportsSource,
 		Statement: "Each entry of the baseline accepts a finding or a gap.",
-		Change:    "Remove the entry, or run the command with --write-baseline.",
+		Fix:       "Remove the entry, or run the command with --write-baseline.",
 	}
 }

@@ -130,7 +130,7 @@ func countOpen(r Result) (n openCounts) {
 		if gap.Accepted != "" {
 			n.accepted++
 		} else {
-			reasons.Insert([2]string{gap.Reason, gap.Remedy})
+			reasons.Insert([2]string{gap.Reason, gap.Fix})
 		}
 	}
 	n.gaps = len(reasons)

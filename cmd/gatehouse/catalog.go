@@ -62,7 +62,7 @@ type ruleFact struct{ name, text string }
 
 func factsOf(rule reports.Rule) []ruleFact {
 	facts := []ruleFact{
-		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Change", rule.Change}, {"Source", rule.Source},
+		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Change", rule.Fix}, {"Source", rule.Source},
 	}
 	return slices.DeleteFunc(facts, func(fact ruleFact) bool { return fact.text == "" })
 }

@@ -126,7 +126,7 @@ func TestCleanupAfterKill(t *testing.T) {
 }
 
 func TestQuestionOnTerminal(t *testing.T) {
-	for answer, want := range map[string]int{"y\n": 0, "n\n": exitEnvironment, "\n": exitEnvironment} {
+	for response, want := range map[string]int{"y\n": 0, "n\n": exitEnvironment, "\n": exitEnvironment} {
 		keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 		check(t, err)
 		defer keyboard.Close()
@@ -136,7 +136,7 @@ func TestQuestionOnTerminal(t *testing.T) {
 		terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 		check(t, err)
 		defer terminal.Close()
-		_, err = keyboard.WriteString(answer)
+		_, err = keyboard.WriteString(response)
 		check(t, err)
 
 		var output bytes.Buffer
@@ -145,7 +145,7 @@ func TestQuestionOnTerminal(t *testing.T) {
 		args := append([]string{"conformance"}, cluster.flags("--focus", deniedCase)...)
 		status := execute(t.Context(), root, args, &output, &output)
 		if hasRun := strings.Contains(output.String(), "running"); status != want || hasRun != (want == 0) {
-			t.Errorf("answer %q: exit status %d, want %d: %s", answer, status, want, &output)
+			t.Errorf("answer %q: exit status %d, want %d: %s", response, status, want, &output)
 		}
 		expectTexts(t, "the output", output.String(), "Run the cases on this cluster? [y/N]")
 	}

@@ -102,9 +102,9 @@ func (e example) changes(files map[string]string) map[string]map[string]string {
 	return changes
 }
 
-// account runs the command on changed files, and returns the keys of its findings and gaps, and the counts of
+// serviceAccount runs the command on changed files, and returns the keys of its findings and gaps, and the counts of
 // what it has checked. For an invalid input, it returns the error.
-func (e example) account(t *testing.T, files, changed map[string]string) (lines []string) {
+func (e example) serviceAccount(t *testing.T, files, changed map[string]string) (lines []string) {
 	c := newCheckout(t, nil)
 	for name, text := range files {
 		c.write(t, map[string]string{"new/" + name: text})
@@ -148,10 +148,10 @@ func TestNoInputIsIgnored(t *testing.T) {
 				t.Skip("the example needs python3")
 			}
 			files := e.files(t)
-			before := e.account(t, files, nil)
+			before := e.serviceAccount(t, files, nil)
 			changes := e.changes(files)
 			for _, name := range slices.Sorted(maps.Keys(changes)) {
-				after := e.account(t, files, changes[name])
+				after := e.serviceAccount(t, files, changes[name])
 				if !slices.ContainsFunc(after, func(line string) bool { return !slices.Contains(before, line) }) {
 					t.Errorf("%s, but the report has nothing new: %q", name, after)
 				}

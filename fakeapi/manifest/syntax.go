@@ -12,16 +12,16 @@ import (
 // Parsers quote what they cannot read, which may be the value of a Secret. So their messages
 // only select one of ours.
 
-// mistake is a kind of error of a library.
-type mistake struct {
+// errorPattern is a kind of error of a library.
+type errorPattern struct {
 	// pattern is a regular expression for a part of the library's message.
 	pattern *regexp.Regexp
 	message string
 }
 
-var syntaxMistakes = sync.OnceValue(func() []mistake {
+var syntaxErrorPatterns = sync.OnceValue(func() []errorPattern {
 	like := regexp.MustCompile
-	return []mistake{
+	return []errorPattern{
 		{like(`unknown anchor|alphabetic or numeric`), "a value that begins with * or & needs quotes"},
 		{like(`(invalid|unsupported) map key`), "a key is not a string: put a value that begins with { in quotes, or render the template"},
 		{like(`cannot decode|!!binary|\btag\b`), "a tag is invalid: a value that begins with ! needs quotes"},
@@ -65,6 +65,6 @@ func DescribeSyntax(text string, err error) (line int, message string) {
 		line = strings.Count(before, "\n") + 1
 	}
 	lastLine := strings.Count(strings.TrimRightFunc(text, unicode.IsSpace), "\n") + 1
-	i := slices.IndexFunc(syntaxMistakes(), func(m mistake) bool { return m.pattern.MatchString(err.Error()) })
-	return min(line, lastLine), "YAML syntax: " + syntaxMistakes()[i].message
+	i := slices.IndexFunc(syntaxErrorPatterns(), func(m errorPattern) bool { return m.pattern.MatchString(err.Error()) })
+	return min(line, lastLine), "YAML syntax: " + syntaxErrorPatterns()[i].message
 }

@@ -102,8 +102,8 @@ type request struct {
 	patchType    types.PatchType // the default is a merge patch
 }
 
-// answer is the answer to a request, without what differs between servers and between runs.
-type answer struct {
+// response is the answer to a request, without what differs between servers and between runs.
+type response struct {
 	Code     int
 	Warnings []string
 	Object   map[string]any
@@ -134,7 +134,7 @@ func masked(data []byte) []byte {
 }
 
 // send sends the request to a server.
-func (r request) send(t *testing.T, client discovery.DiscoveryInterface) (got answer) {
+func (r request) send(t *testing.T, client discovery.DiscoveryInterface) (got response) {
 	t.Helper()
 	contentType := runtime.ContentTypeJSON
 	if r.method == http.MethodPatch {
@@ -157,7 +157,7 @@ func (r request) send(t *testing.T, client discovery.DiscoveryInterface) (got an
 	}
 	if json.Unmarshal(data, into) != nil {
 		// The server panicked. kube-apiserver resets the stream then, fakeapi answers in plain text.
-		return answer{Code: http.StatusInternalServerError}
+		return response{Code: http.StatusInternalServerError}
 	}
 	if got.Status != nil && got.Status.Details != nil {
 		// The errors about the keys of a map are in random order. The message repeats them.

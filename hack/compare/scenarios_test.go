@@ -64,7 +64,7 @@ func TestRandomScenarios(t *testing.T) {
 				t.Errorf("%s %s %s, dry run: %t (-kube-apiserver +fakeapi):\n%s%s", r.method, r.path, r.body, r.dryRun,
 					diff, render(t, "configurations", s))
 			}
-			codes[want.Answer.Code]++
+			codes[want.Response.Code]++
 			calls += len(want.Mutating) + len(want.Validating)
 		}
 	}
@@ -103,7 +103,7 @@ func install(t *testing.T, client discovery.DiscoveryInterface, all []scenario) 
 		configurations = append(configurations, creations("configurations", s)...)
 	}
 	for _, r := range append(objects, configurations...) {
-		var got answer
+		var got response
 		retryWhileKindIsNew(t, func() bool {
 			got = r.send(t, client)
 			return got.Code == http.StatusNotFound || got.Code == http.StatusInternalServerError
@@ -123,7 +123,7 @@ func retryWhileKindIsNew(t *testing.T, isTooEarly func() bool) {
 
 // observation is what a request has caused.
 type observation struct {
-	Answer answer
+	Response response
 	// Mutating has the calls in their order, and Validating by the names of their webhooks.
 	Mutating, Validating []call
 }
@@ -154,16 +154,16 @@ func startWebhooks(t *testing.T) *webhookServer {
 // observe sends a request. No other one may run at the same time.
 func (s *webhookServer) observe(t *testing.T, client discovery.DiscoveryInterface, r request) (o observation) {
 	retryWhileKindIsNew(t, func() bool {
-		o.Answer = r.send(t, client)
+		o.Response = r.send(t, client)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		o.Mutating, o.Validating = ofLastWrite(s.calls["Mutating"]), ofLastWrite(s.calls["Validating"])
 		clear(s.calls)
-		return o.Answer.Code == http.StatusServiceUnavailable && strings.Contains(o.Answer.Status.Message, "Kind=Thing")
+		return o.Response.Code == http.StatusServiceUnavailable && strings.Contains(o.Response.Status.Message, "Kind=Thing")
 	})
-	slices.Sort(o.Answer.Warnings)
+	slices.Sort(o.Response.Warnings)
 	slices.SortStableFunc(o.Validating, func(a, b call) int { return strings.Compare(a.Webhook, b.Webhook) })
-	sortManagedFields(o.Answer.Object)
+	sortManagedFields(o.Response.Object)
 	return o
 }
 

@@ -104,10 +104,10 @@ func TestPreflightWithTools(t *testing.T) {
 		// Without --wait, a post-install hook can run before the API server has established a CRD.
 		t.Run("helm-"+name, func(t *testing.T) { r.compareWithHelm(t, "", "--wait") })
 	}
-	account := "{apiVersion: v1, kind: ServiceAccount, metadata: {name: shop}}"
+	serviceAccount := "{apiVersion: v1, kind: ServiceAccount, metadata: {name: shop}}"
 	pod := "{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: {helm.sh/hook: pre-install}}, " +
 		"spec: {serviceAccountName: shop, containers: [{name: c, image: i}]}}"
-	t.Run("helm-account", func(t *testing.T) { release{new: templates(account, pod)}.compareWithHelm(t, "") })
+	t.Run("helm-account", func(t *testing.T) { release{new: templates(serviceAccount, pod)}.compareWithHelm(t, "") })
 }
 
 func (r release) compareWithHelm(t *testing.T, way string, flags ...string) {

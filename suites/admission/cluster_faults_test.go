@@ -20,14 +20,14 @@ import (
 type middleware func(w http.ResponseWriter, r *http.Request, next http.Handler)
 
 // outage answers all requests in place of the server for some time, after each request that begins one.
-func outage(length time.Duration, answer http.HandlerFunc, begins func(*http.Request) bool) middleware {
+func outage(length time.Duration, response http.HandlerFunc, begins func(*http.Request) bool) middleware {
 	var end atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if time.Now().UnixNano() > end.Load() && begins(r) {
 			end.Store(time.Now().Add(length).UnixNano())
 		}
 		if time.Now().UnixNano() < end.Load() {
-			next = answer
+			next = response
 		}
 		next.ServeHTTP(w, r)
 	}
@@ -80,27 +80,27 @@ func rewriting(pattern, replacement string) middleware {
 	}
 }
 
-// changingAnswers returns a middleware that can change each response to a request for ConfigMaps.
-func changingAnswers(change func(*http.Request, *httptest.ResponseRecorder), inner middleware) middleware {
+// changingResponses returns a middleware that can change each response to a request for ConfigMaps.
+func changingResponses(change func(*http.Request, *httptest.ResponseRecorder), inner middleware) middleware {
 	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		answer := httptest.NewRecorder()
+		response := httptest.NewRecorder()
 		if inner == nil {
-			next.ServeHTTP(answer, r)
+			next.ServeHTTP(response, r)
 		} else {
-			inner(answer, r, next)
+			inner(response, r, next)
 		}
 		if strings.Contains(r.URL.Path, "/configmaps") {
-			change(r, answer)
+			change(r, response)
 		}
-		maps.Copy(w.Header(), answer.Header())
+		maps.Copy(w.Header(), response.Header())
 		w.Header().Del("Content-Length")
-		w.WriteHeader(answer.Code)
-		_, _ = answer.Body.WriteTo(w)
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w)
 	}
 }
 
-func replaceIn(answer *httptest.ResponseRecorder, from, to string) {
-	answer.Body = bytes.NewBufferString(strings.Replace(answer.Body.String(), from, to, 1))
+func replaceIn(response *httptest.ResponseRecorder, from, to string) {
+	response.Body = bytes.NewBufferString(strings.Replace(response.Body.String(), from, to, 1))
 }
 
 func isCreateOfConfigMap(r *http.Request) bool {

@@ -88,12 +88,12 @@ func TestLaggingServer(t *testing.T) {
 // method, a path below the new object, and a body.
 func after(resource string, writes ...[3]string) middleware {
 	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		answer := httptest.NewRecorder()
-		next.ServeHTTP(answer, r)
+		response := httptest.NewRecorder()
+		next.ServeHTTP(response, r)
 		var created metav1.PartialObjectMetadata
-		_ = json.Unmarshal(answer.Body.Bytes(), &created)
+		_ = json.Unmarshal(response.Body.Bytes(), &created)
 		for _, write := range writes {
-			if answer.Code != http.StatusCreated || !strings.HasSuffix(r.URL.Path, resource) {
+			if response.Code != http.StatusCreated || !strings.HasSuffix(r.URL.Path, resource) {
 				break
 			}
 			path := r.URL.Path + "/" + created.Name + write[1] + "?fieldManager=addon"
@@ -103,9 +103,9 @@ func after(resource string, writes ...[3]string) middleware {
 			}
 			next.ServeHTTP(httptest.NewRecorder(), request)
 		}
-		maps.Copy(w.Header(), answer.Header())
-		w.WriteHeader(answer.Code)
-		_, _ = answer.Body.WriteTo(w)
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w)
 	}
 }
 

@@ -209,7 +209,7 @@ func TestWholeSuiteBehindOwner(t *testing.T) {
 			t.Errorf("want a conformant run:\n%s", got.stdout)
 		}
 		for _, c := range got.report.Cases {
-			if c.Cause == reports.CauseClusterRule || c.IsUnstable() {
+			if c.Cause == reports.CauseClusterRule || c.IsFlaky() {
 				t.Errorf("%s has an excuse: %s %#v", c.ID, c.Reason, c.Failures)
 			}
 		}

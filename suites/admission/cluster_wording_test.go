@@ -171,9 +171,9 @@ func newRewording(t *testing.T) *rewording {
 	for _, c := range set.Cases {
 		webhooks, err := c.ResolveWebhooks(format.Vars{Case: "CASE", Namespace: "NAMESPACE"})
 		check(t, err)
-		answers, err := json.Marshal(webhooks)
+		responses, err := json.Marshal(webhooks)
 		check(t, err)
-		proxy.keepJSON(answers)
+		proxy.keepJSON(responses)
 	}
 	return proxy
 }

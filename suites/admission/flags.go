@@ -96,13 +96,13 @@ func (c Consent) Confirm(ctx context.Context, stdin io.Reader, stderr io.Writer)
 
 // readYes returns nil if the next line is a yes.
 func readYes(ctx context.Context, stdin io.Reader) error {
-	answer := make(chan string, 1)
+	response := make(chan string, 1)
 	go func() { // a read from a terminal cannot be canceled; the process ends soon after the command
 		line, _ := bufio.NewReader(stdin).ReadString('\n')
-		answer <- strings.ToLower(strings.TrimSpace(line))
+		response <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {
-	case word := <-answer:
+	case word := <-response:
 		if word == "y" || word == "yes" {
 			return nil
 		}

@@ -132,7 +132,7 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 func (j *job) save(result *reports.Result) error {
 	var errs []error
 	for i, c := range result.Cases {
-		if j.Failures == "" || (c.Outcome != reports.Fail && c.Outcome != reports.Error && !c.IsUnstable()) {
+		if j.Failures == "" || (c.Outcome != reports.Fail && c.Outcome != reports.Error && !c.IsFlaky()) {
 			continue
 		}
 		c.Saved = reports.Saved{Root: j.Failures, Name: output.BundleName(c.ID)}

@@ -75,24 +75,24 @@ type history struct {
 type value int
 
 const (
-	void     value = iota // nothing
-	right                 // it has the behavior
-	wrong                 // it lacks the behavior, or has crashed
-	doubtful              // something has gone wrong, but that may not be its fault
+	noResponse   value = iota // nothing
+	correct                   // it has the behavior
+	wrong                     // it lacks the behavior, or has crashed
+	inconclusive              // something has gone wrong, but that may not be its fault
 )
 
 func (h history) valueOf(run runner.Observation) value {
 	switch {
-	case run.Outcome == reports.NotRun, run.Ending == runner.NoAnswer:
-		return void
+	case run.Outcome == reports.NotRun, run.Ending == runner.NoResponse:
+		return noResponse
 	case run.Ending == runner.Passed:
-		return right
+		return correct
 	case run.Ending == runner.Dropped && h.dropsAt(run.Failures[0].Step) == 1:
-		return void
+		return noResponse
 	case run.Ending == runner.OtherError:
-		return doubtful
+		return inconclusive
 	case run.HasSeenOutage && run.ErrorCode != 0: // a server that starts or stops also answers 403 and 404
-		return doubtful
+		return inconclusive
 	}
 	return wrong
 }
@@ -111,27 +111,27 @@ func (h history) dropsAt(step string) (count int) {
 type tally struct {
 	// wrong has the indexes of the wrong runs, and suspect also those of the doubtful ones.
 	wrong, suspect []int
-	// right counts the right runs, and rightSince those after the last suspect one.
-	right, rightSince int
-	// isExcused means that each suspect run has an excuse. Otherwise, those that have one count as right.
-	isExcused bool
+	// correct counts the right runs, and rightSince those after the last suspect one.
+	correct, correctSince int
+	// isWaived means that each suspect run has an excuse. Otherwise, those that have one count as right.
+	isWaived bool
 }
 
 func (h history) tally() (t tally) {
-	hasExcuse := func(run runner.Observation) bool {
-		return h.valueOf(run) == wrong && h.excuse(run).Outcome != reports.Fail
+	hasWaiver := func(run runner.Observation) bool {
+		return h.valueOf(run) == wrong && h.applyWaivers(run).Outcome != reports.Fail
 	}
-	t.isExcused = !slices.ContainsFunc(h.runs, func(run runner.Observation) bool {
-		return (h.valueOf(run) == wrong || h.valueOf(run) == doubtful) && !hasExcuse(run)
+	t.isWaived = !slices.ContainsFunc(h.runs, func(run runner.Observation) bool {
+		return (h.valueOf(run) == wrong || h.valueOf(run) == inconclusive) && !hasWaiver(run)
 	})
 	for i, run := range h.runs {
 		switch v := h.valueOf(run); {
-		case v == right, hasExcuse(run) && !t.isExcused:
-			t.right, t.rightSince = t.right+1, t.rightSince+1
+		case v == correct, hasWaiver(run) && !t.isWaived:
+			t.correct, t.correctSince = t.correct+1, t.correctSince+1
 		case v == wrong:
-			t.wrong, t.suspect, t.rightSince = append(t.wrong, i), append(t.suspect, i), 0
-		case v == doubtful:
-			t.suspect, t.rightSince = append(t.suspect, i), 0
+			t.wrong, t.suspect, t.correctSince = append(t.wrong, i), append(t.suspect, i), 0
+		case v == inconclusive:
+			t.suspect, t.correctSince = append(t.suspect, i), 0
 		}
 	}
 	return t
@@ -140,22 +140,22 @@ func (h history) tally() (t tally) {
 // outcome returns the result of the case, unless it must run again. The first row that fits decides.
 func (h history) outcome() (_ reports.Case, isFinal bool) {
 	t, last, isOver := h.tally(), len(h.runs)-1, h.isOver()
-	needsRecurrence := t.isExcused && h.known.mayLag()
+	needsRecurrence := t.isWaived && h.known.mayLag()
 	answered := slices.IndexFunc(t.suspect, func(i int) bool { return h.runs[i].Outcome == reports.Fail })
 	switch {
 	case len(t.wrong) >= 2:
 		return h.failure(t.wrong[len(t.wrong)-1]), true
 	case len(t.wrong) == 1 && h.known.isCertain(h.runs[t.wrong[0]]) && !needsRecurrence:
 		return h.failure(t.wrong[0]), true
-	case len(t.suspect) > 0 && (t.rightSince >= passesAfterFailure || (t.rightSince > 0 && isOver)):
-		return h.unstable(h.runs[t.suspect[0]]), true
-	case len(t.suspect) == 0 && t.right > 0:
+	case len(t.suspect) > 0 && (t.correctSince >= passesAfterFailure || (t.correctSince > 0 && isOver)):
+		return h.flaky(h.runs[t.suspect[0]]), true
+	case len(t.suspect) == 0 && t.correct > 0:
 		return h.pass(last), true
 	case !isOver:
 		return reports.Case{}, false
 	case answered >= 0 && h.isCutOff:
 		return asGap(h.runs[t.suspect[answered]], reports.CauseUnconfirmed), true
-	case len(t.wrong) == 1 && isDecisionOrPanic(h.runs[t.wrong[0]]) && t.right == 0 && !needsRecurrence:
+	case len(t.wrong) == 1 && isDecisionOrPanic(h.runs[t.wrong[0]]) && t.correct == 0 && !needsRecurrence:
 		// One reset stream can come from the network, and one 500 from the storage.
 		return h.failure(t.wrong[0]), true
 	}
@@ -174,7 +174,7 @@ func (h history) isOver() bool {
 	}
 	last := h.runs[len(h.runs)-1]
 	cannotRun := h.isCutOff || last.IsLast || last.Outcome == reports.NotRun
-	return cannotRun || outages >= maxOutages || others[void] >= maxOthers || others[doubtful] >= maxOthers
+	return cannotRun || outages >= maxOutages || others[noResponse] >= maxOthers || others[inconclusive] >= maxOthers
 }
 
 // isDecision reports whether a wrong run shows a decision of the server, and not an error.
@@ -194,11 +194,11 @@ func (known conditions) isCertain(run runner.Observation) bool {
 // mayLag reports whether a request may reach an API server on which a change is not in effect yet.
 func (known conditions) mayLag() bool { return known.isCluster && !known.hasLongWaits }
 
-// excuse returns the result of a wrong run, with the outcome that its evidence allows.
-func (h history) excuse(run runner.Observation) reports.Case {
+// applyWaivers returns the result of a wrong run, with the outcome that its evidence allows.
+func (h history) applyWaivers(run runner.Observation) reports.Case {
 	result := run.Case
 	switch {
-	case showsFault(h.c, run) && h.known.target.Excuses(*h.c.Fault):
+	case showsFault(h.c, run) && h.known.target.Waives(*h.c.Fault):
 		result.Outcome, result.Reason = reports.KnownFault, "known fault "+h.c.Fault.ID
 	case h.c.IsOptional() && !h.known.isExact && run.Ending == runner.Mismatch && !run.IsLast:
 		result.Outcome, result.Reason = reports.Optional, "the behavior is optional"
@@ -219,7 +219,7 @@ func showsFault(c *format.LoadedCase, run runner.Observation) bool {
 
 // failure returns the result of the wrong run at an index, which is confirmed.
 func (h history) failure(index int) reports.Case {
-	return h.withRetries(withAdvice(h.c, h.excuse(h.runs[index]), h.known), index)
+	return h.withRetries(withFix(h.c, h.applyWaivers(h.runs[index]), h.known), index)
 }
 
 // pass returns the result of the right run at an index. With --exact, a case must show its known fault.
@@ -229,7 +229,7 @@ func (h history) pass(index int) reports.Case {
 		result.Outcome = reports.Fail
 		result.Failures = []reports.Failure{{
 			Message: "the case passes, but behaviors.yaml says that this server has the known fault " + fault.ID,
-			Advice:  "correct behaviors.yaml, or run the suite without --exact",
+			Fix:     "correct behaviors.yaml, or run the suite without --exact",
 		}}
 	}
 	return result
@@ -250,19 +250,19 @@ func (h history) undecided() reports.Case {
 // withRetries adds the void runs before an index to a result.
 func (h history) withRetries(result reports.Case, index int) reports.Case {
 	for _, earlier := range slices.Backward(h.runs[:index]) {
-		if h.valueOf(earlier) == void {
+		if h.valueOf(earlier) == noResponse {
 			result.Retries = slices.Concat(earlier.Retries, earlier.Failures, result.Retries)
 		}
 	}
 	return result
 }
 
-// unstable returns the result of a case that has passed after a suspect run.
-func (h history) unstable(first runner.Observation) reports.Case {
+// flaky returns the result of a case that has passed after a suspect run.
+func (h history) flaky(first runner.Observation) reports.Case {
 	if first.Ending == runner.Mismatch && h.known.mayLag() && first.HasWaited && !first.HasSeenOutage {
 		return asGap(first, reports.CauseShortWaits)
 	}
-	return asGap(first, reports.CauseUnstable)
+	return asGap(first, reports.CauseFlaky)
 }
 
 // asGap returns a result whose evidence is a suspect run.
@@ -272,18 +272,18 @@ func asGap(run runner.Observation, cause reports.NotRunCause) reports.Case {
 	return result
 }
 
-// withAdvice adds advice to a failure that the cluster's rules or short waits may have caused.
-func withAdvice(c *format.LoadedCase, result reports.Case, known conditions) reports.Case {
-	if result.Outcome != reports.Fail || result.Failures[0].Advice != "" {
+// withFix adds advice to a failure that the cluster's rules or short waits may have caused.
+func withFix(c *format.LoadedCase, result reports.Case, known conditions) reports.Case {
+	if result.Outcome != reports.Fail || result.Failures[0].Fix != "" {
 		return result
 	}
 	const maxNames = 3
 	result.Failures = slices.Clone(result.Failures)
 	if mutating := known.target.Cluster.Mutating; len(mutating) > 0 && c.Origin == format.OriginBuiltin {
-		result.Failures[0].Advice = fmt.Sprintf("if one of the cluster's mutating rules (%s) has changed the object, "+
+		result.Failures[0].Fix = fmt.Sprintf("if one of the cluster's mutating rules (%s) has changed the object, "+
 			"exempt the namespaces with the label %s from it", reports.Some(mutating, maxNames), RunLabel)
 	} else if known.mayLag() && known.confirmed >= maxConfirmed {
-		result.Failures[0].Advice = fmt.Sprintf("after %d failures, cases no longer run again with long waits: "+
+		result.Failures[0].Fix = fmt.Sprintf("after %d failures, cases no longer run again with long waits: "+
 			"if the cluster applies changes late, add --long-waits", maxConfirmed)
 	}
 	return result

@@ -34,25 +34,25 @@ func with(o runner.Observation, change func(*runner.Observation)) runner.Observa
 func TestDecide(t *testing.T) {
 	type runs = []runner.Observation
 	var (
-		pass      = runner.Observation{Case: reports.Case{Outcome: reports.Pass}, Ending: runner.Passed}
-		mismatch  = ended(runner.Mismatch, 0, "steps[1] expect.error")
-		internal  = ended(runner.Crash, 500, "steps[1] expect")
-		panicked  = ended(runner.Panic, 500, "steps[1] expect")
-		call      = ended(runner.Mismatch, 500, "steps[1] expect")
-		reset     = ended(runner.Crash, 0, "steps[1]") // or a write without effect
-		dropped   = ended(runner.Dropped, 0, "steps[1]")
-		noAnswer  = ended(runner.NoAnswer, 0, "steps[1]")
-		other     = ended(runner.OtherError, 0, "namespace")
-		ofOwner   = runner.Observation{Case: reports.Case{Outcome: reports.NotRun, Cause: reports.CauseClusterRule}}
-		unchecked = with(mismatch, func(o *runner.Observation) { o.IsLast = true })
-		noWait    = with(mismatch, func(o *runner.Observation) { o.HasWaited = false })
-		inOutage  = func(o *runner.Observation) { o.HasSeenOutage = true }
-		starting  = with(mismatch, inOutage)
-		outage    = with(noAnswer, inOutage)
-		noStorage = with(internal, inOutage)
-		notFound  = with(ended(runner.Mismatch, 404, "steps[1] expect"), inOutage)
-		cutOff    = runner.Observation{} // not a run: after the last one, the suite is interrupted or loses the cluster
-		twice     = with(mismatch, func(o *runner.Observation) {
+		pass       = runner.Observation{Case: reports.Case{Outcome: reports.Pass}, Ending: runner.Passed}
+		mismatch   = ended(runner.Mismatch, 0, "steps[1] expect.error")
+		internal   = ended(runner.Crash, 500, "steps[1] expect")
+		panicked   = ended(runner.Panic, 500, "steps[1] expect")
+		call       = ended(runner.Mismatch, 500, "steps[1] expect")
+		reset      = ended(runner.Crash, 0, "steps[1]") // or a write without effect
+		dropped    = ended(runner.Dropped, 0, "steps[1]")
+		noResponse = ended(runner.NoResponse, 0, "steps[1]")
+		other      = ended(runner.OtherError, 0, "namespace")
+		ofOwner    = runner.Observation{Case: reports.Case{Outcome: reports.NotRun, Cause: reports.CauseClusterRule}}
+		unchecked  = with(mismatch, func(o *runner.Observation) { o.IsLast = true })
+		noWait     = with(mismatch, func(o *runner.Observation) { o.HasWaited = false })
+		inOutage   = func(o *runner.Observation) { o.HasSeenOutage = true }
+		starting   = with(mismatch, inOutage)
+		outage     = with(noResponse, inOutage)
+		noStorage  = with(internal, inOutage)
+		notFound   = with(ended(runner.Mismatch, 404, "steps[1] expect"), inOutage)
+		cutOff     = runner.Observation{} // not a run: after the last one, the suite is interrupted or loses the cluster
+		twice      = with(mismatch, func(o *runner.Observation) {
 			o.Failures = append(o.Failures, reports.Failure{Step: "steps[1]", Path: "expect.stored"})
 		})
 
@@ -76,27 +76,27 @@ func TestDecide(t *testing.T) {
 		runs  runs
 		want  string
 	}{
-		{"no answer, then a pass", plain, own, runs{noAnswer, pass}, "pass with a note"},
-		{"  no answer twice", plain, own, runs{noAnswer, noAnswer}, "error with a note"},
+		{"no answer, then a pass", plain, own, runs{noResponse, pass}, "pass with a note"},
+		{"  no answer twice", plain, own, runs{noResponse, noResponse}, "error with a note"},
 		{"  but only with the configurations", plain, own, runs{dropped, dropped}, "fail"},
 		{"a dropped request, then a pass", plain, own, runs{dropped, pass}, "pass with a note"},
 		{"another step is dropped", plain, own, runs{dropped, ended(runner.Dropped, 0, "steps[0]")}, "error with a note"},
-		{"  then a mismatch", plain, own, runs{noAnswer, mismatch}, "fail with a note"},
+		{"  then a mismatch", plain, own, runs{noResponse, mismatch}, "fail with a note"},
 
 		{"a 500, then passes", plain, own, runs{internal, pass, pass, pass}, "not-run unstable"},
 		{"a failed call, then passes", plain, own, runs{call, pass, pass, pass}, "not-run unstable"},
 		{"a reset, then passes", plain, own, runs{reset, pass, pass, pass}, "not-run unstable"},
 		{"another error, then passes", plain, own, runs{other, pass, pass, pass}, "not-run unstable"},
 		{"  a 500 again", plain, own, runs{internal, pass, pass, internal}, "fail"},
-		{"a 500, no answer, then passes", plain, own, runs{internal, noAnswer, pass, pass, pass}, "not-run unstable"},
-		{"a 500, a pass, then no answer", plain, own, runs{internal, pass, noAnswer, noAnswer}, "not-run unstable"},
-		{"a 500, then never an answer", plain, own, runs{internal, noAnswer, noAnswer}, "error with a note"},
-		{"a failed call, then never an answer", plain, own, runs{call, noAnswer, noAnswer}, "error with a note"},
+		{"a 500, no answer, then passes", plain, own, runs{internal, noResponse, pass, pass, pass}, "not-run unstable"},
+		{"a 500, a pass, then no answer", plain, own, runs{internal, pass, noResponse, noResponse}, "not-run unstable"},
+		{"a 500, then never an answer", plain, own, runs{internal, noResponse, noResponse}, "error with a note"},
+		{"a failed call, then never an answer", plain, own, runs{call, noResponse, noResponse}, "error with a note"},
 		{"a 500, then no write works", plain, cluster, runs{internal, other, other}, "error with a note"},
 		{"a 500, then restarts", plain, cluster, runs{internal, outage, outage, outage}, "error with a note"},
-		{"  a panic, then never an answer", plain, own, runs{panicked, noAnswer, noAnswer}, "fail"},
-		{"  a decision, then never an answer", plain, cluster, runs{mismatch, noAnswer, noAnswer}, "fail"},
-		{"  a reset, then never an answer", plain, own, runs{reset, noAnswer, noAnswer}, "error with a note"},
+		{"  a panic, then never an answer", plain, own, runs{panicked, noResponse, noResponse}, "fail"},
+		{"  a decision, then never an answer", plain, cluster, runs{mismatch, noResponse, noResponse}, "fail"},
+		{"  a reset, then never an answer", plain, own, runs{reset, noResponse, noResponse}, "error with a note"},
 		{"  a reset again", plain, own, runs{reset, pass, reset}, "fail"},
 		{"  also without the configurations", plain, own, runs{other, other}, "error with a note"},
 
@@ -119,9 +119,9 @@ func TestDecide(t *testing.T) {
 			"not-run short-waits"},
 		{"three outages", plain, cluster, runs{noStorage, outage, noStorage}, "error with a note"},
 
-		{"expired credentials, or Ctrl-C", plain, cluster, runs{noAnswer, cutOff}, "error"},
+		{"expired credentials, or Ctrl-C", plain, cluster, runs{noResponse, cutOff}, "error"},
 		{"after a mismatch", plain, cluster, runs{mismatch, cutOff}, "not-run unconfirmed"},
-		{"in its repetition", plain, cluster, runs{mismatch, noAnswer, cutOff}, "not-run unconfirmed"},
+		{"in its repetition", plain, cluster, runs{mismatch, noResponse, cutOff}, "not-run unconfirmed"},
 		{"  after the second mismatch", plain, cluster, runs{mismatch, mismatch, cutOff}, "fail"},
 
 		{"a rule of the owner", plain, cluster, runs{ofOwner}, "not-run cluster-rule"},
@@ -146,7 +146,7 @@ func TestDecide(t *testing.T) {
 		{"an optional behavior on a cluster", optional, cluster, runs{mismatch, mismatch}, "optional"},
 		{"  after many failures", optional, broken, runs{mismatch, mismatch}, "optional"},
 		{"  only late", optional, cluster, runs{mismatch, pass, pass, pass}, "not-run short-waits"},
-		{"  not repeated", optional, cluster, runs{mismatch, noAnswer, noAnswer}, "error with a note"},
+		{"  not repeated", optional, cluster, runs{mismatch, noResponse, noResponse}, "error with a note"},
 		{"  in an exact run", optional, exact, runs{mismatch}, "fail"},
 		{"  a 500", optional, own, runs{internal, internal}, "fail"},
 		{"  a reset after the mismatch", optional, own, runs{unchecked}, "fail"},
@@ -172,7 +172,7 @@ func TestDecide(t *testing.T) {
 		if !isFinal || got != tt.want {
 			t.Errorf("%s: got %q (final: %t), want %q", tt.name, got, isFinal, tt.want)
 		}
-		if result.IsUnstable() && result.Failures[0] != tt.runs[0].Failures[0] {
+		if result.IsFlaky() && result.Failures[0] != tt.runs[0].Failures[0] {
 			t.Errorf("%s: the evidence is %v, want the first answer", tt.name, result.Failures[0])
 		}
 	}

@@ -15,7 +15,7 @@ func orderRule() reports.Rule {
 		ID: "policy.order", Level: reports.LevelWarning, Source: readme,
 		Statement: "A case also passes if the mutating policies, their bindings and their params run in the reverse order.",
 		Effect:    "kube-apiserver does not sort them, so the result in a cluster changes from time to time.",
-		Change: "Put mutations that need an order into one policy, or set a default only if the field is absent. " +
+		Fix: "Put mutations that need an order into one policy, or set a default only if the field is absent. " +
 			"If the order does not matter to you, do not expect the fields that depend on it.",
 	}
 }
@@ -48,7 +48,7 @@ func (r *run) runInReverse(ctx context.Context, g *group) (err error) {
 			return err
 		}
 		if result.Outcome != reports.Pass {
-			g.warnings = append(g.warnings, warning{rule: orderRule(), fault: c.ID, Finding: reports.Finding{
+			g.warnings = append(g.warnings, warning{rule: orderRule(), causePart: c.ID, Finding: reports.Finding{
 				Key: c.ID, Item: result.Item(), Position: c.Position,
 				Message: "the case fails if the mutating policies run in the reverse order: " +
 					cmp.Or(result.Finding().Message, result.Reason),

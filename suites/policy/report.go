@@ -26,7 +26,7 @@ func coverageRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.coverage", Level: reports.LevelNote, Source: readme,
 		Statement: "Each expression is true for one case, and false for another.",
-		Change:    "Add a case for the result that is missing.",
+		Fix:       "Add a case for the result that is missing.",
 	}
 }
 
@@ -34,7 +34,7 @@ func notAppliedRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.not-applied", Level: reports.LevelNote, Source: readme,
 		Statement: "If a case expects a request to be allowed, at least one policy applies to that request.",
-		Change:    "Correct the request, so that the policy applies to it. If it must not apply, write expect: skipped.",
+		Fix:       "Correct the request, so that the policy applies to it. If it must not apply, write expect: skipped.",
 	}
 }
 
@@ -43,7 +43,7 @@ func bindingRule() reports.Rule {
 		ID: "policy.binding", Level: reports.LevelWarning, Source: readme,
 		Statement: "Each binding names a policy among the manifests.",
 		Effect:    "API servers accept the binding, but it has no effect.",
-		Change:    "Correct spec.policyName, or add the policy.",
+		Fix:       "Correct spec.policyName, or add the policy.",
 	}
 }
 
@@ -51,7 +51,7 @@ func minimumRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.coverage-min", Level: reports.LevelFailure, Source: readme,
 		Statement: "The cases cover as many outcomes of expressions as --coverage-min requires.",
-		Change:    "Add cases. --all lists the outcomes that are missing.",
+		Fix:       "Add cases. --all lists the outcomes that are missing.",
 	}
 }
 
@@ -144,23 +144,23 @@ func (r *run) listTested(list *reports.Checklist) {
 		case r.Target.Name != target.FakeAPI:
 			list.Add(item, reports.Gap{
 				Key: "decisions", Reason: "this API server does not record what applies to a request",
-				Remedy: "Run the tests with --target fakeapi too.",
+				Fix: "Run the tests with --target fakeapi too.",
 			})
 		default:
 			list.Add(item, reports.Gap{
 				Reason: "it did not apply to the request of any case",
-				Remedy: "Add a case that it matches.",
+				Fix:    "Add a case that it matches.",
 			})
 		}
 		if item.Requests > 0 && installer.HasConversionWebhook(m) {
 			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.GetName() + " (conversion)",
 				Position: m.Position}
-			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Remedy: seeWebhook})
+			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Fix: seeWebhook})
 		}
 	}
 	for _, name := range sets.List(r.uncalled) {
 		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name},
-			reports.Gap{Reason: "it is among the manifests, but is not called", Remedy: seeWebhook})
+			reports.Gap{Reason: "it is among the manifests, but is not called", Fix: seeWebhook})
 	}
 }
 
@@ -176,7 +176,7 @@ func (r *run) listExpressions(list *reports.Checklist) {
 			list.Add(expressionItem(p, e), reports.Gap{
 				Key:    fmt.Sprint(reports.KindExpression, " ", p.Name, " ", e.Path),
 				Reason: "no case has made the validation false, or has let the mutation change an object",
-				Remedy: "Add a case that it rejects or changes. If that is impossible, correct the expression.",
+				Fix:    "Add a case that it rejects or changes. If that is impossible, correct the expression.",
 			})
 			if e.False > 0 || (x.IsMutation() && e.Values > 0) {
 				list.Check(expressionItem(p, e))
@@ -240,7 +240,7 @@ func (r *run) listRules(result *reports.Result, list *reports.Checklist) {
 			switch {
 			case err != nil:
 				test.State = reports.TestNotChecked
-				list.Skip(item, reports.Gap{Reason: err.Error(), Remedy: "Split the policy, or match fewer kinds."})
+				list.Skip(item, reports.Gap{Reason: err.Error(), Fix: "Split the policy, or match fewer kinds."})
 			case hasRun:
 				list.Check(item)
 			default: // listTested adds the gap

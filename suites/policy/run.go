@@ -215,9 +215,9 @@ func (r *run) runCase(
 ) (reports.Case, error) {
 	defer r.Sandbox.Begin("the case " + c.ID)()
 	var answered []reports.Step
-	s.Runner.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
+	s.Runner.OnResponse = func(_ string, step reports.Step) { answered = append(answered, step) }
 	result, err := s.Run(ctx, c)
-	s.Runner.OnAnswer = nil
+	s.Runner.OnResponse = nil
 	if rejected := rejectedManifest(c, result); rejected != nil {
 		r.locked(func() { r.invalid = append(r.invalid, rejected) })
 		return withoutManifest(c, rejected), err

@@ -63,10 +63,10 @@ func checkVerdicts(t *testing.T, server string) {
 	const (
 		passes, fails, warns, hasNote = "", "case", "policy.violation", "case.steps"
 
-		labeled = ", namespace: {labels: {env: production}}"
-		account = "create: {apiVersion: v1, kind: ServiceAccount, metadata: {name: a}}"
-		exec    = "connect: {apiVersion: v1, kind: Pod, metadata: {name: a}}, subresource: exec, "
-		audited = "auditAnnotations: {validation.policy.admission.k8s.io/validation_failure: .*audit.*}"
+		labeled        = ", namespace: {labels: {env: production}}"
+		serviceAccount = "create: {apiVersion: v1, kind: ServiceAccount, metadata: {name: a}}"
+		exec           = "connect: {apiVersion: v1, kind: Pod, metadata: {name: a}}, subresource: exec, "
+		audited        = "auditAnnotations: {validation.policy.admission.k8s.io/validation_failure: .*audit.*}"
 	)
 	in := func(namespace string) string {
 		return "create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: " + namespace + "}}"
@@ -96,8 +96,8 @@ func checkVerdicts(t *testing.T, server string) {
 		{"setup: [" + configMap("warn: a") + "], update: " + configMap("") + ", expect: allowed", passes},
 		{with("") + ", user: {name: 'system:apiserver'}, expect: allowed", passes},
 
-		{account + ", expect: denied", fails},
-		{account + ", expect: {denied: no params found}", passes},
+		{serviceAccount + ", expect: denied", fails},
+		{serviceAccount + ", expect: {denied: no params found}", passes},
 
 		{inPod + "expect: allowed", passes},
 		{inPod + "expect: denied", fails},

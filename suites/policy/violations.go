@@ -32,7 +32,7 @@ func violationRule() reports.Rule {
 		Statement: "If a request violates a policy whose binding only warns or audits, the case " +
 			"expects that violation.",
 		Effect: "With the action Deny, the request would be denied.",
-		Change: "Correct the policy or the object. If the violation is intended, expect it with warned, warnings or " +
+		Fix: "Correct the policy or the object. If the violation is intended, expect it with warned, warnings or " +
 			"auditAnnotations.",
 	}
 }
@@ -69,9 +69,9 @@ func (g *group) checkAllowed(ctx context.Context, t target.Target, step runner.A
 	message := fmt.Sprintf("the request violates the policy %s, whose binding only warns or audits: %s",
 		unexpected[i].Policy, runner.Redactor(c).Text(unexpected[i].Message))
 	if c.HasExpect(step.Index) && len(expected) == 0 && step.Expect.Skipped == nil {
-		return []reports.Failure{{Path: "expect", Message: message, Advice: violationRule().Change}}, nil
+		return []reports.Failure{{Path: "expect", Message: message, Fix: violationRule().Fix}}, nil
 	}
-	g.warnings = append(g.warnings, warning{rule: violationRule(), fault: c.ID, Finding: reports.Finding{
+	g.warnings = append(g.warnings, warning{rule: violationRule(), causePart: c.ID, Finding: reports.Finding{
 		Key: c.ID, Item: runner.Describe(c).Item(), Position: c.PositionOf(fmt.Sprintf("steps[%d]", step.Index)),
 		Message: message,
 	}})
@@ -147,7 +147,7 @@ func (g *group) noteDroppedWarnings(table *tables.Table) {
 			return path[0] == "spec" && strings.ContainsFunc(text, unicode.IsControl)
 		}
 		if slices.ContainsFunc(edit.Leaves(policy.Object), hasControlCharacter) {
-			g.warnings = append(g.warnings, warning{rule: violationRule(), fault: name, Finding: reports.Finding{
+			g.warnings = append(g.warnings, warning{rule: violationRule(), causePart: name, Finding: reports.Finding{
 				Level: reports.LevelNote, Key: name, Position: policy.Position,
 				Message: "cases can miss a violation of this policy, because kube-apiserver drops warnings with a " +
 					"line break: add the action Audit to its binding, or also run them on fakeapi",

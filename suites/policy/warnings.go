@@ -22,7 +22,7 @@ type warning struct {
 	reports.Finding
 	rule reports.Rule
 	// expression is the text of the expression, and fault is rules.Finding.Fault.
-	expression, fault string
+	expression, causePart string
 	// place names the policy, or the CRD and the field.
 	place string
 }
@@ -70,11 +70,11 @@ func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step) {
 // newWarning returns the warning for a finding in a manifest.
 func newWarning(f rules.Finding, owner *manifest.Object) warning {
 	w := warning{
-		rule: f.Rule, expression: rules.Text(owner, f.Place.Path), fault: f.Fault,
+		rule: f.Rule, expression: rules.Text(owner, f.Place.Path), causePart: f.CausePart,
 		Finding: reports.Finding{
 			Key: f.Place.Name + " " + f.Key, Level: f.Level, Item: manifestItem(owner),
 			Position: format.PositionOf(owner, f.Place.Path),
-			Message:  f.Message, Change: f.Change,
+			Message:  f.Message, Fix: f.Fix,
 		},
 	}
 	w.place = owner.Position.File + " " + owner.GetName()
@@ -104,7 +104,7 @@ func withCauses(all []warning) (kept []warning) {
 		})
 		i := slices.IndexFunc(kept, func(other warning) bool {
 			isAlike := other.expression == w.expression || other.place == w.place
-			return other.rule.ID == w.rule.ID && isAlike && other.fault == w.fault
+			return other.rule.ID == w.rule.ID && isAlike && other.causePart == w.causePart
 		})
 		if isRepeated || (i >= 0 && isNote(w) && !isNote(kept[i])) {
 			continue
@@ -125,7 +125,7 @@ func (g *group) noteUnapplied(c *format.LoadedCase, result reports.Case) {
 		return
 	}
 	last := result.Decided[len(result.Decided)-1]
-	g.warnings = append(g.warnings, warning{rule: notAppliedRule(), fault: c.ID, Finding: reports.Finding{
+	g.warnings = append(g.warnings, warning{rule: notAppliedRule(), causePart: c.ID, Finding: reports.Finding{
 		Key: c.ID, Item: result.Item(), Position: c.Position,
 		Message: fmt.Sprintf("the request is allowed, but no policy has applied to it: %s: %s", last.Policy, last.Reason),
 	}})

@@ -96,7 +96,7 @@ func (ap *applier) skipsRequest(s *submission) bool {
 		return true
 	case ap.needsRejectedKind(s.Object):
 		s.setGap(reports.Gap{
-			Key: "rejected-crds", Reason: "it needs a CRD that is rejected", Remedy: "Correct the CRD.",
+			Key: "rejected-crds", Reason: "it needs a CRD that is rejected", Fix: "Correct the CRD.",
 		})
 		return true
 	case ap.plan.lacksVersion(s.Object):
@@ -123,13 +123,13 @@ func (ap *applier) needsRejectedKind(o manifest.Object) bool {
 }
 
 // apply sends an object as the user.
-func (ap *applier) apply(ctx context.Context, s *submission) (result manifest.Result, _ answer) {
+func (ap *applier) apply(ctx context.Context, s *submission) (result manifest.Result, _ response) {
 	ap.missing.forget(ctx, s.Object)
 	var pod corev1.Pod
 	if s.GetKind() == "Pod" { // the API server reports invalid fields
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(s.Unstructured.Object, &pod)
 	}
-	last := ap.missing.sendPod(ctx, s, ruleObjects, "it is", &pod, func() (a answer) {
+	last := ap.missing.sendPod(ctx, s, ruleObjects, "it is", &pod, func() (a response) {
 		result, a = ap.api.as(ap.plan.user(), func() (manifest.Result, error) {
 			return ap.api.load(ctx, s.Object, ap.plan.methodOf(s.Object))
 		})
@@ -140,7 +140,7 @@ func (ap *applier) apply(ctx context.Context, s *submission) (result manifest.Re
 
 // isInconclusive reports whether the cluster may answer differently for an object. It then decides
 // on the object.
-func (ap *applier) isInconclusive(s *submission, a answer) bool {
+func (ap *applier) isInconclusive(s *submission, a response) bool {
 	switch {
 	case errors.Is(a.err, manifest.ErrNoCRD):
 		ap.evaluateUnknown(s)
@@ -153,7 +153,7 @@ func (ap *applier) isInconclusive(s *submission, a answer) bool {
 		strings.Contains(fmt.Sprint(s.Unstructured.Object), ciphertext):
 		s.setGap(reports.Gap{
 			Key: "sops", Reason: "it is rejected, but SOPS has encrypted some of its values",
-			Remedy: "Check the output of sops decrypt.",
+			Fix: "Check the output of sops decrypt.",
 		})
 	default:
 		return false
@@ -218,6 +218,6 @@ func (ap *applier) evaluateUnknown(s *submission) {
 	s.reach(undefined)
 	s.setGap(reports.Gap{
 		Key: "kind " + kind.GroupKind().String(), Reason: "the kind has no CRD",
-		Remedy: "Add its CustomResourceDefinition to the manifests or to --cluster.",
+		Fix: "Add its CustomResourceDefinition to the manifests or to --cluster.",
 	})
 }

@@ -95,8 +95,8 @@ func (a *api) RoundTrip(req *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// answer is what the API server says about a write.
-type answer struct {
+// response is what the API server says about a write.
+type response struct {
 	err      error
 	warnings []string
 	// record is zero if the request did not reach admission.
@@ -104,9 +104,9 @@ type answer struct {
 }
 
 // environmentError returns the error if the API server has not answered, or not in time.
-func (a answer) environmentError() error {
-	_, hasNoAnswer := errors.AsType[*url.Error](a.err)
-	if hasNoAnswer || apierrors.IsTimeout(a.err) || apierrors.IsServerTimeout(a.err) {
+func (a response) environmentError() error {
+	_, hasNoResponse := errors.AsType[*url.Error](a.err)
+	if hasNoResponse || apierrors.IsTimeout(a.err) || apierrors.IsServerTimeout(a.err) {
 		return a.err
 	}
 	return nil
@@ -119,35 +119,35 @@ func (a *api) load(ctx context.Context, o manifest.Object, method manifest.Metho
 }
 
 // as returns the answer to the last write that a function sends as a user.
-func (a *api) as(user transport.ImpersonationConfig, send func() (manifest.Result, error)) (manifest.Result, answer) {
+func (a *api) as(user transport.ImpersonationConfig, send func() (manifest.Result, error)) (manifest.Result, response) {
 	a.user, a.auditID = user, ""
 	defer func() { a.user = transport.ImpersonationConfig{} }()
 	result, err := send()
-	return result, answer{err: err, warnings: result.Warnings, record: a.recordOf(a.auditID)}
+	return result, response{err: err, warnings: result.Warnings, record: a.recordOf(a.auditID)}
 }
 
 // create creates a child in a dry run, as its controller. It returns the admitted object, or else a
 // copy of the child.
-func (a *api) create(ctx context.Context, c workloads.Child) (workloads.Object, answer) {
+func (a *api) create(ctx context.Context, c workloads.Child) (workloads.Object, response) {
 	object := c.Object.DeepCopyObject().(workloads.Object)
 	encoder := protobuf.NewSerializer(scheme.Scheme, scheme.Scheme)
 	body, err := runtime.Encode(scheme.Codecs.EncoderForVersion(encoder, c.Resource.GroupVersion()), c.Object)
 	if err != nil {
-		return object, answer{err: err}
+		return object, response{err: err}
 	}
 	resource := client.Resource{GroupVersionResource: c.Resource, IsNamespaced: true}
-	response, err := a.client.Do(ctx, &client.Request{
+	received, err := a.client.Do(ctx, &client.Request{
 		Method: http.MethodPost, Path: resource.Path(object.GetNamespace(), "", ""),
 		Query:       url.Values{"dryRun": {metav1.DryRunAll}, "fieldManager": {"kube-controller-manager"}},
 		ContentType: runtime.ContentTypeProtobuf, Headers: map[string]string{"Accept": runtime.ContentTypeProtobuf},
-		Body: body, User: workloads.Account(metav1.NamespaceSystem, c.Controller),
+		Body: body, User: workloads.ServiceAccount(metav1.NamespaceSystem, c.Controller),
 	})
 	if err != nil {
-		return object, answer{err: err}
+		return object, response{err: err}
 	}
-	result := answer{err: response.Err(), warnings: response.Warnings, record: a.recordOf(response.AuditID)}
+	result := response{err: received.Err(), warnings: received.Warnings, record: a.recordOf(received.AuditID)}
 	if result.err == nil {
-		_, _, result.err = encoder.Decode(response.Body, nil, object)
+		_, _, result.err = encoder.Decode(received.Body, nil, object)
 	}
 	if apierrors.IsAlreadyExists(result.err) { // the server checks this after admission
 		result.err = nil

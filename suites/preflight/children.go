@@ -48,7 +48,7 @@ func (c controllers) admitChildren(ctx context.Context, s *submission, parent ru
 			return err
 		}
 		var created workloads.Object
-		send := func() (a answer) {
+		send := func() (a response) {
 			created, a = c.api.create(ctx, child)
 			return a
 		}

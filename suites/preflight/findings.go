@@ -33,7 +33,7 @@ type interpreter struct {
 
 // evaluate adds the findings in an answer to a submission, and reports whether the request was
 // admitted. what begins a message, such as "its pods are".
-func (in *interpreter) evaluate(s *submission, rule, what string, a answer) bool {
+func (in *interpreter) evaluate(s *submission, rule, what string, a response) bool {
 	original := a.record // for keys, which have no values
 	a.record = in.redactor.Record(a.record)
 	if in.plan.options.Explain && a.record.AuditID != "" {

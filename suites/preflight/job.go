@@ -105,12 +105,12 @@ func (j *job) reportPart(
 			driver.AddRepeated(result, s.RepeatedKeys()...)
 		} else {
 			item.Kind = kindDeletion
-			s.listAnswer(list, item)
+			s.listResponse(list, item)
 		}
 		result.Tests = append(result.Tests, reports.Test{Item: item})
 		for _, f := range s.findings {
 			reported := reports.Finding{
-				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Change: f.change,
+				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Fix: f.change,
 				Cause: f.shared,
 			}
 			if j.Each {

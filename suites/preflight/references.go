@@ -23,9 +23,9 @@ type reference struct {
 // referencesOf returns the references of a pod, by the admission plugin that looks them up.
 func referencesOf(pod *corev1.Pod, namespace string) map[string]reference {
 	spec := &pod.Spec
-	account := cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount)
+	serviceAccount := cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount)
 	return map[string]reference{
-		"ServiceAccount": {coreID("ServiceAccount", namespace, account), "serviceaccounts", nil},
+		"ServiceAccount": {coreID("ServiceAccount", namespace, serviceAccount), "serviceaccounts", nil},
 		"Priority": {clusterID("scheduling.k8s.io", "PriorityClass", spec.PriorityClassName), "priorityclasses",
 			map[string]any{"value": ptr.Deref(spec.Priority, 0), "preemptionPolicy": spec.PreemptionPolicy}},
 		"RuntimeClass": {clusterID("node.k8s.io", "RuntimeClass", ptr.Deref(spec.RuntimeClassName, "")),
@@ -66,8 +66,8 @@ func (m *missingReferences) forget(ctx context.Context, o manifest.Object) {
 // sendPod calls send, which may send the pod. If the pod needs objects that do not exist, it
 // reports and creates them and tries again, so that they do not hide other problems.
 func (m *missingReferences) sendPod(
-	ctx context.Context, s *submission, rule, what string, pod *corev1.Pod, send func() answer,
-) answer {
+	ctx context.Context, s *submission, rule, what string, pod *corev1.Pod, send func() response,
+) response {
 	references, a := referencesOf(pod, s.GetNamespace()), send()
 	for a.err != nil {
 		denied := denials(a.record)

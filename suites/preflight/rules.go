@@ -34,11 +34,11 @@ func Rules() []reports.Rule {
 		ID: ruleCRDs, Level: reports.LevelFailure,
 		Source:    docs + "concepts/extend-kubernetes/api-extension/custom-resources/",
 		Statement: "The cluster or the manifests define the kind of each object.",
-		Change:    "Correct the apiVersion, or install the CustomResourceDefinition first.",
+		Fix:       "Correct the apiVersion, or install the CustomResourceDefinition first.",
 	}, {
 		ID: ruleReferences, Level: reports.LevelWarning, Source: admission,
 		Statement: "The manifests have the service accounts and the classes that their pods need.",
-		Change:    "Add the object to the manifests, or describe the cluster with --cluster.",
+		Fix:       "Add the object to the manifests, or describe the cluster with --cluster.",
 	}, {
 		ID: ruleRollingUpdate, Level: reports.LevelWarning,
 		Source:    docs + "concepts/workloads/controllers/deployment/#max-surge",
@@ -53,7 +53,7 @@ func Rules() []reports.Rule {
 		ID: ruleKustomize, Level: reports.LevelWarning, Source: "https://kubectl.docs.kubernetes.io/faq/kustomize/",
 		Statement: "Each kustomization reads only the files in and below its directory, and other kustomizations.",
 		Effect:    "kubectl apply -k rejects it. Flux does not.",
-		Change:    "Move the file, or give its directory a kustomization and name that directory.",
+		Fix:       "Move the file, or give its directory a kustomization and name that directory.",
 	}, {
 		ID: ruleOperators, Level: reports.LevelNote, Source: "suites/preflight/README.md",
 		Statement: "The manifests have no custom resource from which an operator creates more objects. Gatehouse " +

@@ -96,8 +96,8 @@ func (s *submission) keepJSON(data []byte) { s.json = data }
 
 func (s *submission) keepPod(pod *corev1.Pod) { s.pod = pod }
 
-func (s *submission) omit(kind reports.ItemKind, name, reason, remedy string) {
-	item, gap := reports.Item{Kind: kind, Name: name}, reports.Gap{Reason: reason, Remedy: remedy}
+func (s *submission) omit(kind reports.ItemKind, name, reason, fix string) {
+	item, gap := reports.Item{Kind: kind, Name: name}, reports.Gap{Reason: reason, Fix: fix}
 	s.omissions = append(s.omissions, omission{item, gap})
 }
 
@@ -173,7 +173,7 @@ func (s *submission) shareCause(name string) { s.lastFinding().shared = name }
 
 // list puts an object, its pods and what could also deny them on a list.
 func (s *submission) list(list *reports.Checklist, object reports.Item) {
-	s.listAnswer(list, object)
+	s.listResponse(list, object)
 	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
 	if s.state == podsAnswered {
 		list.Check(pods)
@@ -182,8 +182,8 @@ func (s *submission) list(list *reports.Checklist, object reports.Item) {
 	}
 }
 
-// listAnswer puts the item of the request on a list, with what could also deny it.
-func (s *submission) listAnswer(list *reports.Checklist, item reports.Item) {
+// listResponse puts the item of the request on a list, with what could also deny it.
+func (s *submission) listResponse(list *reports.Checklist, item reports.Item) {
 	list.Add(item, s.gap)
 	if s.state >= answered {
 		list.Check(item)

@@ -60,8 +60,8 @@ type buildResponse struct {
 	Problem        string
 	// Position is that of the Problem, or zero.
 	Position manifest.Position
-	// IsRefused means that the Problem is the size of a file or the Sandbox, and not a mistake.
-	IsRefused bool
+	// IsRejected means that the Problem is the size of a file or the Sandbox, and not a mistake.
+	IsRejected bool
 	// Remote is the URL or the repository that the build needs.
 	Remote string
 	// Flags are those with which kustomize would start a program that the build needs.
@@ -152,7 +152,7 @@ func ServeBuilds() error {
 	if err := os.Unsetenv("PATH"); err != nil {
 		return err
 	}
-	transport := &refusingTransport{}
+	transport := &offlineTransport{}
 	http.DefaultTransport = transport
 	responses := gob.NewEncoder(os.Stdout)
 	os.Stdout = os.Stderr
@@ -201,28 +201,28 @@ func awaitBuild(built <-chan buildResponse, requests <-chan buildRequest) buildR
 	}
 }
 
-func serveBuild(request buildRequest, transport *refusingTransport) buildResponse {
+func serveBuild(request buildRequest, transport *offlineTransport) buildResponse {
 	if openapi.GetSchemaVersion() != kubernetesapi.DefaultOpenAPI { // that of an earlier kustomization
 		openapi.ResetOpenAPI()
 	}
-	transport.refused = ""
+	transport.rejected = ""
 	files := &buildFiles{
 		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{confinement: request.Confinement, reach: request.Reach},
 	}
 	response := kustomize(files, request.Directory)
 	if response.Problem != "" {
-		response.Remote = cmp.Or(transport.refused, response.Remote)
+		response.Remote = cmp.Or(transport.rejected, response.Remote)
 	}
 	return response
 }
 
-// refusingTransport sends no requests.
-type refusingTransport struct {
-	refused string // the last URL
+// offlineTransport sends no requests.
+type offlineTransport struct {
+	rejected string // the last URL
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t *refusingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	t.refused = request.URL.String()
+func (t *offlineTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	t.rejected = request.URL.String()
 	return nil, errors.ErrUnsupported
 }

@@ -36,18 +36,18 @@ func (s *Sandbox) build(directory string) (built buildResponse, err error) {
 		return built, &SkippedError{
 			Path:   file,
 			Reason: fmt.Sprintf("it needs %q, but Gatehouse fetches nothing for a kustomization", built.Remote),
-			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s | gatehouse preflight -", argument(directory)),
+			Fix:    fmt.Sprintf("If you trust it, run: kustomize build %s | gatehouse preflight -", argument(directory)),
 		}
 	case built.Flags != "":
 		return built, &SkippedError{
 			Path: file, Reason: "it needs Helm or a plugin, but Gatehouse starts no program for a kustomization",
-			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s %s | gatehouse preflight -", built.Flags,
+			Fix: fmt.Sprintf("If you trust it, run: kustomize build %s %s | gatehouse preflight -", built.Flags,
 				argument(directory)),
 		}
 	case built.Limit != "":
 		return built, fmt.Errorf("%s: %w of %s: look for bases that are included many times", file, ErrBuildLimit,
 			built.Limit)
-	case built.IsRefused:
+	case built.IsRejected:
 		return built, fmt.Errorf("%s: %s", file, built.Problem)
 	case built.Problem != "":
 		at := cmp.Or(built.Position, manifest.Position{File: file})
@@ -122,9 +122,9 @@ func (s *Sandbox) readKustomization(file string) types.Kustomization {
 func kustomize(files *buildFiles, directory string) buildResponse {
 	built, err := runKustomize(files, directory, types.LoadRestrictionsRootOnly)
 	switch outside := restrictedFile(err); {
-	case outside == "" || files.refusal != nil:
+	case outside == "" || files.rejection != nil:
 	case files.sandbox != nil && files.sandbox.confinement == withinKustomization:
-		files.refusal = fmt.Errorf("the file %s is outside the directory of its kustomization, and the webhook's "+
+		files.rejection = fmt.Errorf("the file %s is outside the directory of its kustomization, and the webhook's "+
 			"image could read it: move or remove it. Only if that is intended, run: kustomize build "+
 			"--load-restrictor LoadRestrictionsNone %s | gatehouse webhook --image --manifests -",
 			outside, argument(directory))
@@ -140,8 +140,8 @@ func kustomize(files *buildFiles, directory string) buildResponse {
 		return buildResponse{Flags: "--enable-helm"}
 	case types.IsErrOnlyBuiltinPluginsAllowed(err):
 		return buildResponse{Flags: "--enable-alpha-plugins --enable-exec"}
-	case files.refusal != nil:
-		return buildResponse{Problem: files.refusal.Error(), IsRefused: true}
+	case files.rejection != nil:
+		return buildResponse{Problem: files.rejection.Error(), IsRejected: true}
 	}
 	at, problem := files.explain(directory, err)
 	if at.File != "" {
@@ -181,8 +181,8 @@ func runKustomize(
 	built.Files = files.read
 	built.YAML, err = resources.AsYaml()
 	if len(built.YAML) > manifest.MaxFile {
-		files.refusal = fmt.Errorf("the output: %w", manifest.TooLargeError(manifest.MaxFile))
-		return buildResponse{}, files.refusal
+		files.rejection = fmt.Errorf("the output: %w", manifest.TooLargeError(manifest.MaxFile))
+		return buildResponse{}, files.rejection
 	}
 	return built, err
 }
@@ -193,8 +193,8 @@ type buildFiles struct {
 	filesys.FileSystem
 	sandbox *Sandbox
 
-	// refusal is the error about a limit or the Sandbox. Kustomize would report some such files as missing.
-	refusal error
+	// rejection is the error about a limit or the Sandbox. Kustomize would report some such files as missing.
+	rejection error
 	// kustomizations are the paths of those that the build has read, in order.
 	kustomizations []string
 	// read has all files that the build has read, by their paths without links.
@@ -214,14 +214,14 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 	}
 	data, err := f.sandbox.ReadFile(path)
 	if errors.As(err, new(manifest.TooLargeError)) {
-		f.refusal = err
+		f.rejection = err
 	}
 	if err != nil {
 		return nil, f.fail(path, err)
 	}
 	if err := (&manifest.Aliases{InStrings: true}).AddText(data); err != nil {
-		f.refusal = fmt.Errorf("%s:%w", path, err)
-		return nil, f.refusal
+		f.rejection = fmt.Errorf("%s:%w", path, err)
+		return nil, f.rejection
 	}
 	f.read = append(f.read, identityOf(path))
 	if !IsKustomization(path) {
@@ -271,7 +271,7 @@ func isInline(entry string) bool {
 func (f *buildFiles) check(path string) error {
 	err := f.sandbox.Check(path)
 	if errors.Is(err, errOutside) || errors.Is(err, errInGit) {
-		f.refusal = err
+		f.rejection = err
 	}
 	return f.fail(path, err)
 }

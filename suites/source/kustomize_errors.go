@@ -87,10 +87,10 @@ func (f *buildFiles) explain(directory string, err error) (at manifest.Position,
 		var content inspection
 		content.addText(string(data), 0)
 		isBlamed := IsKustomization(file) || strings.Contains(text, filepath.Base(file)) // others may be only data
-		if content.mistake != "" && aboutSyntax.MatchString(text) && isBlamed {
-			return manifest.Position{File: file, Line: content.line}, content.mistake
+		if content.syntaxError != "" && aboutSyntax.MatchString(text) && isBlamed {
+			return manifest.Position{File: file, Line: content.line}, content.syntaxError
 		}
-		isPublic = isPublic && readErr == nil && content.mistake == "" && !content.mayHaveSecret
+		isPublic = isPublic && readErr == nil && content.syntaxError == "" && !content.mayHaveSecret
 	}
 	if isPublic {
 		return at, text
@@ -120,15 +120,15 @@ var aboutSyntax = regexp.MustCompile(`\byaml: |unable to parse`)
 type inspection struct {
 	mayHaveSecret     bool
 	hasChartGenerator bool
-	// mistake describes the first syntax error, which is at line.
-	mistake string
-	line    int
+	// syntaxError describes the first syntax error, which is at line.
+	syntaxError string
+	line        int
 }
 
 // addText inspects YAML that follows some lines of the file.
 func (in *inspection) addText(text string, linesBefore int) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
-	for in.mistake == "" {
+	for in.syntaxError == "" {
 		var document yaml.Node
 		err := decoder.Decode(&document)
 		if errors.Is(err, io.EOF) {
@@ -136,7 +136,7 @@ func (in *inspection) addText(text string, linesBefore int) {
 		}
 		if err != nil {
 			line, mistake := manifest.DescribeSyntax(text, err)
-			in.line, in.mistake = linesBefore+line, mistake
+			in.line, in.syntaxError = linesBefore+line, mistake
 			return
 		}
 		root := document.Content[0]

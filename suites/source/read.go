@@ -82,7 +82,7 @@ func (s *Sandbox) Collect(o Options, paths ...string) (Content, error) {
 		if file := s.kustomizationFile(dir); !c.isUsed(file) {
 			c.report(&SkippedError{
 				Path: file, Reason: "a kustomization below a directory is not built",
-				Remedy: fmt.Sprintf("If it is applied, name it: %s %s", o.Command, argument(dir)),
+				Fix: fmt.Sprintf("If it is applied, name it: %s %s", o.Command, argument(dir)),
 			})
 		}
 	}
@@ -203,11 +203,11 @@ func (c *collector) addDirectory(directory string) {
 }
 
 func (c *collector) skippedChart(dir string) error {
-	remedy := fmt.Sprintf(`Use the output of "helm template %s" instead.`, argument(dir))
+	fix := fmt.Sprintf(`Use the output of "helm template %s" instead.`, argument(dir))
 	if c.Command != "" {
-		remedy = fmt.Sprintf("Run: helm template %s | %s -", argument(dir), c.Command)
+		fix = fmt.Sprintf("Run: helm template %s | %s -", argument(dir), c.Command)
 	}
-	return &SkippedError{Path: dir, Reason: "this is a Helm chart", Remedy: remedy}
+	return &SkippedError{Path: dir, Reason: "this is a Helm chart", Fix: fix}
 }
 
 // buildRoots builds the kustomizations that no other one includes.
@@ -265,10 +265,10 @@ func (c *collector) build(directory string) []manifest.Object {
 type SkippedError struct {
 	Path string
 	// Reason says why it was not read, and Remedy how to get it read.
-	Reason, Remedy string
+	Reason, Fix string
 }
 
-func (e *SkippedError) Error() string { return e.Path + ": " + e.Reason + ". " + e.Remedy }
+func (e *SkippedError) Error() string { return e.Path + ": " + e.Reason + ". " + e.Fix }
 
 // argument returns a path as a word in a command line that users can copy.
 func argument(path string) string {

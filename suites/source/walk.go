@@ -56,14 +56,14 @@ func (w *walker) walk(dir string, isFirst bool) {
 	if w.sandbox.Check(dir) != nil { // such as the output of a build tool
 		w.problems = append(w.problems, &SkippedError{
 			Path: dir, Reason: "the link leads out of the Git work tree, or into .git",
-			Remedy: "Name its target on the command line.",
+			Fix: "Name its target on the command line.",
 		})
 		return
 	}
 	if strings.Count(resolved, string(filepath.Separator)) > maxDepth {
 		w.problems = append(w.problems, &SkippedError{
 			Path: dir, Reason: fmt.Sprintf("the directory is deeper than the limit of %d levels", maxDepth),
-			Remedy: "Move its files up, or name them on the command line.",
+			Fix: "Move its files up, or name them on the command line.",
 		})
 		return
 	}

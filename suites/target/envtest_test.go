@@ -281,7 +281,7 @@ func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 	}{
 		{name: "sound", calls: 1},
 		{name: "service", service: true, calls: 1},
-		{name: "denied", webhook: format.Webhook{Answer: []format.Answer{
+		{name: "denied", webhook: format.Webhook{Answer: []format.Response{
 			{Status: format.Object{"message": "never"}}}}, want: "denied the request: never", calls: 1},
 		{name: "unknown-ca", webhook: format.Webhook{TLS: format.TLSUnknownCA},
 			want: "certificate signed by unknown authority"},
@@ -290,13 +290,13 @@ func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 		{name: "expired", webhook: format.Webhook{TLS: format.TLSExpired}, want: "certificate has expired"},
 		{name: "refused", webhook: format.Webhook{Refuse: true}, want: "connection refused"},
 		{name: "closed", webhook: format.Webhook{
-			Answer: []format.Answer{{HTTP: &format.HTTPAnswer{Close: true}}}},
+			Answer: []format.Response{{HTTP: &format.HTTPResponse{Close: true}}}},
 			want: "EOF", calls: 1},
 		{name: "truncated", webhook: format.Webhook{
-			Answer: []format.Answer{{HTTP: &format.HTTPAnswer{Truncate: 5}}}}, want: "unexpected EOF", calls: 1},
-		{name: "body", webhook: format.Webhook{Answer: []format.Answer{{HTTP: &format.HTTPAnswer{Body: &text}}}},
+			Answer: []format.Response{{HTTP: &format.HTTPResponse{Truncate: 5}}}}, want: "unexpected EOF", calls: 1},
+		{name: "body", webhook: format.Webhook{Answer: []format.Response{{HTTP: &format.HTTPResponse{Body: &text}}}},
 			want: "couldn't get version/kind", calls: 1},
-		{name: "slow", webhook: format.Webhook{Answer: []format.Answer{{Delay: "1h"}}},
+		{name: "slow", webhook: format.Webhook{Answer: []format.Response{{Delay: "1h"}}},
 			want: "context deadline exceeded", calls: 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -65,12 +65,12 @@ func (s *rawStore) put(ctx context.Context, data []byte) error {
 		return fmt.Errorf("store %s: %w", key, err)
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
+	content, err := io.ReadAll(response.Body)
 	if err != nil {
 		return fmt.Errorf("store %s: %w", key, err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("store %s: etcd responded with %s: %s", key, response.Status, answer)
+		return fmt.Errorf("store %s: etcd responded with %s: %s", key, response.Status, content)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // This file puts the author's cases into the result.
@@ -21,7 +21,7 @@ import (
 // withOutput returns a case whose transcript shows what the webhook printed when it crashed.
 func withOutput(result cases.Result) reports.Case {
 	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
-		output := traces.WithOwnFrames(cmp.Or(last.Broken.Traces.String(), last.Output))
+		output := stacktrace.WithOwnFrames(cmp.Or(last.Broken.StackTraces.String(), last.Output))
 		output = shorten(strings.TrimRight(output, "\n"))
 		result.Transcript = slices.Clone(result.Transcript)
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
@@ -60,7 +60,7 @@ func (j *job) gapOf(c *format.LoadedCase) reports.Gap {
 	}
 	return reports.Gap{
 		Reason: "no request of the case reaches a webhook",
-		Remedy: "--explain says why. Correct the case, for example with namespace: {labels: ...}. If no webhook " +
+		Fix: "--explain says why. Correct the case, for example with namespace: {labels: ...}. If no webhook " +
 			"must be called, write expect: skipped.",
 	}
 }
@@ -70,7 +70,7 @@ func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
 	set := j.webhook.Tables
 	for _, table := range set.Tables {
 		if len(table.Cases) == 0 {
-			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Remedy: "Add one."})
+			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Fix: "Add one."})
 		}
 	}
 	for _, m := range set.Manifests {

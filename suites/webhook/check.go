@@ -22,7 +22,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Check runs the cases of a webhook, checks its rules, and returns the report. It returns an error if the
@@ -122,7 +122,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		j.addFindings(result, summary)
 		noteRaces(result, summary)
 		if i < 0 || err != nil {
-			summary.Lack = reports.Gap{Key: "run", Reason: endedEarly, Remedy: check.CorrectFirst}
+			summary.SkipReason = reports.Gap{Key: "run", Reason: endedEarly, Fix: check.CorrectFirst}
 		}
 		summary.List(&list, result)
 		result.Tests = append(result.Tests, j.testsOf(summary)...)
@@ -162,13 +162,13 @@ func (j *job) addSampleFindings(result *reports.Result) {
 
 // addProgramFindings adds what the program has done outside of reviews.
 func (j *job) addProgramFindings(result *reports.Result) {
-	test := reports.Test{Rule: tracesRule().ID}
+	test := reports.Test{Rule: stackTracesRule().ID}
 	if j.webhook.Counts.Requests() == 0 {
 		test.State = reports.TestNotApplicable
 	}
 	result.Tests = append(result.Tests, test)
-	if trace := strings.TrimSpace(traces.WithOwnFrames(j.webhook.BackgroundTrace())); trace != "" {
-		result.Add(tracesRule(), reports.Finding{
+	if trace := strings.TrimSpace(stacktrace.WithOwnFrames(j.webhook.BackgroundStackTraces())); trace != "" {
+		result.Add(stackTracesRule(), reports.Finding{
 			Message:  "the program prints the trace of a panic or an exception, even when it receives no review",
 			Evidence: []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
 		})
@@ -182,14 +182,14 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 		result.Add(podRule(), reports.Finding{
 			Key:     "restart",
 			Message: "the program exited with status 0 before it was ready, so Gatehouse started it again",
-			Change:  "Nothing, if it exits after it has written its certificate: a kubelet starts it again too.",
+			Fix:     "Nothing, if it exits after it has written its certificate: a kubelet starts it again too.",
 		})
 	}
 	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
 	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
 		result.Add(podRule(), reports.Finding{
 			Key: "handler", Message: "the rules about a process do not apply to a Handler",
-			Change: "Nothing. To check that too, run the program with gatehouse webhook.",
+			Fix: "Nothing. To check that too, run the program with gatehouse webhook.",
 		})
 	}
 	if info.CommandLine == nil {
@@ -199,7 +199,7 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 	for _, omitted := range info.Container.Omitted {
 		result.Add(podRule(), reports.Finding{
 			Key: omitted, Item: item, Position: item.Position, Message: omitted,
-			Change: "If the webhook needs it, add it to the manifests, or set other flags and variables in " +
+			Fix: "If the webhook needs it, add it to the manifests, or set other flags and variables in " +
 				"gatehouse.yaml.",
 		})
 	}
@@ -212,7 +212,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 		result.Add(podRule(), reports.Finding{
 			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
 			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, another program must replace it",
-			Change:  "Nothing, if a script or a program replaces it in a cluster.",
+			Fix:     "Nothing, if a script or a program replaces it in a cluster.",
 		})
 	}
 	if added := j.webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
@@ -228,7 +228,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Key: "namespace",
 			Message: fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
 				"namespace with another name", reports.Some(moved, maxNames)),
-			Change: "Use one namespace for each set of labels.",
+			Fix: "Use one namespace for each set of labels.",
 		})
 	}
 	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
@@ -236,7 +236,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Key: "setup",
 			Message: "the rules ran without these objects of a setup, because the API server does not serve their " +
 				"kinds: " + reports.Some(unserved, maxNames),
-			Change: "Add their CRDs to the manifests, or put the objects for which the program defines them first.",
+			Fix: "Add their CRDs to the manifests, or put the objects for which the program defines them first.",
 		})
 	}
 }
@@ -295,7 +295,7 @@ func (j *job) listInput(ctx context.Context, result *reports.Result, list *repor
 		result.Add(storedRule(), reports.Finding{
 			Key: o.Item.String(), Item: o.Item, Position: o.Item.Position,
 			Message: "it came and went with an object that Gatehouse has generated or varied: " + o.Cause,
-			Change:  "Nothing. To check it, add a case with such an object in its setup.",
+			Fix:     "Nothing. To check it, add a case with such an object in its setup.",
 		})
 	}
 	j.webhook.ListSamples(list)

@@ -37,6 +37,6 @@ func checkWithClock(t *testing.T, o webhook.Options, clock *fakeClock) reports.R
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantRemedies(t, report)
+	wantFixes(t, report)
 	return report
 }

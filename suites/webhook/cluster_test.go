@@ -86,9 +86,9 @@ func TestDefaultObjectsOfNamespaces(t *testing.T) {
 		if r.Name == "kube-root-ca.crt" {
 			return nil
 		}
-		account, err := c.CoreV1().ServiceAccounts(r.Namespace).Get(ctx, "default", metav1.GetOptions{})
-		if err == nil && (account.Labels != nil) != (r.Name == "own") {
-			return fmt.Errorf("the account has the labels %v", account.Labels)
+		serviceAccount, err := c.CoreV1().ServiceAccounts(r.Namespace).Get(ctx, "default", metav1.GetOptions{})
+		if err == nil && (serviceAccount.Labels != nil) != (r.Name == "own") {
+			return fmt.Errorf("the account has the labels %v", serviceAccount.Labels)
 		}
 		_, errOfCA := c.CoreV1().ConfigMaps(r.Namespace).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
 		return errors.Join(err, errOfCA)

@@ -127,20 +127,20 @@ func blueAndRed(kind, setup string) string {
 		"expect: denied}", setup, colored(kind, "blue"), colored(kind, "red"))
 }
 
-// accountRules lack UPDATE, so users can bypass the webhook.
-const accountRules = `rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], ` +
+// serviceAccountRules lack UPDATE, so users can bypass the webhook.
+const serviceAccountRules = `rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], ` +
 	`resources: [serviceaccounts, limitranges]}`
 
 func addsWebhook(e *engine, policies []string) {
-	accounts := strings.NewReplacer(colorsRules, accountRules+"]", "name: colors", "name: accounts").Replace(colors)
-	e.set(configurations+"/accounts", accounts, len(policies) > 0)
+	serviceAccounts := strings.NewReplacer(colorsRules, serviceAccountRules+"]", "name: colors", "name: accounts").Replace(colors)
+	e.set(configurations+"/accounts", serviceAccounts, len(policies) > 0)
 }
 
 func addsRule(e *engine, policies []string) {
 	const mustExist = true
 	configuration := colors
 	if len(policies) > 0 {
-		configuration = strings.Replace(colors, "rules: [", accountRules+", ", 1)
+		configuration = strings.Replace(colors, "rules: [", serviceAccountRules+", ", 1)
 	}
 	e.set(configurations+"/colors", configuration, mustExist)
 }
@@ -312,7 +312,7 @@ func TestAdviceForAKindThatNeverComes(t *testing.T) {
 		"colors.yaml": colors + administrator + audit, "test.yaml": "cases: [" + blueAndRed("ConfigMap", limit) + "]",
 	})
 	if report.Verdict != reports.VerdictFailed ||
-		!strings.Contains(report.Findings[0].Change, "did not run: Pod audit") {
+		!strings.Contains(report.Findings[0].Fix, "did not run: Pod audit") {
 		t.Errorf("want a failure that names the workload:\n%s", text(report))
 	}
 	if notes := keys(report, reports.LevelNote); !slices.Contains(notes, "webhook.pod setup") {

@@ -297,9 +297,9 @@ func TestFirstStart(t *testing.T) {
 	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	const (
-		account     = "{apiVersion: v1, kind: ServiceAccount,"
-		emptySecret = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}\n---\n"
-		role        = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
+		serviceAccount = "{apiVersion: v1, kind: ServiceAccount,"
+		emptySecret    = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}\n---\n"
+		role           = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
   {apiGroups: ["*"], resources: ["*"], verbs: [get]},
   {apiGroups: [""], resources: [secrets], resourceNames: [other], verbs: [update]}]}` + "\n---\n"
 		testPod = `{apiVersion: v1, kind: Pod, spec: {containers: [{name: a, image: a}]},
@@ -314,13 +314,13 @@ func TestFirstStart(t *testing.T) {
 		replacements []string
 	}{
 		"exits once":  {"exited with status 0 before", []string{"usual", "exits-once"}},
-		"a Helm test": {"passed:", []string{account, testPod + account}},
+		"a Helm test": {"passed:", []string{serviceAccount, testPod + serviceAccount}},
 		"a Secret for another account": {"has put a certificate into the Secret certs", []string{
-			account, emptySecret + role + account, "cluster-admin", "own",
+			serviceAccount, emptySecret + role + serviceAccount, "cluster-admin", "own",
 		}},
-		"a Secret for its own account": {stillEmpty, []string{account, emptySecret + account}},
+		"a Secret for its own account": {stillEmpty, []string{serviceAccount, emptySecret + serviceAccount}},
 		"an optional Secret": {stillEmpty, []string{
-			account, role + account, "cluster-admin", "own", "{secretName: certs}", "{secretName: certs, optional: true}",
+			serviceAccount, role + serviceAccount, "cluster-admin", "own", "{secretName: certs}", "{secretName: certs, optional: true}",
 		}},
 		"two servers": {"another container serves the webhook: operator/second", []string{
 			"      volumes:", "      - {name: second, image: a, ports: [{containerPort: 444}]}\n      volumes:",

@@ -23,7 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // This file turns the summaries of the checks into findings and items.
@@ -76,7 +76,7 @@ func (j *job) otherPlaces(findings []check.Finding, index int) (evidence []repor
 		if j.Baseline != "" && i != index && other.Key == findings[index].Key {
 			evidence = append(evidence, reports.Evidence{
 				Title: "another crash has the same key, and may be the new one",
-				Text:  shorten(strings.TrimSpace(traces.WithOwnFrames(cmp.Or(other.Traces.String(), other.Message)))),
+				Text:  shorten(strings.TrimSpace(stacktrace.WithOwnFrames(cmp.Or(other.StackTraces.String(), other.Message)))),
 			})
 		}
 	}
@@ -96,11 +96,11 @@ func noteRaces(result *reports.Result, o check.Summary) {
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	redact := j.webhook.Redactor().ServerText // for the paths in a patch
 	finding := reports.Finding{
-		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Level: f.Level, Effect: f.Effect, Cause: redact(f.Mistake()), Field: f.Field, Version: f.Version,
+		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Fix: f.Fix,
+		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
-		finding.Change = cmp.Or(redact(adviceFor(*o)), f.Change)
+		finding.Fix = cmp.Or(redact(adviceFor(*o)), f.Fix)
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
@@ -122,8 +122,8 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
 	server := j.webhook.Program.Endpoint()
-	if server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
-		finding.Change = f.Check.Change + " " + f.Check.InGo
+	if server != nil && server.IsGo && finding.Fix == "" && f.Check.InGo != "" {
+		finding.Fix = f.Check.Fix + " " + f.Check.InGo
 	}
 	return finding
 }
@@ -178,7 +178,7 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		for _, change := range o.Changes {
 			changes = append(changes, change.String())
 		}
-		if _, operations := readable(o.Call.Evidence().Answer); o.Index < len(operations) {
+		if _, operations := readable(o.Call.Evidence().Response); o.Index < len(operations) {
 			add("the operation at fault", operations[o.Index])
 		}
 		add("it changes", strings.Join(changes, "\n"))
@@ -193,18 +193,18 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if r.IsForReader() && f.Input.Sample != nil {
 		add("the other object", j.objects(check.Creation(f.Input.Object())))
 	}
-	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.Message}
+	step := reports.Step{Request: r.Request, Code: r.Code, Response: r.Message}
 	if c := decidingCall(f); c != nil {
 		call := c.Evidence()
-		response, operations := readable(call.Answer)
+		response, operations := readable(call.Response)
 		add("answer", cmp.Or(response, c.Problem()))
 		add("patch", strings.Join(operations, "\n"))
-		step.Calls = []reports.Call{{Hook: c.Webhook.String(), Review: shorten(call.Review), Answer: shorten(call.Answer)}}
+		step.Calls = []reports.Call{{Hook: c.Webhook.String(), Review: shorten(call.Review), Response: shorten(call.Response)}}
 	}
 	if f.ShowsCase {
 		add("if that is deliberate, add this case", j.caseFor(f))
 	}
-	add("output of the webhook", traces.WithOwnFrames(cmp.Or(f.Traces.String(), r.Output)))
+	add("output of the webhook", stacktrace.WithOwnFrames(cmp.Or(f.StackTraces.String(), r.Output)))
 	if step.Request != "" {
 		evidence = append(evidence, reports.Evidence{Step: &step})
 	}
@@ -235,14 +235,14 @@ func (j *job) caseFor(f check.Finding) string {
 }
 
 // readable returns the response in an AdmissionReview and the operations of its patch, or else the whole answer.
-func readable(answer string) (response string, operations []string) {
+func readable(body string) (response string, operations []string) {
 	var review struct{ Response map[string]any }
 	var patched struct{ Response struct{ Patch []byte } } // decodes base64
 	var patch []any
-	if json.Unmarshal([]byte(answer), &review) != nil || review.Response == nil {
-		return answer, nil
+	if json.Unmarshal([]byte(body), &review) != nil || review.Response == nil {
+		return body, nil
 	}
-	if json.Unmarshal([]byte(answer), &patched) == nil && utiljson.Unmarshal(patched.Response.Patch, &patch) == nil {
+	if json.Unmarshal([]byte(body), &patched) == nil && utiljson.Unmarshal(patched.Response.Patch, &patch) == nil {
 		delete(review.Response, "patch")
 	}
 	for _, operation := range patch {

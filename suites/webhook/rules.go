@@ -15,7 +15,7 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, podRule(), raceRule(), storedRule(), orderRule(), tracesRule(),
+	return append(rules, podRule(), raceRule(), storedRule(), orderRule(), stackTracesRule(),
 		check.InputsRule(), check.CallsRule())
 }
 
@@ -40,7 +40,7 @@ func raceRule() reports.Rule {
 		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "Gatehouse can reproduce each finding, even if the webhook's process changes the " +
 			"object during the check.",
-		Change: "Nothing, if a controller in the process has caused it.",
+		Fix: "Nothing, if a controller in the process has caused it.",
 	}
 }
 
@@ -49,17 +49,17 @@ func orderRule() reports.Rule {
 		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: "suites/webhook/README.md",
 		Statement: "Each sample comes after the samples that it needs.",
 		Effect:    "The first kubectl apply of the samples fails.",
-		Change: "Put the sample after the samples that it refers to. The files of a directory are read in the " +
+		Fix: "Put the sample after the samples that it refers to. The files of a directory are read in the " +
 			"order of their names.",
 	}
 }
 
-func tracesRule() reports.Rule {
+func stackTracesRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/README.md",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
-		Change: "Fix the line that the stack trace names. Optional fields may be absent, and objects can be " +
+		Fix: "Fix the line that the stack trace names. Optional fields may be absent, and objects can be " +
 			"older than the webhook.",
 	}
 }

@@ -102,14 +102,14 @@ func check(t *testing.T, o webhook.Options) reports.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantRemedies(t, report)
+	wantFixes(t, report)
 	return report
 }
 
-func wantRemedies(t *testing.T, report reports.Report) {
+func wantFixes(t *testing.T, report reports.Report) {
 	t.Helper()
 	for _, gap := range report.Gaps {
-		if gap.Remedy == "" {
+		if gap.Fix == "" {
 			t.Errorf("%s has no remedy", gap.Key)
 		}
 	}
@@ -176,8 +176,8 @@ func TestFindingIsShrunkAndRunsAgain(t *testing.T) {
 	}
 	f := report.Findings[0]
 	const smallest = "apiVersion: v1\ndata:\n  color: blue\nkind: ConfigMap\nmetadata:\n  name: sky\n  namespace: gatehouse-check"
-	if f.Evidence[0].Text != smallest || !strings.Contains(f.Change, "Compare a pointer with nil") {
-		t.Errorf("got the advice %q and the object\n%s", f.Change, f.Evidence[0].Text)
+	if f.Evidence[0].Text != smallest || !strings.Contains(f.Fix, "Compare a pointer with nil") {
+		t.Errorf("got the advice %q and the object\n%s", f.Fix, f.Evidence[0].Text)
 	}
 	review, err := os.ReadFile(filepath.Join(f.Saved.Dir(), "review.json"))
 	if !strings.Contains(string(review), `"data":{"color":"blue"}`) {
@@ -366,10 +366,10 @@ func TestOneWrongOperationIsOneFailure(t *testing.T) {
 		"pod.yaml":       "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}",
 	})
 	setVolumes := func(context.Context, admission.Request) admission.Response {
-		answer := admission.Allowed("")
-		answer.PatchType = ptr.To(admissionv1.PatchTypeJSONPatch)
-		answer.Patch = []byte(`[{"op": "add", "path": "/spec/volumes", "value": [{"name": "logs", "emptyDir": {}}]}]`)
-		return answer
+		response := admission.Allowed("")
+		response.PatchType = ptr.To(admissionv1.PatchTypeJSONPatch)
+		response.Patch = []byte(`[{"op": "add", "path": "/spec/volumes", "value": [{"name": "logs", "emptyDir": {}}]}]`)
+		return response
 	}
 	o.Handler = func(*rest.Config) (http.Handler, error) {
 		return &admission.Webhook{Handler: admission.HandlerFunc(setVolumes)}, nil

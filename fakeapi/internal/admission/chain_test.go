@@ -28,7 +28,7 @@ import (
 )
 
 func TestPhasesInOrder(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"m": label("m", "1"), "v": when("m", "1", allow),
+	server := newWebhookServer(t, map[string]response{"m": label("m", "1"), "v": when("m", "1", allow),
 		"w": when("m", "1", deny("seen"))})
 	c := newChain(t, &sources{
 		mutating:   []*admissionregistrationv1.MutatingWebhookConfiguration{server.mutating("m")},
@@ -44,7 +44,7 @@ func TestPhasesInOrder(t *testing.T) {
 }
 
 func TestReview(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"m": allow})
+	server := newWebhookServer(t, map[string]response{"m": allow})
 	c := newChain(t, &sources{mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{server.mutating("m")}})
 	run(t, c, request{operation: admission.Update, object: configMap("new", "1"), old: configMap("old", "1"),
 		dryRun: true})
@@ -94,7 +94,7 @@ func asMap(t *testing.T, value any) map[string]any {
 }
 
 func TestWarningsAndAnnotations(t *testing.T) {
-	says := func(then answer, warning string, annotations map[string]string) answer {
+	says := func(then response, warning string, annotations map[string]string) response {
 		return func(r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 			response := then(r)
 			response.Warnings, response.AuditAnnotations = []string{warning}, annotations
@@ -104,7 +104,7 @@ func TestWarningsAndAnnotations(t *testing.T) {
 	broken := func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		return &admissionv1.AdmissionResponse{UID: "wrong", Allowed: true, Warnings: []string{"not sent"}}
 	}
-	server := newWebhookServer(t, map[string]answer{
+	server := newWebhookServer(t, map[string]response{
 		"a": says(label("a", "1"), "from a", map[string]string{"key": "1", "not a key": "2"}),
 		"b": says(deny("never called"), "", nil),
 		"c": broken,
@@ -143,7 +143,7 @@ func TestWarningsAndAnnotations(t *testing.T) {
 }
 
 func TestSecondRoundAnnotations(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"a": allow, "b": label("b", "1")})
+	server := newWebhookServer(t, map[string]response{"a": allow, "b": label("b", "1")})
 	c := newChain(t, &sources{mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{
 		server.mutating("a", ifNeeded), server.mutating("b")}})
 	got := run(t, c, request{object: configMap()})
@@ -173,7 +173,7 @@ func TestSteps(t *testing.T) {
 	warn := func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		return &admissionv1.AdmissionResponse{Allowed: true, Warnings: []string{"careful"}}
 	}
-	server := newWebhookServer(t, map[string]answer{"a": allow, "b": label("b", "1"), "d": allow, "v": warn, "w": deny("no")})
+	server := newWebhookServer(t, map[string]response{"a": allow, "b": label("b", "1"), "d": allow, "v": warn, "w": deny("no")})
 	c := newChain(t, &sources{
 		mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{
 			server.mutating("a", ifNeeded, condition("named", "request.name != ''")), server.mutating("b"),
@@ -244,7 +244,7 @@ func TestStepsWithoutConfigurations(t *testing.T) {
 }
 
 func TestExcludedResources(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"m": deny("no"), "v": deny("no")})
+	server := newWebhookServer(t, map[string]response{"m": deny("no"), "v": deny("no")})
 	all := []admissionregistrationv1.RuleWithOperations{{
 		Operations: []admissionregistrationv1.OperationType{"*"},
 		Rule: admissionregistrationv1.Rule{APIGroups: []string{"*"}, APIVersions: []string{"*"},
@@ -268,7 +268,7 @@ func TestExcludedResources(t *testing.T) {
 }
 
 func TestConfigurationsTakeEffectAtOnce(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"a": deny("a"), "b": deny("b")})
+	server := newWebhookServer(t, map[string]response{"a": deny("a"), "b": deny("b")})
 	s := &sources{}
 	c := newChain(t, s)
 	for _, tt := range []struct {
@@ -298,7 +298,7 @@ func TestRequestEnds(t *testing.T) {
 		<-ended
 		return allow(r)
 	}
-	server := newWebhookServer(t, map[string]answer{"a": stuck, "b": allow})
+	server := newWebhookServer(t, map[string]response{"a": stuck, "b": allow})
 	t.Cleanup(func() { close(ended) }) // runs before the server closes, which waits for its calls
 	ignoringV := func(w *admissionregistrationv1.ValidatingWebhook) {
 		w.FailurePolicy = ptr(admissionregistrationv1.Ignore)
@@ -337,7 +337,7 @@ func TestNamespaceLifecycle(t *testing.T) {
 		"terminating": {ObjectMeta: metav1.ObjectMeta{Name: "dying"},
 			Status: corev1.NamespaceStatus{Phase: corev1.NamespaceTerminating}},
 	}}
-	server := newWebhookServer(t, map[string]answer{"m": allow})
+	server := newWebhookServer(t, map[string]response{"m": allow})
 	s.mutating = []*admissionregistrationv1.MutatingWebhookConfiguration{server.mutating("m")}
 	c := newChain(t, s)
 
@@ -393,7 +393,7 @@ func TestBuiltinPlugins(t *testing.T) {
 	idle := chain.Plugin{Name: "Idle", Interface: idlePlugin{admission.NewHandler(admission.Create)}}
 	tests := []struct {
 		name  string
-		then  answer
+		then  response
 		calls []string
 		steps []decision.Step
 	}{
@@ -411,7 +411,7 @@ func TestBuiltinPlugins(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			server := newWebhookServer(t, map[string]answer{"a": when("runs", "x", tt.then)})
+			server := newWebhookServer(t, map[string]response{"a": when("runs", "x", tt.then)})
 			c := newChain(t, &sources{
 				mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{server.mutating("a", ifNeeded)},
 			}, plugin, idle)
@@ -446,7 +446,7 @@ func TestBuiltinPlugins(t *testing.T) {
 // TestStoredServices checks that a webhook with clientConfig.service is called at the address of
 // the stored service.
 func TestStoredServices(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"a": allow})
+	server := newWebhookServer(t, map[string]response{"a": allow})
 	_, port, err := net.SplitHostPort(server.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -64,7 +64,7 @@ func TestEquivalentVersions(t *testing.T) {
 				Resources: []string{"deployments"}}
 		}
 	}
-	withLabel := func(key string, then answer) answer {
+	withLabel := func(key string, then response) response {
 		return func(r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 			var object metav1.PartialObjectMetadata
 			if err := json.Unmarshal(r.Object.Raw, &object); err != nil || object.Labels[key] == "" {
@@ -73,7 +73,7 @@ func TestEquivalentVersions(t *testing.T) {
 			return then(r)
 		}
 	}
-	server := newWebhookServer(t, map[string]answer{"a": label("a", "1"), "b": withLabel("a", label("b", "1")),
+	server := newWebhookServer(t, map[string]response{"a": label("a", "1"), "b": withLabel("a", label("b", "1")),
 		"c": withLabel("b", label("c", "1"))})
 	c := newChain(t, &sources{mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{
 		server.mutating("a", inVersion("v1beta1")), server.mutating("b", inVersion("v1")),

@@ -35,22 +35,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
-// answer returns the response of a test webhook to a request.
-type answer func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse
+// response returns the response of a test webhook to a request.
+type response func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse
 
 func allow(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 	return &admissionv1.AdmissionResponse{Allowed: true}
 }
 
 // deny returns an answer that denies the request with a message.
-func deny(message string) answer {
+func deny(message string) response {
 	return func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		return &admissionv1.AdmissionResponse{Result: &metav1.Status{Message: message, Code: http.StatusForbidden}}
 	}
 }
 
 // patch returns an answer that allows the request and has a JSON patch.
-func patch(operations string) answer {
+func patch(operations string) response {
 	return func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		jsonPatch := admissionv1.PatchTypeJSONPatch
 		return &admissionv1.AdmissionResponse{Allowed: true, Patch: []byte(operations), PatchType: &jsonPatch}
@@ -58,13 +58,13 @@ func patch(operations string) answer {
 }
 
 // label returns an answer that adds a label to the object.
-func label(key, value string) answer {
+func label(key, value string) response {
 	return patch(fmt.Sprintf(`[{"op":"add","path":"/metadata/labels/%s","value":%q}]`, key, value))
 }
 
 // when returns an answer that calls then if the object has the label, and otherwise allows the
 // request.
-func when(key, value string, then answer) answer {
+func when(key, value string, then response) response {
 	return func(request *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		var object metav1.PartialObjectMetadata
 		if err := json.Unmarshal(request.Object.Raw, &object); err != nil || object.Labels[key] != value {
@@ -78,8 +78,8 @@ func when(key, value string, then answer) answer {
 // the webhook.
 type webhookServer struct {
 	*httptest.Server
-	caBundle []byte
-	answers  map[string]answer
+	caBundle  []byte
+	responses map[string]response
 
 	mu    sync.Mutex
 	calls []call
@@ -92,8 +92,8 @@ type call struct {
 	proto   string
 }
 
-func newWebhookServer(t *testing.T, answers map[string]answer) *webhookServer {
-	s := &webhookServer{answers: answers}
+func newWebhookServer(t *testing.T, responses map[string]response) *webhookServer {
+	s := &webhookServer{responses: responses}
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
 	s.EnableHTTP2 = true
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -117,7 +117,7 @@ func (s *webhookServer) serve(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	s.calls = append(s.calls, call{webhook: name, request: review.Request, query: r.URL.RawQuery, proto: r.Proto})
 	s.mu.Unlock()
-	response := s.answers[name](review.Request)
+	response := s.responses[name](review.Request)
 	if response == nil {
 		http.Error(w, "broken", http.StatusInternalServerError)
 		return

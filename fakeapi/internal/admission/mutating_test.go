@@ -16,34 +16,34 @@ import (
 func TestMutatingWebhooks(t *testing.T) {
 	type hooks = []*admissionregistrationv1.MutatingWebhookConfiguration
 	tests := []struct {
-		name    string
-		answers map[string]answer
-		hooks   func(s *webhookServer) hooks
-		request request
-		calls   []string
-		labels  map[string]string
-		err     string // part of the message; empty if no error is expected
-		code    int32
-		steps   []string // outcome, round and name of the steps
+		name      string
+		responses map[string]response
+		hooks     func(s *webhookServer) hooks
+		request   request
+		calls     []string
+		labels    map[string]string
+		err       string // part of the message; empty if no error is expected
+		code      int32
+		steps     []string // outcome, round and name of the steps
 	}{
 		{
-			name:    "each sees what the ones before it changed, and all changes stay",
-			answers: map[string]answer{"a": label("a", "1"), "b": when("a", "1", label("b", "1"))},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
-			calls:   []string{"a", "b"},
-			labels:  map[string]string{"a": "1", "b": "1"},
+			name:      "each sees what the ones before it changed, and all changes stay",
+			responses: map[string]response{"a": label("a", "1"), "b": when("a", "1", label("b", "1"))},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
+			calls:     []string{"a", "b"},
+			labels:    map[string]string{"a": "1", "b": "1"},
 		},
 		{
-			name:    "the first denial ends the chain",
-			answers: map[string]answer{"a": deny("no"), "b": allow},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
-			calls:   []string{"a"},
-			err:     `admission webhook "a.example.com" denied the request: no`, code: 403,
+			name:      "the first denial ends the chain",
+			responses: map[string]response{"a": deny("no"), "b": allow},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
+			calls:     []string{"a"},
+			err:       `admission webhook "a.example.com" denied the request: no`, code: 403,
 			steps: []string{"denied 0 a.example.com"},
 		},
 		{
-			name:    "the object selector sees earlier changes",
-			answers: map[string]answer{"a": label("color", "red"), "b": allow, "c": allow},
+			name:      "the object selector sees earlier changes",
+			responses: map[string]response{"a": label("color", "red"), "b": allow, "c": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a"), s.mutating("b", selecting("color", "red")),
 					s.mutating("c", selecting("color", "blue"))}
@@ -53,8 +53,8 @@ func TestMutatingWebhooks(t *testing.T) {
 				"skipped 1 a.example.com", "skipped 1 b.example.com"},
 		},
 		{
-			name:    "match conditions see earlier changes",
-			answers: map[string]answer{"a": label("color", "red"), "b": allow, "c": allow},
+			name:      "match conditions see earlier changes",
+			responses: map[string]response{"a": label("color", "red"), "b": allow, "c": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a"),
 					s.mutating("b", condition("red", "object.metadata.labels.color == 'red'")),
@@ -64,8 +64,8 @@ func TestMutatingWebhooks(t *testing.T) {
 			calls: []string{"a", "b"},
 		},
 		{
-			name:    "a failing match condition rejects the request",
-			answers: map[string]answer{"a": allow},
+			name:      "a failing match condition rejects the request",
+			responses: map[string]response{"a": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", condition("broken", "object.metadata.labels.missing == 'x'"))}
 			},
@@ -73,8 +73,8 @@ func TestMutatingWebhooks(t *testing.T) {
 			steps: []string{"failed 0 a.example.com"},
 		},
 		{
-			name:    "a failing match condition with Ignore skips the webhook",
-			answers: map[string]answer{"a": allow},
+			name:      "a failing match condition with Ignore skips the webhook",
+			responses: map[string]response{"a": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", ignoring, condition("broken", "object.metadata.labels.missing == 'x'"))}
 			},
@@ -82,7 +82,7 @@ func TestMutatingWebhooks(t *testing.T) {
 		},
 		{
 			name: "a failed call with Fail rejects the request",
-			answers: map[string]answer{"a": func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
+			responses: map[string]response{"a": func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 				return nil
 			}, "b": allow},
 			hooks: func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
@@ -92,7 +92,7 @@ func TestMutatingWebhooks(t *testing.T) {
 		},
 		{
 			name: "a failed call with Ignore allows the request",
-			answers: map[string]answer{"a": func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
+			responses: map[string]response{"a": func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 				return nil
 			}, "b": label("b", "1")},
 			hooks:  func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring), s.mutating("b")} },
@@ -102,45 +102,45 @@ func TestMutatingWebhooks(t *testing.T) {
 				"skipped 1 a.example.com", "skipped 1 b.example.com"},
 		},
 		{
-			name:    "Ignore does not apply to a denial",
-			answers: map[string]answer{"a": deny("no")},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
-			calls:   []string{"a"},
-			err:     "denied the request: no", code: 403,
+			name:      "Ignore does not apply to a denial",
+			responses: map[string]response{"a": deny("no")},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
+			calls:     []string{"a"},
+			err:       "denied the request: no", code: 403,
 		},
 		{
-			name:    "Ignore does not apply to a patch that cannot be applied",
-			answers: map[string]answer{"a": patch(`[{"op":"remove","path":"/data/missing"}]`)},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
-			calls:   []string{"a"},
-			err:     "Internal error occurred: ", code: 500,
+			name:      "Ignore does not apply to a patch that cannot be applied",
+			responses: map[string]response{"a": patch(`[{"op":"remove","path":"/data/missing"}]`)},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
+			calls:     []string{"a"},
+			err:       "Internal error occurred: ", code: 500,
 			steps: []string{"failed 0 a.example.com"},
 		},
 		{
-			name:    "Ignore applies to a patch that cannot be decoded",
-			answers: map[string]answer{"a": patch(`{}`)},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
-			calls:   []string{"a"},
-			steps:   []string{"failed-open 0 a.example.com"},
+			name:      "Ignore applies to a patch that cannot be decoded",
+			responses: map[string]response{"a": patch(`{}`)},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
+			calls:     []string{"a"},
+			steps:     []string{"failed-open 0 a.example.com"},
 		},
 		{
-			name:    "a patch for a deletion rejects the request",
-			answers: map[string]answer{"a": patch(`[{"op":"test","path":"/x","value":1}]`)},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
-			request: request{operation: admission.Delete, old: configMap()},
-			calls:   []string{"a"},
-			err:     `admission webhook "a.example.com" attempted to modify the object, which is not supported for this operation`, code: 500,
+			name:      "a patch for a deletion rejects the request",
+			responses: map[string]response{"a": patch(`[{"op":"test","path":"/x","value":1}]`)},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ignoring)} },
+			request:   request{operation: admission.Delete, old: configMap()},
+			calls:     []string{"a"},
+			err:       `admission webhook "a.example.com" attempted to modify the object, which is not supported for this operation`, code: 500,
 		},
 		{
-			name:    "an empty patch for a deletion is allowed",
-			answers: map[string]answer{"a": patch(`[]`)},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a")} },
-			request: request{operation: admission.Delete, old: configMap()},
-			calls:   []string{"a"},
+			name:      "an empty patch for a deletion is allowed",
+			responses: map[string]response{"a": patch(`[]`)},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a")} },
+			request:   request{operation: admission.Delete, old: configMap()},
+			calls:     []string{"a"},
 		},
 		{
-			name:    "a dry run is rejected because of side effects, even with Ignore",
-			answers: map[string]answer{"a": allow},
+			name:      "a dry run is rejected because of side effects, even with Ignore",
+			responses: map[string]response{"a": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", ignoring, sideEffects(admissionregistrationv1.SideEffectClassSome))}
 			},
@@ -148,8 +148,8 @@ func TestMutatingWebhooks(t *testing.T) {
 			err:     `admission webhook "a.example.com" does not support dry run`, code: 400,
 		},
 		{
-			name:    "a dry run ignores webhooks with side effects that do not match",
-			answers: map[string]answer{"a": allow},
+			name:      "a dry run ignores webhooks with side effects that do not match",
+			responses: map[string]response{"a": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", sideEffects(admissionregistrationv1.SideEffectClassUnknown),
 					condition("no", "false"))}
@@ -157,8 +157,8 @@ func TestMutatingWebhooks(t *testing.T) {
 			request: request{object: configMap(), dryRun: true},
 		},
 		{
-			name:    "a dry run calls a webhook with NoneOnDryRun",
-			answers: map[string]answer{"a": allow},
+			name:      "a dry run calls a webhook with NoneOnDryRun",
+			responses: map[string]response{"a": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", sideEffects(admissionregistrationv1.SideEffectClassNoneOnDryRun))}
 			},
@@ -168,42 +168,42 @@ func TestMutatingWebhooks(t *testing.T) {
 
 		// The second round.
 		{
-			name:    "a webhook with IfNeeded is called again after a later change",
-			answers: map[string]answer{"a": allow, "b": label("b", "1")},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded), s.mutating("b")} },
-			calls:   []string{"a", "b", "a"},
-			labels:  map[string]string{"b": "1"},
+			name:      "a webhook with IfNeeded is called again after a later change",
+			responses: map[string]response{"a": allow, "b": label("b", "1")},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded), s.mutating("b")} },
+			calls:     []string{"a", "b", "a"},
+			labels:    map[string]string{"b": "1"},
 			steps: []string{"allowed 0 a.example.com", "allowed 0 b.example.com", "allowed 1 a.example.com",
 				"skipped 1 b.example.com"},
 		},
 		{
-			name:    "a webhook with Never is not called again",
-			answers: map[string]answer{"a": allow, "b": label("b", "1")},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
-			calls:   []string{"a", "b"},
+			name:      "a webhook with Never is not called again",
+			responses: map[string]response{"a": allow, "b": label("b", "1")},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b")} },
+			calls:     []string{"a", "b"},
 		},
 		{
-			name:    "a webhook's own change does not cause a second call",
-			answers: map[string]answer{"a": label("a", "1")},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded)} },
-			calls:   []string{"a"},
+			name:      "a webhook's own change does not cause a second call",
+			responses: map[string]response{"a": label("a", "1")},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded)} },
+			calls:     []string{"a"},
 		},
 		{
-			name:    "an earlier change does not cause a second call",
-			answers: map[string]answer{"a": label("a", "1"), "b": allow},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b", ifNeeded)} },
-			calls:   []string{"a", "b"},
+			name:      "an earlier change does not cause a second call",
+			responses: map[string]response{"a": label("a", "1"), "b": allow},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a"), s.mutating("b", ifNeeded)} },
+			calls:     []string{"a", "b"},
 		},
 		{
 			name: "a patch that changes nothing does not cause a second call",
-			answers: map[string]answer{
+			responses: map[string]response{
 				"a": allow, "b": patch(`[{"op":"add","path":"/metadata/name","value":"probe"}]`)},
 			hooks: func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded), s.mutating("b")} },
 			calls: []string{"a", "b"},
 		},
 		{
-			name:    "a change in the second round causes a later second call, but no third round",
-			answers: map[string]answer{"a": label("x", "a"), "b": label("x", "b")},
+			name:      "a change in the second round causes a later second call, but no third round",
+			responses: map[string]response{"a": label("x", "a"), "b": label("x", "b")},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{
 					s.mutating("a", ifNeeded), s.mutating("b", ifNeeded)}
@@ -212,8 +212,8 @@ func TestMutatingWebhooks(t *testing.T) {
 			labels: map[string]string{"x": "b"},
 		},
 		{
-			name:    "the last webhook is not called again if the second round changed nothing",
-			answers: map[string]answer{"a": label("a", "1"), "b": label("b", "1")},
+			name:      "the last webhook is not called again if the second round changed nothing",
+			responses: map[string]response{"a": label("a", "1"), "b": label("b", "1")},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{
 					s.mutating("a", ifNeeded), s.mutating("b", ifNeeded)}
@@ -221,8 +221,8 @@ func TestMutatingWebhooks(t *testing.T) {
 			calls: []string{"a", "b", "a"},
 		},
 		{
-			name:    "a webhook skipped in the first round is skipped in the second",
-			answers: map[string]answer{"a": allow, "b": label("color", "red")},
+			name:      "a webhook skipped in the first round is skipped in the second",
+			responses: map[string]response{"a": allow, "b": label("color", "red")},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", ifNeeded, selecting("color", "red")), s.mutating("b")}
 			},
@@ -231,8 +231,8 @@ func TestMutatingWebhooks(t *testing.T) {
 				"skipped 1 b.example.com"},
 		},
 		{
-			name:    "a webhook that no longer matches is not called again",
-			answers: map[string]answer{"a": allow, "b": label("color", "blue")},
+			name:      "a webhook that no longer matches is not called again",
+			responses: map[string]response{"a": allow, "b": label("color", "blue")},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.mutating("a", ifNeeded, selecting("color", "red")), s.mutating("b")}
 			},
@@ -242,15 +242,15 @@ func TestMutatingWebhooks(t *testing.T) {
 				"skipped 1 b.example.com"},
 		},
 		{
-			name:    "the second call may deny",
-			answers: map[string]answer{"a": when("b", "1", deny("b is not allowed")), "b": label("b", "1")},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded), s.mutating("b")} },
-			calls:   []string{"a", "b", "a"},
-			err:     "denied the request: b is not allowed", code: 403,
+			name:      "the second call may deny",
+			responses: map[string]response{"a": when("b", "1", deny("b is not allowed")), "b": label("b", "1")},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded), s.mutating("b")} },
+			calls:     []string{"a", "b", "a"},
+			err:       "denied the request: b is not allowed", code: 403,
 		},
 		{
 			name: "a webhook whose failure was ignored is called again",
-			answers: map[string]answer{"a": func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
+			responses: map[string]response{"a": func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 				return nil
 			}, "b": label("b", "1")},
 			hooks: func(s *webhookServer) hooks { return hooks{s.mutating("a", ifNeeded, ignoring), s.mutating("b")} },
@@ -259,7 +259,7 @@ func TestMutatingWebhooks(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			server := newWebhookServer(t, tt.answers)
+			server := newWebhookServer(t, tt.responses)
 			if tt.request.object == nil && tt.request.old == nil {
 				tt.request.object = configMap()
 			}

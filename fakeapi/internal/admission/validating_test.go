@@ -21,31 +21,31 @@ func TestValidatingWebhooks(t *testing.T) {
 		w.MatchConditions = []admissionregistrationv1.MatchCondition{
 			{Name: "broken", Expression: "object.metadata.labels.missing == 'x'"}}
 	}
-	slow := func(then answer) answer {
+	slow := func(then response) response {
 		return func(r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 			time.Sleep(20 * time.Millisecond)
 			return then(r)
 		}
 	}
 	tests := []struct {
-		name    string
-		answers map[string]answer
-		hooks   func(s *webhookServer) hooks
-		calls   []string // in any order
-		err     string
-		code    int32
-		steps   []string
+		name      string
+		responses map[string]response
+		hooks     func(s *webhookServer) hooks
+		calls     []string // in any order
+		err       string
+		code      int32
+		steps     []string
 	}{
 		{
-			name:    "all allow",
-			answers: map[string]answer{"a": allow, "b": allow},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.validating("a"), s.validating("b")} },
-			calls:   []string{"a", "b"},
-			steps:   []string{"allowed 0 a.example.com", "allowed 0 b.example.com"},
+			name:      "all allow",
+			responses: map[string]response{"a": allow, "b": allow},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.validating("a"), s.validating("b")} },
+			calls:     []string{"a", "b"},
+			steps:     []string{"allowed 0 a.example.com", "allowed 0 b.example.com"},
 		},
 		{
-			name:    "all are called although one denies, and the client gets the first denial in order",
-			answers: map[string]answer{"a": allow, "b": slow(deny("b")), "c": deny("c"), "d": allow},
+			name:      "all are called although one denies, and the client gets the first denial in order",
+			responses: map[string]response{"a": allow, "b": slow(deny("b")), "c": deny("c"), "d": allow},
 			hooks: func(s *webhookServer) hooks {
 				return hooks{s.validating("a"), s.validating("b"), s.validating("c"), s.validating("d")}
 			},
@@ -55,39 +55,39 @@ func TestValidatingWebhooks(t *testing.T) {
 				"allowed 0 d.example.com"},
 		},
 		{
-			name:    "an ignored failure does not hide a denial",
-			answers: map[string]answer{"a": broken, "b": deny("no")},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.validating("a", failingOpen), s.validating("b")} },
-			calls:   []string{"a", "b"},
-			err:     "denied the request: no", code: 403,
+			name:      "an ignored failure does not hide a denial",
+			responses: map[string]response{"a": broken, "b": deny("no")},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.validating("a", failingOpen), s.validating("b")} },
+			calls:     []string{"a", "b"},
+			err:       "denied the request: no", code: 403,
 			steps: []string{"failed-open 0 a.example.com", "denied 0 b.example.com"},
 		},
 		{
-			name:    "a failed call rejects the request",
-			answers: map[string]answer{"a": broken},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.validating("a")} },
-			calls:   []string{"a"},
-			err:     `Internal error occurred: failed calling webhook "a.example.com": failed to call webhook:`,
-			code:    500,
+			name:      "a failed call rejects the request",
+			responses: map[string]response{"a": broken},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.validating("a")} },
+			calls:     []string{"a"},
+			err:       `Internal error occurred: failed calling webhook "a.example.com": failed to call webhook:`,
+			code:      500,
 		},
 		{
-			name:    "a failing match condition rejects the request before any call",
-			answers: map[string]answer{"a": allow, "b": allow},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.validating("a"), s.validating("b", erring)} },
-			err:     "is forbidden: expression", code: 403,
+			name:      "a failing match condition rejects the request before any call",
+			responses: map[string]response{"a": allow, "b": allow},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.validating("a"), s.validating("b", erring)} },
+			err:       "is forbidden: expression", code: 403,
 			steps: []string{"skipped 0 a.example.com", "failed 0 b.example.com"},
 		},
 		{
-			name:    "a patch is an invalid answer",
-			answers: map[string]answer{"a": patch(`[]`)},
-			hooks:   func(s *webhookServer) hooks { return hooks{s.validating("a")} },
-			calls:   []string{"a"},
-			err:     "received invalid webhook response: validating webhook may not return response.patch", code: 500,
+			name:      "a patch is an invalid answer",
+			responses: map[string]response{"a": patch(`[]`)},
+			hooks:     func(s *webhookServer) hooks { return hooks{s.validating("a")} },
+			calls:     []string{"a"},
+			err:       "received invalid webhook response: validating webhook may not return response.patch", code: 500,
 		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			server := newWebhookServer(t, tt.answers)
+			server := newWebhookServer(t, tt.responses)
 			got := run(t, newChain(t, &sources{validating: tt.hooks(server)}), request{object: configMap()})
 			if (got.err != nil) != (tt.err != "") || !strings.Contains(errorText(got.err), tt.err) ||
 				codeOf(got.err) != tt.code {
@@ -104,7 +104,7 @@ func TestValidatingWebhooks(t *testing.T) {
 }
 
 func TestEndBeforeAnyValidation(t *testing.T) {
-	server := newWebhookServer(t, map[string]answer{"a": allow})
+	server := newWebhookServer(t, map[string]response{"a": allow})
 	expired, cancel := context.WithCancel(t.Context())
 	cancel()
 	type configurations = []*admissionregistrationv1.ValidatingWebhookConfiguration

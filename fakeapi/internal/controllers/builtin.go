@@ -260,8 +260,8 @@ func (b *Builtin) cleanupsFor(ctx context.Context, object runtime.Object, delete
 // managerAgent is the user agent of kube-controller-manager, and so its name in managedFields.
 const managerAgent = "kube-controller-manager"
 
-// accountOf returns the service account that a controller has in a cluster, where it uses a token.
-func accountOf(name string) *user.DefaultInfo {
+// serviceAccountOf returns the service account that a controller has in a cluster, where it uses a token.
+func serviceAccountOf(name string) *user.DefaultInfo {
 	username := serviceaccount.MakeUsername(metav1.NamespaceSystem, name)
 	return &user.DefaultInfo{
 		Name: username, UID: registry.StableUID(username),
@@ -271,8 +271,8 @@ func accountOf(name string) *user.DefaultInfo {
 }
 
 // as returns the configuration of a client for a controller of kube-controller-manager.
-func (b *Builtin) as(account string) (*rest.Config, *http.Client) {
-	return b.registry.Client(accountOf(account), managerAgent)
+func (b *Builtin) as(serviceAccount string) (*rest.Config, *http.Client) {
+	return b.registry.Client(serviceAccountOf(serviceAccount), managerAgent)
 }
 
 // asServer returns the configuration of a client for a controller of the kube-apiserver.

@@ -78,12 +78,12 @@ func StartGarbageCollector(admin *rest.Config, logger logr.Logger) (stop func(),
 
 // collectorConfig configures a client with the service account that the collector has in a cluster.
 func collectorConfig(admin *rest.Config, connection http.RoundTripper) *rest.Config {
-	const account = "generic-garbage-collector"
-	who := accountOf(account)
+	const serviceAccount = "generic-garbage-collector"
+	who := serviceAccountOf(serviceAccount)
 	return &rest.Config{
 		Host: admin.Host, BearerToken: admin.BearerToken, Transport: connection, QPS: -1,
 		WarningHandlerWithContext: rest.NoWarnings{}, // it watches deprecated kinds too
-		UserAgent:                 managerAgent + "/" + account,
+		UserAgent:                 managerAgent + "/" + serviceAccount,
 		Impersonate: rest.ImpersonationConfig{
 			UserName: who.Name, UID: who.UID, Groups: who.Groups, Extra: who.Extra,
 		},

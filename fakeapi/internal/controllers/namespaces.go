@@ -26,18 +26,18 @@ import (
 // deleteNamespace deletes the objects in a terminating namespace, and then the namespace, with the
 // code of kube-controller-manager. It runs again when a remaining object changes.
 func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
-	const account = "namespace-controller"
+	const serviceAccount = "namespace-controller"
 	if _, err := b.registry.Sources().Namespace(ctx, t.name); err != nil {
 		return unlessGone(err)
 	}
 	if err := b.registry.WaitForWrites(ctx, func(w registry.Write) bool { return w.Namespace == t.name }); err != nil {
 		return err
 	}
-	core, err := corev1client.NewForConfigAndClient(b.as(account))
+	core, err := corev1client.NewForConfigAndClient(b.as(serviceAccount))
 	if err != nil {
 		return err
 	}
-	objects, err := metadata.NewForConfigAndClient(b.as(account))
+	objects, err := metadata.NewForConfigAndClient(b.as(serviceAccount))
 	if err != nil {
 		return err
 	}

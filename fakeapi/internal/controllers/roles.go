@@ -17,12 +17,12 @@ import (
 // k8s.io/kubernetes/pkg/controller/clusterroleaggregation does. They are one task, so that their
 // resource versions are the same in each run.
 func (b *Builtin) aggregateRoles(ctx context.Context, _ task) error {
-	const account = "clusterrole-aggregation-controller"
+	const serviceAccount = "clusterrole-aggregation-controller"
 	roles, err := list[rbacv1.ClusterRole](ctx, b, "")
 	if err != nil {
 		return err
 	}
-	client, err := rbacv1client.NewForConfigAndClient(b.as(account))
+	client, err := rbacv1client.NewForConfigAndClient(b.as(serviceAccount))
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (b *Builtin) aggregateRoles(ctx context.Context, _ task) error {
 			})
 		}
 		applied, err := client.ClusterRoles().Apply(ctx, configuration,
-			metav1.ApplyOptions{FieldManager: account, Force: true})
+			metav1.ApplyOptions{FieldManager: serviceAccount, Force: true})
 		failures = append(failures, err)
 		isWritten = isWritten || (err == nil && applied.ResourceVersion != role.ResourceVersion)
 	}

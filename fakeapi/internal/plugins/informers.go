@@ -101,11 +101,11 @@ func (i indexer) GetByKey(key string) (any, bool, error) {
 	return object, err == nil, err
 }
 
-// assumedAccounts has the stored objects, and an empty service account for each other name.
-type assumedAccounts struct{ lookup.Objects }
+// assumedServiceAccounts has the stored objects, and an empty service account for each other name.
+type assumedServiceAccounts struct{ lookup.Objects }
 
 // Object implements lookup.Objects.
-func (a assumedAccounts) Object(
+func (a assumedServiceAccounts) Object(
 	ctx context.Context, kind schema.GroupVersionKind, namespace, name string,
 ) (runtime.Object, error) {
 	object, err := a.Objects.Object(ctx, kind, namespace, name)

@@ -58,7 +58,7 @@ func New(options Options) ([]chain.Plugin, *Configurations, error) {
 	configurations := &Configurations{Configurations: options.Configurations}
 	if options.AssumeServiceAccounts {
 		options.Enable = append(slices.Clone(options.Enable), serviceaccount.PluginName)
-		options.Objects = assumedAccounts{options.Objects}
+		options.Objects = assumedServiceAccounts{options.Objects}
 	}
 	names, err := enabled(options.Enable, options.Disable)
 	if err != nil {

@@ -151,14 +151,14 @@ func (r *Registry) addPodsAndServices(built map[string]rest.Storage, secrets res
 	if err != nil {
 		return err
 	}
-	accounts, err := accountstorage.NewREST(options, r.options.Tokens.generator, r.options.Tokens.audiences,
+	serviceAccounts, err := accountstorage.NewREST(options, r.options.Tokens.generator, r.options.Tokens.audiences,
 		r.hooks.Authorizer, r.options.Tokens.maxExpiration, pods.Pod, secrets, nodes.Node,
 		webhooks.ValidatingWebhookConfigurations(), webhooks.MutatingWebhookConfigurations(),
 		true, serviceaccount.ExpirationExtensionSeconds*time.Second)
 	if err != nil {
 		return err
 	}
-	built["serviceaccounts"], built["serviceaccounts/token"] = accounts, accounts.Token
+	built["serviceaccounts"], built["serviceaccounts/token"] = serviceAccounts, serviceAccounts.Token
 
 	return r.addServices(built, pods.Pod)
 }

@@ -51,9 +51,9 @@ func (r Resolver) ForConversion(webhook.AuthenticationInfoResolver) webhook.Auth
 	}
 }
 
-// maxAnswer is the largest answer in bytes that the API server reads, so that a faulty webhook cannot use all
+// maxResponse is the largest answer in bytes that the API server reads, so that a faulty webhook cannot use all
 // memory. A kube-apiserver has no limit.
-const maxAnswer = 64 << 20
+const maxResponse = 64 << 20
 
 // limitedTransport limits the size of the answers.
 type limitedTransport struct{ http.RoundTripper }
@@ -63,7 +63,7 @@ func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	if err != nil {
 		return nil, err
 	}
-	response.Body = &limitedBody{response.Body, maxAnswer}
+	response.Body = &limitedBody{response.Body, maxResponse}
 	return response, nil
 }
 
@@ -80,7 +80,7 @@ type limitedBody struct {
 func (b *limitedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if b.left -= n; b.left < 0 {
-		return 0, fmt.Errorf("the answer has more than %d bytes", maxAnswer)
+		return 0, fmt.Errorf("the answer has more than %d bytes", maxResponse)
 	}
 	return n, err
 }

@@ -40,12 +40,12 @@ func TestExchanges(t *testing.T) {
 			for _, c := range file.Cases {
 				t.Run(c.Name, func(t *testing.T) {
 					t.Parallel()
-					answers, err := c.Play(t.Context(), server.RESTConfig())
+					responses, err := c.Play(t.Context(), server.RESTConfig())
 					if err != nil {
 						t.Fatalf("%s: %v", path, err)
 					}
 					for i, step := range c.Steps {
-						got, want := answers[i], step.Answer
+						got, want := responses[i], step.Response
 						if step.Deviation != "" {
 							if slices.Equal(got, want) {
 								t.Errorf("%s:%d: fakeapi answers like the real server, without the deviation %q", path,

@@ -71,12 +71,12 @@ func record(ctx context.Context, config *rest.Config, data []byte) ([]byte, erro
 		return nil, err
 	}
 	for _, c := range file.Cases {
-		answers, err := c.Play(ctx, config)
+		responses, err := c.Play(ctx, config)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Name, err)
 		}
 		for i, step := range c.Steps {
-			step.Answer = answers[i]
+			step.Response = responses[i]
 		}
 	}
 	return file.Bytes(), nil

@@ -102,12 +102,12 @@ func (o *oracle) send(ctx context.Context, method, path, accept string, body []b
 		return nil, err
 	}
 	defer response.Body.Close() // read below
-	answer, err := io.ReadAll(response.Body)
+	content, err := io.ReadAll(response.Body)
 	if err != nil {
 		return nil, fmt.Errorf("read the response to %s %s: %w", method, path, err)
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return nil, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, answer)
+		return nil, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, content)
 	}
-	return answer, nil
+	return content, nil
 }

@@ -54,9 +54,9 @@ type (
 		Slowest             []slowCase
 	}
 	gapData struct {
-		Heading, Reason, Remedy, Accepted string
-		Summary                           string
-		Items                             []string
+		Heading, Reason, Fix, Accepted string
+		Summary                        string
+		Items                          []string
 	}
 	// listData is a list that is folded.
 	listData struct {
@@ -166,7 +166,7 @@ func newRun(r reports.Report, name string) runData {
 func newGaps(r reports.Report) (gaps []gapData) {
 	const maxNames, maxSummary = 5, 160
 	for _, g := range layout.GapGroups(r.Gaps) {
-		gap := gapData{Heading: g.Heading(maxNames), Reason: g.Reason, Remedy: g.Remedy, Accepted: g.Accepted}
+		gap := gapData{Heading: g.Heading(maxNames), Reason: g.Reason, Fix: g.Fix, Accepted: g.Accepted}
 		gap.Summary = layout.Cut(g.Heading(1)+": "+g.Reason, maxSummary)
 		for _, item := range g.Items {
 			gap.Items = append(gap.Items, itemLine(item))
@@ -219,7 +219,7 @@ func newNotes(r reports.Report) (notes []listData) {
 		}
 		list := listData{
 			Label: strings.ToLower(first.Label), Title: layout.Line(first.Rule),
-			Description: layout.Line(first.Effect + " " + first.Change), RuleURL: layout.RuleURL(first.Rule),
+			Description: layout.Line(first.Effect + " " + first.Fix), RuleURL: layout.RuleURL(first.Rule),
 		}
 		for _, e := range group {
 			line := e.OneLine()

@@ -25,7 +25,7 @@ type (
 		Summary                           string // for the list at the beginning
 		Several                           bool   // whether the page shows several runs
 		Failures                          []failureData
-		Effect, Change                    string
+		Effect, Fix                       string
 		Rule, RuleURL                     string
 		Key, Saved, Rerun                 string
 		Steps                             []stepData
@@ -54,16 +54,16 @@ type (
 		Failed bool
 	}
 	stepData struct {
-		Step, Request, Answer, Took, AuditID string
-		Failed                               bool
-		Bodies                               []fact // the bodies of the request and the response
-		Warnings                             []string
-		Calls                                []callData
-		Decision                             string
+		Step, Request, Response, Took, AuditID string
+		Failed                                 bool
+		Bodies                                 []fact // the bodies of the request and the response
+		Warnings                               []string
+		Calls                                  []callData
+		Decision                               string
 	}
 	callData struct {
-		Number               int
-		Hook, Review, Answer string
+		Number                 int
+		Hook, Review, Response string
 	}
 )
 
@@ -82,7 +82,7 @@ func problems(r reports.Report, name string, several bool) []problemData {
 		}
 		p := problemData{
 			Run: name, Several: several, Label: e.Label, Mark: "bad", Heading: e.Heading(), Key: layout.Line(e.Key),
-			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Rerun: e.Rerun,
+			Effect: layout.Line(e.Effect), Fix: layout.Line(e.Fix), Rerun: e.Rerun,
 			Saved:  layout.Line(e.Saved.Dir()),
 			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
 			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule), Summary: e.Summary(),
@@ -214,14 +214,14 @@ func sideBySide(expected, actual []string) []diffRow {
 
 func newStep(s reports.Step, failed bool) stepData {
 	step := stepData{
-		Step: layout.Line(s.Step), Request: layout.Line(s.Request), Answer: "no answer", Took: took(s.Duration),
+		Step: layout.Line(s.Step), Request: layout.Line(s.Request), Response: "no answer", Took: took(s.Duration),
 		AuditID: layout.Line(s.AuditID),
 		Failed:  failed, Decision: strings.TrimRight(layout.Clean(s.Decision), "\n"),
 	}
 	if s.Code != 0 {
-		step.Answer = fmt.Sprint(s.Code)
+		step.Response = fmt.Sprint(s.Code)
 	}
-	for _, body := range []fact{{"Sent", s.Body}, {"Answer", s.Answer}} {
+	for _, body := range []fact{{"Sent", s.Body}, {"Answer", s.Response}} {
 		body.Value = prettyBody(body.Value)
 		if body.Value != "" {
 			step.Bodies = append(step.Bodies, body)
@@ -232,7 +232,7 @@ func newStep(s reports.Step, failed bool) stepData {
 	}
 	for i, c := range s.Calls {
 		step.Calls = append(step.Calls, callData{i + 1, layout.Line(c.Hook), prettyBody(c.Review),
-			prettyBody(c.Answer)})
+			prettyBody(c.Response)})
 	}
 	return step
 }

@@ -58,7 +58,7 @@ const (
 
 // flakyFailures returns the problems after which a case has passed.
 func flakyFailures(r reports.Case) (problems []problemElement) {
-	if r.IsUnstable() {
+	if r.IsFlaky() {
 		return []problemElement{*newProblem("unstable", r.Reason, layout.Details(r, nil))}
 	}
 	if r.Outcome != reports.Pass {

@@ -210,7 +210,7 @@ func details(t *test) (text layout.Text) {
 	}
 	for _, g := range layout.GapGroups(t.gaps) {
 		text.Add(layout.Plain, 0, "NOT CHECKED %s", g.Heading(len(g.Items)))
-		text.Add(layout.Plain, 2, "%s", strings.TrimSpace(g.Reason+"\n"+g.Remedy))
+		text.Add(layout.Plain, 2, "%s", strings.TrimSpace(g.Reason+"\n"+g.Fix))
 	}
 	return text
 }
@@ -377,7 +377,7 @@ func (j *writer) newCase(r reports.Case) caseElement {
 		c.Skipped = newProblem(string(r.Outcome), r.Reason, layout.Details(r, nil))
 	case reports.NotRun:
 		c.Skipped = newProblem("not-run", "not run: "+r.NotRunReason(), nil)
-		if r.IsUnstable() {
+		if r.IsFlaky() {
 			c.Skipped = newProblem("unstable", "it passed after a wrong answer: "+r.Reason, nil)
 		}
 	}

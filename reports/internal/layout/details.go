@@ -78,11 +78,11 @@ func Steps(r reports.Case) Text {
 
 // RequestLine returns the request of a step and the status code of the response.
 func RequestLine(s reports.Step) string {
-	answer := "no answer"
+	response := "no answer"
 	if s.Code != 0 {
-		answer = fmt.Sprint(s.Code)
+		response = fmt.Sprint(s.Code)
 	}
-	return strings.TrimSpace(fmt.Sprintf("%s %s -> %s", s.Step, s.Request, answer))
+	return strings.TrimSpace(fmt.Sprintf("%s %s -> %s", s.Step, s.Request, response))
 }
 
 // maxRepeatedCalls is the number of calls of one webhook in a row that are shown one by one.
@@ -92,7 +92,7 @@ const maxRepeatedCalls = 3
 // bodies.
 func (t *Text) AddEvents(indent int, s reports.Step, bodies int) {
 	t.addBody(indent, "sent", s.Body, bodies)
-	t.addBody(indent, "answer", s.Answer, bodies)
+	t.addBody(indent, "answer", s.Response, bodies)
 	for _, w := range s.Warnings {
 		t.Add(Faint, indent, "warning: %s", w)
 	}
@@ -108,7 +108,7 @@ func (t *Text) AddEvents(indent int, s reports.Step, bodies int) {
 			t.Add(Faint, indent, "webhook %s was called %d times", calls[0].Hook, n)
 		}
 		t.addBody(indent, "review", calls[0].Review, bodies)
-		t.addBody(indent, "response", calls[0].Answer, bodies)
+		t.addBody(indent, "response", calls[0].Response, bodies)
 		calls = calls[n:]
 	}
 	if s.Decision != "" {

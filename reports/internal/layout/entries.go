@@ -54,7 +54,7 @@ func Entries(r reports.Report) []Entry {
 	var entries []Entry
 	add := func(f reports.Finding, label string) {
 		rule := r.Rule(f.Rule)
-		f.Effect, f.Change = cmp.Or(f.Effect, rule.Effect), cmp.Or(f.Change, rule.Change)
+		f.Effect, f.Fix = cmp.Or(f.Effect, rule.Effect), cmp.Or(f.Fix, rule.Fix)
 		e := Entry{Finding: f, Label: label, Fails: r.Fails(f), Rerun: rerunCommand(r.Command, f.Focus)}
 		if c, hasCase := cases[f.Case]; hasCase && f.Item.Kind == reports.KindCase {
 			e.setCase(c, behaviors)
@@ -296,8 +296,8 @@ func (e Entry) Advice() Text {
 	if e.Effect != "" {
 		t.Add(Plain, 0, "effect: %s", Line(e.Effect))
 	}
-	if e.Change != "" {
-		t.Add(Plain, 0, "change: %s", Line(e.Change))
+	if e.Fix != "" {
+		t.Add(Plain, 0, "fix: %s", Line(e.Fix))
 	}
 	return t
 }

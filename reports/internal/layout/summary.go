@@ -12,9 +12,9 @@ import (
 
 // GapGroup has the items that were not checked for the same reason.
 type GapGroup struct {
-	Reason, Remedy, Accepted string
-	Items                    []reports.Item
-	Keys                     []string
+	Reason, Fix, Accepted string
+	Items                 []reports.Item
+	Keys                  []string
 }
 
 // GapGroups returns gaps by their reasons.
@@ -27,10 +27,10 @@ func GapGroups(gaps []reports.Gap) []GapGroup {
 	}
 	isInGroup := map[member]bool{}
 	for _, gap := range gaps {
-		id := [...]string{Line(gap.Reason), Line(gap.Remedy), Line(gap.Accepted)}
+		id := [...]string{Line(gap.Reason), Line(gap.Fix), Line(gap.Accepted)}
 		if _, isKnown := index[id]; !isKnown {
 			index[id] = len(groups)
-			groups = append(groups, GapGroup{Reason: id[0], Remedy: id[1], Accepted: id[2]})
+			groups = append(groups, GapGroup{Reason: id[0], Fix: id[1], Accepted: id[2]})
 		}
 		g := &groups[index[id]]
 		g.Keys = append(g.Keys, Line(gap.Key))

@@ -245,7 +245,7 @@ func joinEscaped(texts []string, separator string) string {
 func describeGap(g layout.GapGroup, where string) string {
 	const maxNames = 5
 	return strings.TrimRight(fmt.Sprintf("- %s%s: %s. %s", short(g.Heading(maxNames)), where, short(g.Reason),
-		short(g.Remedy)), " ") + "\n"
+		short(g.Fix)), " ") + "\n"
 }
 
 func escapeHTML(s string) string {

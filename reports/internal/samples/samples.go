@@ -134,8 +134,8 @@ func BadRun() reports.Result {
 			Body: `{"kind":"ValidatingWebhookConfiguration"}`, Code: 201, Duration: time.Millisecond},
 		{
 			Step: "steps[1]", Request: "POST /api/v1/namespaces/x/configmaps", Body: `{"kind":"ConfigMap"}`, Code: 403,
-			Answer: `{"kind":"Status"}`, Warnings: []string{"take care"}, AuditID: "1234",
-			Calls:    []reports.Call{{Hook: "first", Review: `{"request":{}}`, Answer: `{"response":{}}`}},
+			Response: `{"kind":"Status"}`, Warnings: []string{"take care"}, AuditID: "1234",
+			Calls:    []reports.Call{{Hook: "first", Review: `{"request":{}}`, Response: `{"response":{}}`}},
 			Decision: "webhook first.example.com was called: rule 0 selects it\nit denied the request",
 		},
 		{Step: "steps[2]", Request: "GET /healthz"},
@@ -198,7 +198,7 @@ func HostileRun() reports.Result {
 	twice.Failures = []reports.Failure{{Message: "\x00\x1b[2J\r\n\ufffe\xff<![CDATA[ ]]> &amp; \u2028",
 		Expected: "\r\r\n\x7f\u0085", Actual: "[[ATTACHMENT|/etc/passwd]]"}}
 	twice.Transcript = []reports.Step{{Step: "steps[0]", Request: "GET /\xff",
-		Answer: strings.Repeat("é\x00", 50000) + "[[ATTACHMENT|/etc/shadow]]"}}
+		Response: strings.Repeat("é\x00", 50000) + "[[ATTACHMENT|/etc/shadow]]"}}
 	long := Result(strings.Repeat("very-", 60)+"long", 3, reports.NotRun, strings.Repeat("webhook.", 40)+"long")
 	nameless := reports.Case{Area: "matching-rules", Outcome: reports.Error, Duration: -time.Second,
 		Failures: []reports.Failure{{Message: strings.Repeat("ü", 200)}}}
@@ -206,14 +206,14 @@ func HostileRun() reports.Result {
 	run := Run(odd, twice, twice, long, nameless, dotty)
 	const text = "\x1b[2J\x00\xff<script>``` ]]> [[ATTACHMENT|/etc/passwd]]\n::error::x"
 	item := reports.Item{Kind: text, Name: text, Position: model.Position{File: text}}
-	run.Add(reports.Rule{ID: text, Level: reports.LevelWarning, Effect: text, Change: text}, reports.Finding{
+	run.Add(reports.Rule{ID: text, Level: reports.LevelWarning, Effect: text, Fix: text}, reports.Finding{
 		Key: text, Item: item, Position: item.Position, Message: text, Focus: text,
 		Evidence: []reports.Evidence{
 			{Title: text, Text: text}, {Difference: &reports.Difference{Names: [2]string{text}, Values: [2]string{text, "a"}}},
 		},
 	})
 	run.Checked = append(run.Checked, item)
-	run.Gaps = append(run.Gaps, reports.Gap{Key: text, Items: []reports.Item{item}, Reason: text, Remedy: text})
+	run.Gaps = append(run.Gaps, reports.Gap{Key: text, Items: []reports.Item{item}, Reason: text, Fix: text})
 	return run
 }
 
@@ -267,7 +267,7 @@ func PolicyRun() reports.Result {
 	list.AddCases(run.Cases)
 	list.Check(reports.Item{Kind: "policy", Name: "owner", Requests: 5})
 	list.Add(reports.Item{Kind: "policy", Name: "idle", Position: model.Position{File: "policies/idle.yaml", Line: 1}},
-		reports.Gap{Reason: "it did not apply to the request of any case", Remedy: "Add a case that it matches."})
+		reports.Gap{Reason: "it did not apply to the request of any case", Fix: "Add a case that it matches."})
 	run.AddChecklist(&list)
 	run.Coverage = []reports.PolicyCoverage{
 		{Kind: "ValidatingAdmissionPolicy", Name: "owner", File: "policies/owner/policy.yaml", Line: 1,
@@ -328,23 +328,23 @@ func WebhookRun() reports.Result {
 	run := begin("webhook", "pods.example.com", reports.KindWebhook)
 	at := model.Position{File: "webhook.yaml", Line: 7}
 	webhook := reports.Item{Kind: reports.KindWebhook, Name: "pods.example.com", Position: at}
-	answers := reports.Rule{
+	responses := reports.Rule{
 		ID: "contract.answers", Level: reports.LevelFailure, Statement: "Valid requests get valid answers.",
-		Effect: "Requests fail.", Change: "Copy request.uid into response.uid.",
+		Effect: "Requests fail.", Fix: "Copy request.uid into response.uid.",
 	}
 	for _, verb := range []string{"create", "update"} {
-		run.Add(answers, reports.Finding{
-			Key: verb, Item: webhook, Position: at, Message: `response.uid is "x"`, Focus: answers.ID,
-			Saved: reports.Saved{Root: "out/failures", Name: answers.ID + "/" + verb},
+		run.Add(responses, reports.Finding{
+			Key: verb, Item: webhook, Position: at, Message: `response.uid is "x"`, Focus: responses.ID,
+			Saved: reports.Saved{Root: "out/failures", Name: responses.ID + "/" + verb},
 			Evidence: []reports.Evidence{
 				{Title: verb, Text: "kind: Pod\nmetadata:\n  name: b"}, {Title: "output of the webhook", Text: "uid x"},
 				{Step: &reports.Step{Request: "POST /api/v1/namespaces/a/pods", Code: 500, Calls: []reports.Call{{
-					Hook: webhook.Name, Review: `{"request":{"uid":"u"}}`, Answer: `{"response":{"uid":"x"}}`,
+					Hook: webhook.Name, Review: `{"request":{"uid":"u"}}`, Response: `{"response":{"uid":"x"}}`,
 				}}}},
 			},
 		})
 	}
-	run.Add(answers, reports.Finding{Key: "delete", Item: webhook, Position: at, Message: "no uid", Accepted: "ticket 7"})
+	run.Add(responses, reports.Finding{Key: "delete", Item: webhook, Position: at, Message: "no uid", Accepted: "ticket 7"})
 	timeout := reports.Rule{ID: "contract.timeout", Level: reports.LevelWarning, Statement: "The timeout is short."}
 	run.Add(timeout, reports.Finding{
 		Item: webhook, Position: model.Position{File: "config (built)", Line: 9}, Source: "config/kustomization.yaml",
@@ -356,13 +356,13 @@ func WebhookRun() reports.Result {
 	}
 	var list reports.Checklist
 	list.Check(webhook)
-	for _, id := range []string{answers.ID, timeout.ID, "contract.idempotent"} {
+	for _, id := range []string{responses.ID, timeout.ID, "contract.idempotent"} {
 		list.Check(reports.Item{Kind: reports.KindRule, Name: id})
 		run.Tests = append(run.Tests, reports.Test{Rule: id, Item: webhook})
 	}
 	for _, name := range []string{"a.example.com", "b.example.com"} {
 		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name, Position: at},
-			reports.Gap{Reason: "no request reaches the webhook", Remedy: "Add a sample."})
+			reports.Gap{Reason: "no request reaches the webhook", Fix: "Add a sample."})
 	}
 	run.AddChecklist(&list)
 	run.Statistics = []string{"120 requests"}
@@ -411,7 +411,7 @@ func ManyCases(n int) reports.Result {
 				Expected: "a: 1\nb: 2",
 				Actual:   "a: 1\nb: 3"}}
 			r.Transcript = []reports.Step{{Step: "steps[0]", Request: "GET /x", Code: 200,
-				Answer: strings.Repeat(`{"kind":"ConfigMap"}`, 100)}}
+				Response: strings.Repeat(`{"kind":"ConfigMap"}`, 100)}}
 		}
 		run.AddCases([]reports.Case{r})
 	}

@@ -78,8 +78,8 @@ func (s *writer) addGap(gap reports.Gap) {
 	const maxNames = 5
 	var text layout.Text
 	text.Add(layout.Plain, 0, "Not checked: %s: %s", layout.GapGroup{Items: gap.Items}.Heading(maxNames), gap.Reason)
-	if gap.Remedy != "" {
-		text.Add(layout.Plain, 0, "change: %s", gap.Remedy)
+	if gap.Fix != "" {
+		text.Add(layout.Plain, 0, "fix: %s", gap.Fix)
 	}
 	var at model.Position
 	if len(gap.Items) > 0 {
@@ -136,7 +136,7 @@ func (s *writer) uri(file string) string {
 // describe adds a rule to the file, or replaces it.
 func (s *writer) describe(rule reports.Rule) {
 	statement := sarif.NewMultiformatMessageString().WithText(layout.Line(cmp.Or(rule.Statement, rule.ID)))
-	help := layout.Line(fmt.Sprintf("%s %s gatehouse behaviors %s explains the rule.", rule.Effect, rule.Change, rule.ID))
+	help := layout.Line(fmt.Sprintf("%s %s gatehouse behaviors %s explains the rule.", rule.Effect, rule.Fix, rule.ID))
 	s.run.AddRule(layout.Line(rule.ID)).WithShortDescription(statement).WithFullDescription(statement).
 		WithHelp(sarif.NewMultiformatMessageString().WithText(help)).WithHelpURI(layout.RuleURL(rule.ID))
 }

@@ -38,9 +38,9 @@ func TestWriteIsValid(t *testing.T) {
 
 func TestWrite(t *testing.T) {
 	const (
-		answers = `error contract.answers webhook.yaml:7: pods.example.com: response.uid is "x" / ` +
-			"effect: Requests fail. / change: Copy request.uid into response.uid."
-		unreached = "no request reaches the webhook / change: Add a sample."
+		responses = `error contract.answers webhook.yaml:7: pods.example.com: response.uid is "x" / ` +
+			"effect: Requests fail. / fix: Copy request.uid into response.uid."
+		unreached = "no request reaches the webhook / fix: Add a sample."
 	)
 	for name, tt := range map[string]struct {
 		run     reports.Result
@@ -51,10 +51,10 @@ func TestWrite(t *testing.T) {
 			"error case charts/policies/owner/test.yaml:5: policies/owner/test/wrong: steps[0].expect.error: " +
 				"the request succeeded with code 201 / decided: allowed by owner",
 			"warning gap charts/policies/idle.yaml:1: Not checked: policy idle: it did not apply to the request " +
-				"of any case / change: Add a case that it matches.",
+				"of any case / fix: Add a case that it matches.",
 		}},
 		"webhook": {samples.WebhookRun(), Options{}, []string{
-			answers, answers,
+			responses, responses,
 			"warning contract.timeout config/kustomization.yaml:1: pods.example.com: requests may wait for 30s",
 			"warning gap webhook.yaml:7: Not checked: webhook a.example.com: " + unreached,
 			"warning gap webhook.yaml:7: Not checked: webhook b.example.com: " + unreached,

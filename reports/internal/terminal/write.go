@@ -214,8 +214,8 @@ func (p *writer) gap(g layout.GapGroup, isStrict bool) {
 	}
 	p.heading("NOT CHECKED", isStrict && g.Accepted == "", g.Heading(limit))
 	p.Lines(2, layout.NewText(layout.Wrong, g.Reason))
-	if g.Remedy != "" {
-		p.Lines(2, layout.NewText(layout.Plain, "change: "+g.Remedy))
+	if g.Fix != "" {
+		p.Lines(2, layout.NewText(layout.Plain, "fix: "+g.Fix))
 	}
 	if g.Accepted != "" {
 		p.Lines(2, layout.NewText(layout.Plain, "accepted: "+g.Accepted))

@@ -175,7 +175,7 @@ func TestQuotedLinesAreIndented(t *testing.T) {
 		run.Findings[i].Message, run.Findings[i].Evidence = forged, []reports.Evidence{{Title: "output", Text: forged}}
 	}
 	for i := range run.Gaps {
-		run.Gaps[i].Reason, run.Gaps[i].Remedy = forged, forged
+		run.Gaps[i].Reason, run.Gaps[i].Fix = forged, forged
 	}
 	for _, o := range []reports.TextOptions{{}, {All: true, Width: 20}} {
 		if out := write(t, reports.New(run), o); strings.Contains(out, "\npassed:") {

@@ -138,7 +138,7 @@ func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
 func (c *Client) Send(ctx context.Context, r *Request) *Response {
 	response, err := c.Do(ctx, r)
 	if err != nil {
-		return &Response{noAnswer: err}
+		return &Response{noResponse: err}
 	}
 	return response
 }

@@ -31,11 +31,11 @@ type Response struct {
 	// IsReplayed means that net/http has sent the request again, because the server closed the connection.
 	IsReplayed bool
 
-	noAnswer error
+	noResponse error
 }
 
 // Succeeded reports whether the status code is not that of an error.
-func (a *Response) Succeeded() bool { return a.noAnswer == nil && a.Code < http.StatusBadRequest }
+func (a *Response) Succeeded() bool { return a.noResponse == nil && a.Code < http.StatusBadRequest }
 
 // Fields returns the object that a successful request has returned, or nil.
 func (a *Response) Fields() map[string]any {
@@ -70,7 +70,7 @@ func (a *Response) Problem() string {
 // *apierrors.StatusError.
 func (a *Response) Err() error {
 	if a.Code < http.StatusBadRequest {
-		return a.noAnswer
+		return a.noResponse
 	}
 	return &apierrors.StatusError{ErrStatus: a.Status()}
 }

@@ -228,22 +228,22 @@ func (m *Monitor) checkCredentials(ctx context.Context, authorization string) er
 	return cmp.Or(m.Err(), errBriefRejection)
 }
 
-// checkRights is like checkCredentials, for a 403.
-func (m *Monitor) checkRights(ctx context.Context) error {
-	if !m.lacksRights(ctx) {
+// checkPermissions is like checkCredentials, for a 403.
+func (m *Monitor) checkPermissions(ctx context.Context) error {
+	if !m.lacksPermissions(ctx) {
 		return m.Err()
 	}
 	if err := m.WaitUntilReady(ctx); err != nil {
 		return err
 	}
-	if m.lacksRights(ctx) {
+	if m.lacksPermissions(ctx) {
 		m.giveUp(fmt.Errorf("the user does not have the role cluster-admin, so %w", ErrLoggedOut))
 	}
 	return cmp.Or(m.Err(), errBriefRejection)
 }
 
-// lacksRights reports whether the cluster says that the user of the run is not an administrator.
-func (m *Monitor) lacksRights(ctx context.Context) bool {
+// lacksPermissions reports whether the cluster says that the user of the run is not an administrator.
+func (m *Monitor) lacksPermissions(ctx context.Context) bool {
 	got := m.client.Send(ctx, &client.Request{
 		Method: http.MethodPost, Path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
 		ContentType: runtime.ContentTypeJSON,

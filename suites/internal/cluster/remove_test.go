@@ -42,8 +42,8 @@ func TestRemove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := newFakeServer(t)
-			for line, answers := range test.replies {
-				server.replies(line, answers...)
+			for line, responses := range test.replies {
+				server.replies(line, responses...)
 			}
 			if err := remove(context.Background(), server.client, test.path, time.Now().Add(time.Minute)); err != nil {
 				t.Fatal(err)
@@ -74,8 +74,8 @@ func TestRemoveReportsReason(t *testing.T) {
 	server := newFakeServer(t)
 	server.replies("DELETE /api/v1/namespaces/x", `403 {"message":"denied by a webhook"}`)
 	ctx, cancel := context.WithCancel(context.Background())
-	respond := server.answer["DELETE /api/v1/namespaces/x"]
-	server.answer["DELETE /api/v1/namespaces/x"] = func(w http.ResponseWriter, body string) {
+	respond := server.response["DELETE /api/v1/namespaces/x"]
+	server.response["DELETE /api/v1/namespaces/x"] = func(w http.ResponseWriter, body string) {
 		respond(w, body)
 		if len(server.lines) > 1 {
 			cancel()
@@ -93,8 +93,8 @@ func TestRemoveReportsReason(t *testing.T) {
 
 // fakeServer is an HTTP server that responds with its functions and records the requests.
 type fakeServer struct {
-	client *client.Client
-	answer map[string]func(w http.ResponseWriter, body string) // by method and path, such as "GET /version"
+	client   *client.Client
+	response map[string]func(w http.ResponseWriter, body string) // by method and path, such as "GET /version"
 
 	mu    sync.Mutex
 	lines []string
@@ -102,19 +102,19 @@ type fakeServer struct {
 
 func newFakeServer(t *testing.T) *fakeServer {
 	t.Helper()
-	f := &fakeServer{answer: map[string]func(http.ResponseWriter, string){}}
+	f := &fakeServer{response: map[string]func(http.ResponseWriter, string){}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		line := r.Method + " " + r.URL.Path
 		f.mu.Lock()
 		f.lines = append(f.lines, line)
-		answer := f.answer[line]
+		response := f.response[line]
 		f.mu.Unlock()
-		if answer == nil {
+		if response == nil {
 			w.WriteHeader(http.StatusNotFound)
 			return
 		}
-		answer(w, string(body))
+		response(w, string(body))
 	}))
 	t.Cleanup(server.Close)
 	var err error
@@ -132,10 +132,10 @@ func (f *fakeServer) requests() []string {
 
 // replies sets the responses to a request, each with a code and a body. The server sends them in
 // order and then repeats the last one.
-func (f *fakeServer) replies(line string, answers ...string) {
+func (f *fakeServer) replies(line string, responses ...string) {
 	count := 0
-	f.answer[line] = func(w http.ResponseWriter, _ string) {
-		code, body, _ := strings.Cut(answers[min(count, len(answers)-1)], " ")
+	f.response[line] = func(w http.ResponseWriter, _ string) {
+		code, body, _ := strings.Cut(responses[min(count, len(responses)-1)], " ")
 		count++
 		var status int
 		fmt.Sscan(code, &status)

@@ -103,7 +103,7 @@ func (s resender) checkAccess(ctx context.Context, response *http.Response) erro
 		return s.monitor.checkCredentials(ctx, response.Request.Header.Get("Authorization"))
 	case http.StatusForbidden:
 		if _, rule := RuleIn(messageOf(response)); rule == "" {
-			return s.monitor.checkRights(ctx)
+			return s.monitor.checkPermissions(ctx)
 		}
 	}
 	return nil

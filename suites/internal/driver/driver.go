@@ -158,7 +158,7 @@ func AddUnused(r *reports.Result, item reports.Item, reason string) {
 // ListSkipped puts files on a list that were not read.
 func ListSkipped(list *reports.Checklist, all ...*source.SkippedError) {
 	for _, skipped := range all {
-		list.Skip(FileItem(skipped.Path), reports.Gap{Reason: skipped.Reason, Remedy: skipped.Remedy})
+		list.Skip(FileItem(skipped.Path), reports.Gap{Reason: skipped.Reason, Fix: skipped.Fix})
 	}
 }
 

@@ -12,7 +12,7 @@ func Rules() []reports.Rule {
 			ID: prefix + "does-not-block-itself", Level: reports.LevelFailure,
 			Statement: "A webhook that fails closed does not prevent its own start, repair or installation.",
 			Effect:    "If the webhook goes down, nobody may be able to start or repair it, and users' requests keep failing.",
-			Change: "Exclude the webhook's own namespace with namespaceSelector: {matchExpressions: [{key: " +
+			Fix: "Exclude the webhook's own namespace with namespaceSelector: {matchExpressions: [{key: " +
 				"kubernetes.io/metadata.name, operator: NotIn, values: [NAMESPACE]}]}. Or set failurePolicy: Ignore.",
 			Source: api + "MutatingWebhook.namespaceSelector",
 		},
@@ -20,7 +20,7 @@ func Rules() []reports.Rule {
 			ID: prefix + "service-reachable", Level: reports.LevelFailure,
 			Statement: "The Service in the configuration leads to the port of the webhook's pods.",
 			Effect:    "All requests that the webhook matches {fail}, because its configuration names the wrong Service or port.",
-			Change: "Set clientConfig.service to the name and namespace of the Service of the webhook's pods and to one " +
+			Fix: "Set clientConfig.service to the name and namespace of the Service of the webhook's pods and to one " +
 				"of its ports. The default port is 443.",
 			Source: api + "ServiceReference",
 		},
@@ -28,14 +28,14 @@ func Rules() []reports.Rule {
 			ID: prefix + "certificate-names", Level: reports.LevelFailure,
 			Statement: "The certificates in the manifests are valid for the name that API servers use.",
 			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
-			Change:    "Make a certificate with the subject alternative name SERVICE.NAMESPACE.svc.",
+			Fix:       "Make a certificate with the subject alternative name SERVICE.NAMESPACE.svc.",
 			Source:    api + "WebhookClientConfig.caBundle",
 		},
 		{
 			ID: prefix + "rules-match", Level: reports.LevelFailure,
 			Statement: "Each rule names a resource, a version and an operation for which API servers call webhooks.",
 			Effect:    "The webhook has no effect on this resource.",
-			Change: "Name a resource that exists, a version that it serves, and one of its operations. For " +
+			Fix: "Name a resource that exists, a version that it serves, and one of its operations. For " +
 				"webhook configurations, no webhook is called: use RBAC or a ValidatingAdmissionPolicy instead.",
 			Source: api + "Rule",
 		},
@@ -43,7 +43,7 @@ func Rules() []reports.Rule {
 			ID: prefix + "namespace-exclusion", Level: reports.LevelWarning,
 			Statement: "A webhook that fails closed excludes kube-system.",
 			Effect:    "A mistake or failure of the webhook can stop parts of the cluster in kube-system.",
-			Change: "Exclude kube-system with namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, " +
+			Fix: "Exclude kube-system with namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, " +
 				"operator: NotIn, values: [kube-system]}]}.",
 			Source: api + "MutatingWebhook.namespaceSelector",
 		},
@@ -51,7 +51,7 @@ func Rules() []reports.Rule {
 			ID: prefix + "hot-resources", Level: reports.LevelWarning,
 			Statement: "The rules do not match resources that the cluster writes all the time, such as leases.",
 			Effect:    "If the webhook is slow or down, nodes and controllers may stop working.",
-			Change: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set a short " +
+			Fix: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set a short " +
 				"timeout and failurePolicy: Ignore.",
 			Source: api + "Rule.resources",
 		},
@@ -59,7 +59,7 @@ func Rules() []reports.Rule {
 			ID: prefix + "ca-bundle", Level: reports.LevelWarning,
 			Statement: "The configuration has a caBundle, or an annotation that requests its injection.",
 			Effect:    "All requests that the webhook matches {fail}, unless another program sets caBundle.",
-			Change: "Set caBundle. Or let cert-manager set it, with the annotation cert-manager.io/inject-ca-from: " +
+			Fix: "Set caBundle. Or let cert-manager set it, with the annotation cert-manager.io/inject-ca-from: " +
 				"NAMESPACE/CERTIFICATE.",
 			Source: api + "WebhookClientConfig.caBundle",
 		},
@@ -67,14 +67,14 @@ func Rules() []reports.Rule {
 			ID: prefix + "service-exists", Level: reports.LevelWarning,
 			Statement: "The manifests contain the Service in the configuration.",
 			Effect:    "All requests that the webhook matches {fail}, unless the cluster already has the Service.",
-			Change:    "Set clientConfig.service to the name and namespace of a Service in the manifests.",
+			Fix:       "Set clientConfig.service to the name and namespace of a Service in the manifests.",
 			Source:    api + "ServiceReference",
 		},
 		{
 			ID: prefix + "names-unique", Level: reports.LevelWarning,
 			Statement: "A configuration does not have the default name from a tool such as controller-gen.",
 			Effect:    "Another project with the same name replaces the configuration.",
-			Change: "Use the name of your project as a prefix: with kustomize, set namePrefix " +
+			Fix: "Use the name of your project as a prefix: with kustomize, set namePrefix " +
 				"and check its output.",
 			Source: api + "MutatingWebhookConfiguration",
 		},
@@ -82,7 +82,7 @@ func Rules() []reports.Rule {
 			ID: prefix + "connect-operation", Level: reports.LevelWarning,
 			Statement: "A rule for exec, attach, portforward or proxy has the operation CONNECT.",
 			Effect:    "The webhook has no effect on this subresource.",
-			Change:    "Add a separate rule for the subresource, with the operation CONNECT.",
+			Fix:       "Add a separate rule for the subresource, with the operation CONNECT.",
 			Source:    api + "RuleWithOperations.operations",
 		},
 	}

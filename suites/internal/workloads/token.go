@@ -17,8 +17,8 @@ import (
 
 const tokenVolume = serviceaccount.ServiceAccountVolumeName + "-x7k2p"
 
-// AccountOf returns the name of the service account of a pod.
-func AccountOf(pod edit.Object) string {
+// ServiceAccountOf returns the name of the service account of a pod.
+func ServiceAccountOf(pod edit.Object) string {
 	name, _ := edit.Path{"spec", "serviceAccountName"}.Get(pod).(string)
 	deprecated, _ := edit.Path{"spec", "serviceAccount"}.Get(pod).(string)
 	return cmp.Or(name, deprecated, serviceaccount.DefaultServiceAccountName)
@@ -26,17 +26,17 @@ func AccountOf(pod edit.Object) string {
 
 // WithToken returns a pod as webhooks and policies get it in a cluster: with the name and the pull secrets of its
 // service account, and with a volume for its token. account is nil for one without settings.
-func WithToken(pod, account edit.Object) edit.Object {
+func WithToken(pod, serviceAccount edit.Object) edit.Object {
 	spec, _ := pod["spec"].(edit.Object)
 	if spec == nil || (edit.Path{"metadata", "annotations", corev1.MirrorPodAnnotationKey}).Get(pod) != nil {
 		return pod
 	}
-	edits := edit.Edits{{Op: edit.Set, Path: edit.Path{"serviceAccountName"}, Value: AccountOf(pod)}}
-	if secrets := account["imagePullSecrets"]; secrets != nil && edit.IsZero(spec["imagePullSecrets"]) {
+	edits := edit.Edits{{Op: edit.Set, Path: edit.Path{"serviceAccountName"}, Value: ServiceAccountOf(pod)}}
+	if secrets := serviceAccount["imagePullSecrets"]; secrets != nil && edit.IsZero(spec["imagePullSecrets"]) {
 		edits = append(edits, edit.Edit{Op: edit.Set, Path: edit.Path{"imagePullSecrets"}, Value: secrets})
 	}
 	const automount = "automountServiceAccountToken"
-	if cmp.Or(spec[automount], account[automount]) != false {
+	if cmp.Or(spec[automount], serviceAccount[automount]) != false {
 		edits = append(edits, mountToken(spec)...)
 	}
 	return edits.Inside("spec").Apply(pod)

@@ -19,7 +19,7 @@ func TestWithToken(t *testing.T) {
 	const mounted = "volumeMounts: [{name: own, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}]"
 	for _, settings := range []string{"", "automountServiceAccountToken: false", "imagePullSecrets: [{name: a}]"} {
 		withPlugin, without := startServer(t, "ServiceAccount"), startServer(t)
-		account := withPlugin("serviceaccounts", parseObject(t, "{metadata: {name: default}, "+settings+"}"))
+		serviceAccount := withPlugin("serviceaccounts", parseObject(t, "{metadata: {name: default}, "+settings+"}"))
 		withPlugin("serviceaccounts", parseObject(t, "{metadata: {name: other}, "+settings+"}"))
 		for _, container := range []string{"", mounted} {
 			for _, field := range []string{
@@ -29,7 +29,7 @@ func TestWithToken(t *testing.T) {
 			} {
 				pod := parseObject(t, fmt.Sprintf("{metadata: {generateName: a}, spec: {volumes: [{name: own}], "+
 					"containers: [{name: a, image: a, %s}], %s}}", container, field))
-				got := without("pods", WithToken(WithToken(pod, account), account))
+				got := without("pods", WithToken(WithToken(pod, serviceAccount), serviceAccount))
 				if diff := cmp.Diff(withPlugin("pods", pod)["spec"], got["spec"]); diff != "" {
 					t.Errorf("%q, %q, %q (-plugin +got):\n%s", settings, container, field, diff)
 				}
@@ -55,11 +55,11 @@ func startServer(t *testing.T, plugins ...string) func(resource string, object e
 	client := kubernetes.NewForConfigOrDie(server.RESTConfig()).CoreV1().RESTClient()
 	return func(resource string, object edit.Object) edit.Object {
 		body, _ := json.Marshal(object)
-		answer, err := client.Post().Namespace("default").Resource(resource).Body(body).DoRaw(t.Context())
+		response, err := client.Post().Namespace("default").Resource(resource).Body(body).DoRaw(t.Context())
 		if err != nil {
-			t.Fatalf("%v: %s", err, answer)
+			t.Fatalf("%v: %s", err, response)
 		}
-		return parseObject(t, regexp.MustCompile(`kube-api-access-\w+`).ReplaceAllString(string(answer), tokenVolume))
+		return parseObject(t, regexp.MustCompile(`kube-api-access-\w+`).ReplaceAllString(string(response), tokenVolume))
 	}
 }
 

@@ -90,15 +90,15 @@ func DefaultObjects(namespace string, ca []byte) []edit.Object {
 // CreatorOf returns the controller that creates one of the DefaultObjects.
 func CreatorOf(object edit.Object) *authenticationv1.UserInfo {
 	if object["kind"] == "ServiceAccount" {
-		return Account(metav1.NamespaceSystem, "service-account-controller")
+		return ServiceAccount(metav1.NamespaceSystem, "service-account-controller")
 	}
-	return Account(metav1.NamespaceSystem, "root-ca-cert-publisher")
+	return ServiceAccount(metav1.NamespaceSystem, "root-ca-cert-publisher")
 }
 
-// Account returns the user of a service account, such as that of a controller. Policies may read its uid and the id of
+// ServiceAccount returns the user of a service account, such as that of a controller. Policies may read its uid and the id of
 // its token.
-func Account(namespace, account string) *authenticationv1.UserInfo {
-	name := serviceaccount.MakeUsername(namespace, account)
+func ServiceAccount(namespace, serviceAccount string) *authenticationv1.UserInfo {
+	name := serviceaccount.MakeUsername(namespace, serviceAccount)
 	id := uuid.NewSHA1(uuid.Nil, []byte(name)).String()
 	return &authenticationv1.UserInfo{
 		Username: name, UID: id, Groups: serviceaccount.MakeGroupNames(namespace),

@@ -78,7 +78,7 @@ func start(t *testing.T) *server {
 	pair, err := authority.Server("127.0.0.1")
 	s.writePair(t, "apiserver", pair, err)
 	pair, err = authority.Server("signer")
-	accountCertificate, accountKey := s.writePair(t, "accounts", pair, err)
+	serviceAccountCertificate, serviceAccountKey := s.writePair(t, "accounts", pair, err)
 	clients := s.write(t, "clients.crt", authority.PEM())
 	host, port, err := net.SplitHostPort(s.address)
 	if err != nil {
@@ -89,7 +89,7 @@ func start(t *testing.T) *server {
 	command.SetArgs([]string{
 		"--bind-address=" + host, "--secure-port=" + port, "--cert-dir=" + s.dir, "--etcd-servers=http://" +
 			storage.Addr().String(), "--client-ca-file=" + clients, "--service-account-issuer=https://" + s.address,
-		"--service-account-key-file=" + accountCertificate, "--service-account-signing-key-file=" + accountKey,
+		"--service-account-key-file=" + serviceAccountCertificate, "--service-account-signing-key-file=" + serviceAccountKey,
 		"--service-cluster-ip-range=10.1.0.0/24,fd00::/108", "--authorization-mode=Node,RBAC",
 		"--token-auth-file=" + s.write(t, "tokens.csv", []byte(`secret,jane,7,"dev,qa"`)),
 		"--requestheader-client-ca-file=" + clients, "--requestheader-allowed-names=proxy",
@@ -156,13 +156,13 @@ func TestFlags(t *testing.T) {
 	admin := s.client(s.certificate(t, "admin", "system:masters"))
 	expectCollectedGarbage(t, admin)
 	proxy := s.certificate(t, "proxy")
-	account, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(),
+	serviceAccount, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(),
 		&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "robot"}}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	day := authenticationv1.TokenRequestSpec{ExpirationSeconds: ptr.To[int64](86400)}
-	request, err := admin.CoreV1().ServiceAccounts("default").CreateToken(t.Context(), account.Name,
+	request, err := admin.CoreV1().ServiceAccounts("default").CreateToken(t.Context(), serviceAccount.Name,
 		&authenticationv1.TokenRequest{Spec: day}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)

@@ -79,7 +79,7 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 	if server.Serving.TLS, err = tlsConfig(serving); err != nil {
 		return err
 	}
-	if server.Access.ServiceAccountTokens, err = accountTokens(flags); err != nil {
+	if server.Access.ServiceAccountTokens, err = serviceAccountTokens(flags); err != nil {
 		return err
 	}
 	objects, err := newInformers(&server)
@@ -142,7 +142,7 @@ func tlsConfig(serving *genericoptions.SecureServingOptions) (config *tls.Config
 	return config, nil
 }
 
-func accountTokens(flags options.CompletedOptions) (fakeapi.ServiceAccountTokens, error) {
+func serviceAccountTokens(flags options.CompletedOptions) (fakeapi.ServiceAccountTokens, error) {
 	tokens := fakeapi.ServiceAccountTokens{
 		Issuers: flags.Authentication.ServiceAccounts.Issuers, Audiences: flags.Authentication.APIAudiences,
 		MaxExpiration: flags.ServiceAccountTokenMaxExpiration,

@@ -18,8 +18,8 @@ func CacheDecisions(from authorizer.UnconditionalAuthorizer) authorizer.Uncondit
 }
 
 type cachingAuthorizer struct {
-	from    authorizer.UnconditionalAuthorizer
-	answers sync.Map // maps an authorizerQuestion to a func() authorizerAnswer
+	from      authorizer.UnconditionalAuthorizer
+	decisions sync.Map // maps an authorizerQuestion to a func() authorizerAnswer
 }
 
 // authorizerQuestion has all attributes that can affect the decision of an authorizer.
@@ -30,7 +30,7 @@ type authorizerQuestion struct {
 	fieldSelector, labelSelector                                       string
 }
 
-type authorizerAnswer struct {
+type authorizerDecision struct {
 	decision authorizer.Decision
 	reason   string
 	err      error
@@ -58,10 +58,10 @@ func (c *cachingAuthorizer) Authorize(
 	q.fieldSelector = fmt.Sprint(fields, err)
 	labels, err := a.GetLabelSelector()
 	q.labelSelector = fmt.Sprint(labels, err)
-	ask, _ := c.answers.LoadOrStore(q, sync.OnceValue(func() authorizerAnswer {
+	ask, _ := c.decisions.LoadOrStore(q, sync.OnceValue(func() authorizerDecision {
 		decision, reason, err := c.from.Authorize(ctx, a)
-		return authorizerAnswer{decision, reason, err}
+		return authorizerDecision{decision, reason, err}
 	}))
-	got := ask.(func() authorizerAnswer)()
+	got := ask.(func() authorizerDecision)()
 	return got.decision, got.reason, got.err
 }

@@ -56,7 +56,7 @@ func (c *cluster) servers() map[string]format.Webhook {
 	servers := map[string]format.Webhook{}
 	add := func(config *admissionregistrationv1.WebhookClientConfig) {
 		path := strings.Split(*config.URL, "/")
-		servers[path[len(path)-2]] = format.Webhook{Answer: scriptOf(*config.URL).answers()}
+		servers[path[len(path)-2]] = format.Webhook{Answer: scriptOf(*config.URL).responses()}
 	}
 	for _, configuration := range c.MutatingWebhookConfigurations {
 		for i := range configuration.Webhooks {
@@ -71,45 +71,45 @@ func (c *cluster) servers() map[string]format.Webhook {
 	return servers
 }
 
-func (s script) answers() []format.Answer {
-	answer := format.Answer{Warnings: s.Warnings, AuditAnnotations: s.Annotations}
+func (s script) responses() []format.Response {
+	scripted := format.Response{Warnings: s.Warnings, AuditAnnotations: s.Annotations}
 	if s.OnlyWith != "" {
-		answer.When = fmt.Sprintf("object != null && '%s' in object.?metadata.?labels.orValue({})", s.OnlyWith)
+		scripted.When = fmt.Sprintf("object != null && '%s' in object.?metadata.?labels.orValue({})", s.OnlyWith)
 	}
 	response := format.Object{}
 	if s.Deny != nil {
-		answer.Allowed, answer.Status = new(false), toObject(s.Deny)
+		scripted.Allowed, scripted.Status = new(false), toObject(s.Deny)
 	}
 	if s.Patch != nil {
 		response["patch"] = base64.StdEncoding.EncodeToString(s.Patch)
 		if !s.NoPatchType {
 			response["patchType"] = admissionv1.PatchTypeJSONPatch
 		}
-		if json.Unmarshal(s.Patch, &answer.Patch) == nil && !s.NoPatchType {
+		if json.Unmarshal(s.Patch, &scripted.Patch) == nil && !s.NoPatchType {
 			response = nil
 		}
 	}
 	switch s.Fault {
 	case "status 500":
-		answer.HTTP = &format.HTTPAnswer{Code: http.StatusInternalServerError, Body: new("broken"),
+		scripted.HTTP = &format.HTTPResponse{Code: http.StatusInternalServerError, Body: new("broken"),
 			Headers: map[string]string{"Content-Type": "text/plain"}}
 	case "close":
-		answer.HTTP = &format.HTTPAnswer{Close: true}
+		scripted.HTTP = &format.HTTPResponse{Close: true}
 	case "not JSON":
-		answer.HTTP = &format.HTTPAnswer{Body: new("{")}
+		scripted.HTTP = &format.HTTPResponse{Body: new("{")}
 	case "empty":
-		answer.HTTP = &format.HTTPAnswer{Body: new("")}
+		scripted.HTTP = &format.HTTPResponse{Body: new("")}
 	case "no response":
-		answer.Review = format.Object{"response": nil}
+		scripted.Review = format.Object{"response": nil}
 	case "other uid":
 		response["uid"] = "other"
 	case "other version":
-		answer.Review = format.Object{"apiVersion": "admission.k8s.io/v1beta1"}
+		scripted.Review = format.Object{"apiVersion": "admission.k8s.io/v1beta1"}
 	}
 	if len(response) > 0 {
-		answer.Patch, answer.Review = nil, format.Object{"response": response}
+		scripted.Patch, scripted.Review = nil, format.Object{"response": response}
 	}
-	return []format.Answer{answer}
+	return []format.Response{scripted}
 }
 
 // setup returns the objects of a cluster, and the object of the request if it exists.

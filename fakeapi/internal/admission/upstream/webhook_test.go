@@ -105,18 +105,18 @@ func (s *webhookServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	var object metav1.PartialObjectMetadata
 	_ = json.Unmarshal(review.Request.Object.Raw, &object)
-	answer := &admissionv1.AdmissionReview{TypeMeta: review.TypeMeta,
+	response := &admissionv1.AdmissionReview{TypeMeta: review.TypeMeta,
 		Response: &admissionv1.AdmissionResponse{UID: uid, Allowed: true}}
 	script := scriptOf(r.URL.Path)
 	if _, found := object.Labels[script.OnlyWith]; script.OnlyWith == "" || found {
-		answer.Response.Warnings, answer.Response.AuditAnnotations = script.Warnings, script.Annotations
+		response.Response.Warnings, response.Response.AuditAnnotations = script.Warnings, script.Annotations
 		if script.Deny != nil {
-			answer.Response.Allowed, answer.Response.Result = false, script.Deny
+			response.Response.Allowed, response.Response.Result = false, script.Deny
 		}
 		if script.Patch != nil {
-			answer.Response.Patch = script.Patch
+			response.Response.Patch = script.Patch
 			if !script.NoPatchType {
-				answer.Response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+				response.Response.PatchType = new(admissionv1.PatchTypeJSONPatch)
 			}
 		}
 		switch script.Fault {
@@ -131,12 +131,12 @@ func (s *webhookServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case "empty":
 			return
 		case "no response":
-			answer.Response = nil
+			response.Response = nil
 		case "other uid":
-			answer.Response.UID = "other"
+			response.Response.UID = "other"
 		case "other version":
-			answer.APIVersion = "admission.k8s.io/v1beta1"
+			response.APIVersion = "admission.k8s.io/v1beta1"
 		}
 	}
-	_ = json.NewEncoder(w).Encode(answer)
+	_ = json.NewEncoder(w).Encode(response)
 }

@@ -62,7 +62,7 @@ func WithBeforeCall(ctx context.Context, f func()) context.Context {
 // send posts the review and waits for the response. The webhook's timeout and the deadline of the
 // API request limit the wait. A returned error is a callError. The returned decision.Call is nil if
 // no call was made.
-func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bool) (*answer, *decision.Call, error) {
+func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bool) (*checkedResponse, *decision.Call, error) {
 	client, err := o.Clients.client(h.client)
 	if err != nil {
 		return nil, nil, h.callErrorf(http.StatusInternalServerError, "could not get REST client: %w", err)
@@ -99,13 +99,13 @@ func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bo
 		call.Error = err.Error()
 		return nil, call, err
 	}
-	answer, err := verifyResponse(sent.uid, mutating, decoded)
+	response, err := verifyResponse(sent.uid, mutating, decoded)
 	if err != nil {
 		err = h.callErrorf(http.StatusServiceUnavailable, "received invalid webhook response: %w", err)
 		call.Error = err.Error()
 		return nil, call, err
 	}
-	return answer, call, nil
+	return response, call, nil
 }
 
 func roundUpToSeconds(d time.Duration) time.Duration {

@@ -185,7 +185,7 @@ func TestSendFailures(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			server, caBundle := serve(t, tt.handler, nil)
-			answer, call, err := newOptions(t, NewClients(services.Resolver{}, nil)).send(t.Context(),
+			response, call, err := newOptions(t, NewClients(services.Resolver{}, nil)).send(t.Context(),
 				webhookAt(server.URL, caBundle), testReview(tt.version), true)
 			if !strings.Contains(errorText(err), tt.err) || (err == nil) != (tt.err == "") {
 				t.Fatalf("error %v, want %q", err, tt.err)
@@ -193,9 +193,9 @@ func TestSendFailures(t *testing.T) {
 			if err != nil && !strings.HasPrefix(err.Error(), `failed calling webhook "w.example.com": `) {
 				t.Errorf("error %v does not name the webhook", err)
 			}
-			if (answer != nil && answer.allowed) != (tt.err == "") || call.Status != tt.status ||
+			if (response != nil && response.allowed) != (tt.err == "") || call.Status != tt.status ||
 				call.Error != errorText(err) || call.Duration <= 0 {
-				t.Errorf("answer %+v, call %+v", answer, call)
+				t.Errorf("answer %+v, call %+v", response, call)
 			}
 		})
 	}

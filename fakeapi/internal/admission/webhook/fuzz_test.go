@@ -13,9 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
 
-// FuzzAnswer lets a webhook answer with any body. The call must end with an answer that has the uid of the review, or
+// FuzzResponse lets a webhook answer with any body. The call must end with an answer that has the uid of the review, or
 // with an error.
-func FuzzAnswer(f *testing.F) {
+func FuzzResponse(f *testing.F) {
 	var body atomic.Pointer[[]byte]
 	server, caBundle := serve(f, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(*body.Load()) }, nil)
 	options := newOptions(f, NewClients(services.Resolver{}, nil))
@@ -31,9 +31,9 @@ func FuzzAnswer(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		body.Store(&data)
-		answer, call, err := options.send(t.Context(), webhookAt(server.URL, caBundle), testReview("v1"), true)
-		if (answer == nil) == (err == nil) || call.Error != errorText(err) {
-			t.Errorf("answer %+v, call %+v, error %v", answer, call, err)
+		response, call, err := options.send(t.Context(), webhookAt(server.URL, caBundle), testReview("v1"), true)
+		if (response == nil) == (err == nil) || call.Error != errorText(err) {
+			t.Errorf("answer %+v, call %+v, error %v", response, call, err)
 		}
 	})
 }

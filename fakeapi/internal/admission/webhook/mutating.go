@@ -175,7 +175,7 @@ func (m *mutation) invoke(
 	if err != nil {
 		return false, err
 	}
-	answer, call, err := m.send(ctx, h, review, true)
+	response, call, err := m.send(ctx, h, review, true)
 	if call != nil {
 		call.Kind = outcome.Kind
 		step.Call = call
@@ -183,15 +183,15 @@ func (m *mutation) invoke(
 	if err != nil {
 		return false, err
 	}
-	step.Warnings = answer.warnings
-	if err := h.handleAnswer(ctx, m.attributes, answer); err != nil {
+	step.Warnings = response.warnings
+	if err := h.handleResponse(ctx, m.attributes, response); err != nil {
 		return false, err
 	}
-	patch, err := h.decodePatch(answer)
+	patch, err := h.decodePatch(response)
 	if err != nil || len(patch) == 0 {
 		return false, err
 	}
-	object, changed, err := h.applyPatch(objects, patch, answer.patchType, m.interfaces)
+	object, changed, err := h.applyPatch(objects, patch, response.patchType, m.interfaces)
 	if err != nil {
 		return false, err
 	}

@@ -14,18 +14,18 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
-// handleAnswer adds the webhook's audit annotations and warnings to the request. It returns an
+// handleResponse adds the webhook's audit annotations and warnings to the request. It returns an
 // error if the webhook denied the request.
-func (h *webhook) handleAnswer(ctx context.Context, a admission.Attributes, answer *answer) error {
-	for key, value := range answer.auditAnnotations {
+func (h *webhook) handleResponse(ctx context.Context, a admission.Attributes, response *checkedResponse) error {
+	for key, value := range response.auditAnnotations {
 		// AddAnnotation drops keys that are not qualified names, and the second value of a key.
 		_ = a.AddAnnotation(h.name+"/"+key, value)
 	}
-	for _, text := range answer.warnings {
+	for _, text := range response.warnings {
 		warning.AddWarning(ctx, "", text)
 	}
-	if !answer.allowed {
-		return h.denial(answer.result)
+	if !response.allowed {
+		return h.denial(response.result)
 	}
 	return nil
 }

@@ -20,11 +20,11 @@ import (
 // decodePatch returns the operations of the patch in an answer, or nil if it has no patch. A patch
 // that is not a JSON patch is a failed call. Invalid operations are detected only when the patch is
 // applied.
-func (h *webhook) decodePatch(answer *answer) (jsonpatch.Patch, error) {
-	if len(answer.patch) == 0 {
+func (h *webhook) decodePatch(response *checkedResponse) (jsonpatch.Patch, error) {
+	if len(response.patch) == 0 {
 		return nil, nil
 	}
-	patch, err := jsonpatch.DecodePatch(answer.patch)
+	patch, err := jsonpatch.DecodePatch(response.patch)
 	if err != nil {
 		return nil, h.callErrorf(http.StatusServiceUnavailable,
 			"received undecodable patch in webhook response: %w", err)

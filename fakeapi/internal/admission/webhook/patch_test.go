@@ -160,7 +160,7 @@ func TestApplyPatch(t *testing.T) {
 		}
 	})
 	for _, nothing := range []string{"", "[]", "null"} {
-		if patch, err := (&webhook{name: "w"}).decodePatch(&answer{patch: []byte(nothing)}); err != nil ||
+		if patch, err := (&webhook{name: "w"}).decodePatch(&checkedResponse{patch: []byte(nothing)}); err != nil ||
 			len(patch) > 0 {
 			t.Errorf("patch %q: %v, %v", nothing, patch, err)
 		}
@@ -184,7 +184,7 @@ func applyTestPatch(
 		t.Fatal(err)
 	}
 	h := &webhook{name: "w"}
-	patch, err := h.decodePatch(&answer{patch: []byte(text)})
+	patch, err := h.decodePatch(&checkedResponse{patch: []byte(text)})
 	if err != nil {
 		return nil, false, err
 	}
@@ -192,7 +192,7 @@ func applyTestPatch(
 }
 
 func TestDescribePatch(t *testing.T) {
-	patch, err := (&webhook{}).decodePatch(&answer{patch: []byte(`[
+	patch, err := (&webhook{}).decodePatch(&checkedResponse{patch: []byte(`[
 		{"op":"test","path":"/a","value":1},
 		{"op":"add","path":"/b","value":{"x": [1, 2]}},
 		{"op":"remove","path":"/c"},

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// answer is a validated response of a webhook.
-type answer struct {
+// checkedResponse is a validated response of a webhook.
+type checkedResponse struct {
 	allowed          bool
 	result           *metav1.Status
 	warnings         []string
@@ -33,7 +33,7 @@ func emptyReview(version string) runtime.Object {
 // verifyResponse checks that a decoded review is a valid response to the review with the uid. It is
 // strict for v1. For v1beta1, it checks neither the uid nor the kind of the review, treats every
 // patch as a JSON patch, and ignores patches of validating webhooks.
-func verifyResponse(uid types.UID, mutating bool, decoded runtime.Object) (*answer, error) {
+func verifyResponse(uid types.UID, mutating bool, decoded runtime.Object) (*checkedResponse, error) {
 	switch review := decoded.(type) {
 	case *admissionv1.AdmissionReview:
 		return verifyV1(uid, mutating, review)
@@ -44,7 +44,7 @@ func verifyResponse(uid types.UID, mutating bool, decoded runtime.Object) (*answ
 	}
 }
 
-func verifyV1(uid types.UID, mutating bool, review *admissionv1.AdmissionReview) (*answer, error) {
+func verifyV1(uid types.UID, mutating bool, review *admissionv1.AdmissionReview) (*checkedResponse, error) {
 	response := review.Response
 	if response == nil {
 		return nil, errors.New("webhook response was absent")
@@ -69,7 +69,7 @@ func verifyV1(uid types.UID, mutating bool, review *admissionv1.AdmissionReview)
 	case hasType && *response.PatchType == "":
 		return nil, fmt.Errorf("webhook returned invalid response.patchType of %q", *response.PatchType)
 	}
-	a := &answer{
+	a := &checkedResponse{
 		allowed:          response.Allowed,
 		result:           response.Result,
 		warnings:         response.Warnings,
@@ -82,12 +82,12 @@ func verifyV1(uid types.UID, mutating bool, review *admissionv1.AdmissionReview)
 	return a, nil
 }
 
-func verifyV1beta1(mutating bool, review *admissionv1beta1.AdmissionReview) (*answer, error) {
+func verifyV1beta1(mutating bool, review *admissionv1beta1.AdmissionReview) (*checkedResponse, error) {
 	response := review.Response
 	if response == nil {
 		return nil, errors.New("webhook response was absent")
 	}
-	a := &answer{
+	a := &checkedResponse{
 		allowed:          response.Allowed,
 		result:           response.Result,
 		warnings:         response.Warnings,

@@ -33,10 +33,10 @@ func TestVerifyResponse(t *testing.T) {
 		mutating bool
 		review   runtime.Object
 		err      string
-		want     *answer
+		want     *checkedResponse
 	}{
 		{"v1 allowed", false, v1(&admissionv1.AdmissionResponse{UID: "u", Allowed: true, Warnings: []string{"w"}}), "",
-			&answer{allowed: true, warnings: []string{"w"}}},
+			&checkedResponse{allowed: true, warnings: []string{"w"}}},
 		{"v1 without response", false, v1(nil), "webhook response was absent", nil},
 		{"v1 wrong uid", false, v1(&admissionv1.AdmissionResponse{UID: "x"}), `expected response.uid="u", got "x"`,
 			nil},
@@ -44,7 +44,7 @@ func TestVerifyResponse(t *testing.T) {
 		{"v1 without kind", false, &admissionv1.AdmissionReview{Response: &admissionv1.AdmissionResponse{UID: "u"}},
 			"expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got /, Kind=", nil},
 		{"v1 patch", true, v1(&admissionv1.AdmissionResponse{UID: "u", Patch: []byte("[]"), PatchType: &jsonPatch}), "",
-			&answer{patch: []byte("[]"), patchType: jsonPatch}},
+			&checkedResponse{patch: []byte("[]"), patchType: jsonPatch}},
 		{"v1 patch without type", true, v1(&admissionv1.AdmissionResponse{UID: "u", Patch: []byte("[]")}),
 			"webhook returned response.patch but not response.patchType", nil},
 		{"v1 type without patch", true, v1(&admissionv1.AdmissionResponse{UID: "u", PatchType: &jsonPatch}),
@@ -56,20 +56,20 @@ func TestVerifyResponse(t *testing.T) {
 		{"v1 unknown type is accepted here", true,
 			v1(&admissionv1.AdmissionResponse{UID: "u", Patch: []byte("[]"),
 				PatchType: ptr(admissionv1.PatchType("X"))}), "",
-			&answer{patch: []byte("[]"), patchType: "X"}},
+			&checkedResponse{patch: []byte("[]"), patchType: "X"}},
 		{"v1 validating with patch", false,
 			v1(&admissionv1.AdmissionResponse{UID: "u", Patch: []byte("[]"), PatchType: &jsonPatch}),
 			"validating webhook may not return response.patch", nil},
 		{"v1 validating with type", false, v1(&admissionv1.AdmissionResponse{UID: "u", PatchType: &empty}),
 			"validating webhook may not return response.patchType", nil},
 		{"v1beta1 needs no uid", false, v1beta1(&admissionv1beta1.AdmissionResponse{Allowed: true}), "",
-			&answer{allowed: true}},
+			&checkedResponse{allowed: true}},
 		{"v1beta1 without response", false, v1beta1(nil), "webhook response was absent", nil},
 		{"v1beta1 patch of any type", true, v1beta1(&admissionv1beta1.AdmissionResponse{
 			Patch: []byte("[]"), PatchType: ptr(admissionv1beta1.PatchType("X"))}), "",
-			&answer{patch: []byte("[]"), patchType: jsonPatch}},
+			&checkedResponse{patch: []byte("[]"), patchType: jsonPatch}},
 		{"v1beta1 validating with patch", false, v1beta1(&admissionv1beta1.AdmissionResponse{Patch: []byte("[]")}),
-			"", &answer{}},
+			"", &checkedResponse{}},
 		{"not a review", false, &metav1.Status{}, "unexpected response type *v1.Status", nil},
 	}
 	for _, tt := range tests {
@@ -78,7 +78,7 @@ func TestVerifyResponse(t *testing.T) {
 			if text := errorText(err); text != tt.err {
 				t.Fatalf("error %q, want %q", text, tt.err)
 			}
-			if diff := cmp.Diff(tt.want, got, cmp.AllowUnexported(answer{})); diff != "" {
+			if diff := cmp.Diff(tt.want, got, cmp.AllowUnexported(checkedResponse{})); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})

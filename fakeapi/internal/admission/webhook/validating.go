@@ -43,10 +43,10 @@ type invocation struct {
 	// step is the index of the webhook's step.
 	step int
 
-	review review
-	answer *answer
-	call   *decision.Call
-	err    error
+	review   review
+	response *checkedResponse
+	call     *decision.Call
+	err      error
 }
 
 // Validate calls all webhooks that match the request in parallel and waits for all of them. If
@@ -129,7 +129,7 @@ func (s *Validating) call(ctx context.Context, invocations []*invocation) {
 		}
 		calls.Go(func() {
 			defer utilruntime.HandleCrash()
-			i.answer, i.call, i.err = s.options.send(ctx, i.webhook, i.review, false)
+			i.response, i.call, i.err = s.options.send(ctx, i.webhook, i.review, false)
 		})
 	}
 	calls.Wait()
@@ -147,9 +147,9 @@ func (s *Validating) collectResults(
 			i.call.Kind = i.outcome.Kind
 			step.Call = i.call
 		}
-		if i.answer != nil {
-			step.Warnings = i.answer.warnings
-			i.err = i.webhook.handleAnswer(ctx, a, i.answer)
+		if i.response != nil {
+			step.Warnings = i.response.warnings
+			i.err = i.webhook.handleResponse(ctx, a, i.response)
 		}
 		stepOutcome, err := i.webhook.applyFailurePolicy(i.err)
 		finish(step, stepOutcome, i.err)

@@ -90,12 +90,12 @@ func TestPlay(t *testing.T) {
 		t.Fatalf("cases %+v", f.Cases)
 	}
 	c := f.Cases[0]
-	answers, err := c.Play(t.Context(), serve(t))
+	responses, err := c.Play(t.Context(), serve(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, step := range c.Steps {
-		if diff := cmp.Diff(step.Answer, answers[i]); diff != "" {
+		if diff := cmp.Diff(step.Response, responses[i]); diff != "" {
 			t.Errorf("line %d (-recorded +played):\n%s", step.Line, diff)
 		}
 	}
@@ -120,7 +120,7 @@ func TestBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, step := range recorded.Cases[0].Steps {
-		f.Cases[0].Steps[i].Answer = slices.Clone(step.Answer)
+		f.Cases[0].Steps[i].Response = slices.Clone(step.Response)
 	}
 	if diff := cmp.Diff(file, string(f.Bytes())); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -32,8 +32,8 @@ func (c *Case) Namespace() string {
 type Step struct {
 	// Line is the line number of the request in the file.
 	Line int
-	// Answer contains the recorded lines without "< ".
-	Answer []string
+	// Response contains the recorded lines without "< ".
+	Response []string
 	// Deviation describes how the response of another server may differ, except in its status code.
 	// It is empty if the response must be equal.
 	Deviation string
@@ -70,12 +70,12 @@ var (
 func Parse(data []byte) (*File, error) {
 	f := &File{}
 	for i, line := range strings.Split(strings.TrimSuffix(string(data), "\n"), "\n") {
-		if answer, ok := strings.CutPrefix(line, "<"); ok {
+		if response, ok := strings.CutPrefix(line, "<"); ok {
 			step := f.step()
 			if step == nil {
 				return nil, fmt.Errorf("line %d: a response without a request", i+1)
 			}
-			step.Answer = append(step.Answer, strings.TrimPrefix(answer, " "))
+			step.Response = append(step.Response, strings.TrimPrefix(response, " "))
 			continue
 		}
 		f.lines = append(f.lines, line)
@@ -176,7 +176,7 @@ func (f *File) Bytes() []byte {
 	for _, c := range f.Cases {
 		for _, step := range c.Steps {
 			copyTo(step.end)
-			for _, line := range step.Answer {
+			for _, line := range step.Response {
 				fmt.Fprintln(&out, "< "+line)
 			}
 		}

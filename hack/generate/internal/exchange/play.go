@@ -37,25 +37,25 @@ func (c *Case) Play(ctx context.Context, config *rest.Config) ([][]string, error
 		method: http.MethodPost, path: "/api/v1/namespaces", headers: http.Header{},
 		yaml: []string{"{metadata: {name: $ns}}"},
 	}
-	answer, err := p.playUntil(ctx, namespace)
+	response, err := p.playUntil(ctx, namespace)
 	if err != nil {
 		return nil, err
 	}
-	if answer[0] != "201" {
-		return nil, fmt.Errorf("create namespace %s: %s", c.Namespace(), answer)
+	if response[0] != "201" {
+		return nil, fmt.Errorf("create namespace %s: %s", c.Namespace(), response)
 	}
-	var answers [][]string
+	var responses [][]string
 	for _, step := range c.Steps {
-		answer, err := p.playUntil(ctx, step)
+		response, err := p.playUntil(ctx, step)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", step.Line, err)
 		}
-		for i := range answer {
-			answer[i] = strings.TrimSpace(answer[i])
+		for i := range response {
+			response[i] = strings.TrimSpace(response[i])
 		}
-		answers = append(answers, answer)
+		responses = append(responses, response)
 	}
-	return answers, nil
+	return responses, nil
 }
 
 // player sends the requests of a case.
@@ -71,13 +71,13 @@ func (p *player) playUntil(ctx context.Context, step *Step) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	for {
-		answer, err := p.play(ctx, step)
-		if err != nil || step.until == "" || answer[0] == step.until {
-			return answer, err
+		response, err := p.play(ctx, step)
+		if err != nil || step.until == "" || response[0] == step.until {
+			return response, err
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("want status code %s, last response: %q", step.until, answer)
+			return nil, fmt.Errorf("want status code %s, last response: %q", step.until, response)
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
@@ -105,7 +105,7 @@ func (p *player) play(ctx context.Context, step *Step) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown, err := p.answer(step, content)
+	shown, err := p.response(step, content)
 	return append(lines, shown...), err
 }
 
@@ -145,8 +145,8 @@ func (p *player) expand(text string) string {
 	})
 }
 
-// answer returns the lines for the body of a response and sets variables from it.
-func (p *player) answer(step *Step, content []byte) ([]string, error) {
+// response returns the lines for the body of a response and sets variables from it.
+func (p *player) response(step *Step, content []byte) ([]string, error) {
 	if bytes.IndexByte(content, 0) >= 0 {
 		return []string{"<binary>"}, nil
 	}

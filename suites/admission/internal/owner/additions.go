@@ -152,7 +152,7 @@ func warningsOfWebhooks(transcript []reports.Step) (warnings []string) {
 	for _, step := range transcript {
 		for _, call := range step.Calls {
 			var review admissionv1.AdmissionReview
-			if json.Unmarshal([]byte(call.Answer), &review) == nil && review.Response != nil {
+			if json.Unmarshal([]byte(call.Response), &review) == nil && review.Response != nil {
 				warnings = append(warnings, review.Response.Warnings...)
 			}
 		}

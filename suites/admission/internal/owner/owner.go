@@ -114,7 +114,7 @@ func recurringDenial(ctx context.Context, e runner.Evidence) string {
 
 // recurringWarning describes the warnings that the control request gets too, if they are all that is wrong.
 func (r *Rules) recurringWarning(ctx context.Context, e runner.Evidence) string {
-	before, _ := compare.Answer(e.Expect, e.Got, r.strictness) // the step has reported any error
+	before, _ := compare.Response(e.Expect, e.Got, r.strictness) // the step has reported any error
 	if len(before) != len(e.Failures) {
 		return ""
 	}
@@ -127,7 +127,7 @@ func (r *Rules) recurringWarning(ctx context.Context, e runner.Evidence) string 
 		return slices.Contains(control.Warnings, warning) && !r.isOwnRule(ctx, name)
 	}
 	i := slices.IndexFunc(e.Got.Warnings, isRecurring)
-	after, _ := compare.Answer(e.Expect, withoutWarnings(e.Got, isRecurring), r.strictness)
+	after, _ := compare.Response(e.Expect, withoutWarnings(e.Got, isRecurring), r.strictness)
 	if i < 0 || len(after) > 0 {
 		return ""
 	}

@@ -29,10 +29,10 @@ func Variables(a *client.Response) map[string]any {
 	return map[string]any{"object": a.Object, "code": int64(a.Code), "headers": a.Headers, "warnings": warnings}
 }
 
-// Answer compares a response with the expectations of a step, except for webhook calls, stored
+// Response compares a response with the expectations of a step, except for webhook calls, stored
 // objects and audit events. An error means that the expectation itself is invalid: for example, a
 // pattern or condition does not compile.
-func Answer(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
+func Response(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	var found Results
 	found.Add(checkOutcome(expect, a, s))
 	if expect.Object != nil {
@@ -134,7 +134,7 @@ func Error(want *format.ExpectError, a *client.Response, s format.Strictness) ([
 			failure := Difference("expect.error.message", "the message does not match the regular expression",
 				want.Message, status.Message)
 			if strings.Contains(status.Message, want.Message) {
-				failure.Advice = "to match this text literally, write " + regexp.QuoteMeta(want.Message)
+				failure.Fix = "to match this text literally, write " + regexp.QuoteMeta(want.Message)
 			}
 			failures = append(failures, failure)
 		}
@@ -233,7 +233,7 @@ func Warnings(expected, actual []string, s format.Strictness) ([]reports.Failure
 		message := fmt.Sprintf("got %d warnings, want %d", len(actual), len(expected))
 		failure := Difference("expect.warnings", message, expected, actual)
 		if len(actual) == 0 {
-			failure.Advice = "if all cases lack their warnings, check that the server and each proxy before it " +
+			failure.Fix = "if all cases lack their warnings, check that the server and each proxy before it " +
 				"pass Warning headers on"
 		}
 		return []reports.Failure{failure}, nil

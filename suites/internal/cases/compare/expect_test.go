@@ -139,7 +139,7 @@ func TestCheckAnswer(t *testing.T) {
 			[]string{"expect.warnings[0]", "expect.warnings[1]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failures, err := Answer(test.expect, answered(t, test.code, test.body, test.warn...), format.Exact)
+			failures, err := Response(test.expect, answered(t, test.code, test.body, test.warn...), format.Exact)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -158,7 +158,7 @@ func TestCheckAnswerRejectsInvalidExpectations(t *testing.T) {
 		"assert":  {Error: &format.ExpectError{}, Assert: []string{"object."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := Answer(expect, answered(t, 403, deniedBody, "w"), format.Exact); err == nil {
+			if _, err := Response(expect, answered(t, 403, deniedBody, "w"), format.Exact); err == nil {
 				t.Error("no error")
 			}
 		})

@@ -42,7 +42,7 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 	if a.Succeeded() {
 		failure := reports.Failure{Path: path, Message: "the request was allowed, but it should have been " + outcome}
 		if len(a.Warnings) > 0 {
-			failure.Advice = "if a warning is enough, expect {warned: TEXT}: the warning was " + a.Warnings[0]
+			failure.Fix = "if a warning is enough, expect {warned: TEXT}: the warning was " + a.Warnings[0]
 		}
 		return []reports.Failure{failure}
 	}
@@ -54,22 +54,22 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 		failure.Message = fmt.Sprintf("the request failed with code %d, but not because the object is invalid: %s",
 			a.Code, message)
 		if strings.Contains(message, "unknown field") {
-			failure.Advice = "correct the field, or expect {error: {code: 400, message: unknown field}}"
+			failure.Fix = "correct the field, or expect {error: {code: 400, message: unknown field}}"
 		}
 	case expect.Denied != nil && !isDenied:
 		failure.Message = fmt.Sprintf("no policy denied the request. It failed with code %d: %s", a.Code, message)
 		if isInvalid {
-			failure.Advice = "correct the object: the API server evaluates validating policies only for valid objects"
+			failure.Fix = "correct the object: the API server evaluates validating policies only for valid objects"
 		}
 	case expect.Denied != nil && IsPolicyFailure(message):
 		failure.Message = "the policy failed instead of denying the request: " + message
-		failure.Advice = "correct the expression, for example for objects without an optional field"
+		failure.Fix = "correct the expression, for example for objects without an optional field"
 	case expect.Denied != nil && *text == "" && missingParam.MatchString(message):
 		failure.Message = "no validation has run, because the binding finds no param: " + message
-		failure.Advice = "add the param or correct its name; if it must be missing, expect {denied: no params found}"
+		failure.Fix = "add the param or correct its name; if it must be missing, expect {denied: no params found}"
 	case strings.Contains(message, *text) && !strings.Contains(withoutFailedRules(a), *text):
 		failure.Message = "the validation rule with this message could not be evaluated: " + message
-		failure.Advice = "correct the rule, for example with has() for optional fields"
+		failure.Fix = "correct the rule, for example with has() for optional fields"
 	case expect.Denied != nil && !strings.Contains(denial.FindStringSubmatch(message)[1], *text):
 		// The rest of the error has the name of the policy, and words that are in every denial.
 		failure = Difference(path, "the message does not contain this text", *text, denial.FindStringSubmatch(message)[1])

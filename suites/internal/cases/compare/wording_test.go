@@ -50,7 +50,7 @@ func TestWording(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			passes := map[format.Strictness]bool{format.Contract: test.contract, format.Exact: test.exact}
 			for s, want := range passes {
-				failures, err := Answer(test.expect, answered(t, 422, test.body, "error: no such index"), s)
+				failures, err := Response(test.expect, answered(t, 422, test.body, "error: no such index"), s)
 				if err != nil || (len(failures) == 0) != want {
 					t.Errorf("strictness %d: got %v, %v; want it to pass: %t", s, failures, err, want)
 				}
@@ -73,7 +73,7 @@ func TestPanicIsNotWording(t *testing.T) {
 		{withMessage(`Internal error occurred: failed calling webhook "panic.example.com": EOF`), false},
 	} {
 		for _, want := range []format.ExpectError{{Code: 500}, {Code: 500, Message: "<<failed>>"}} {
-			failures, err := Answer(format.Expect{Error: &want}, answered(t, 500, test.body), format.Contract)
+			failures, err := Response(format.Expect{Error: &want}, answered(t, 500, test.body), format.Contract)
 			if err != nil || (len(failures) > 0) != test.isPanic {
 				t.Errorf("%s: got %v, %v; want it to fail: %t", test.body, failures, err, test.isPanic)
 			}

@@ -62,10 +62,10 @@ func checkMetrics(
 	return compare.Metrics(expected, before, after), nil
 }
 
-// checkAnswer compares a response with the expectations, and checks by the server's records that the policy in
+// checkResponse compares a response with the expectations, and checks by the server's records that the policy in
 // expect.skipped has not applied.
-func (r *run) checkAnswer(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
-	failures, err := compare.Answer(expect, got, r.runner.Strictness)
+func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
+	failures, err := compare.Response(expect, got, r.runner.Strictness)
 	switch recorder, records := r.runner.target.(DecisionRecorder); {
 	case expect.Skipped == nil:
 	case records:

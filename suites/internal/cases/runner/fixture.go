@@ -111,9 +111,9 @@ func (f *fixture) notServed(_ context.Context, missing *client.NotServedError) (
 	return failure, missing.Group == admissionregistrationv1.GroupName
 }
 
-func (f *fixture) exchange(ctx context.Context, a *action) (*client.Response, Answers, error) {
+func (f *fixture) exchange(ctx context.Context, a *action) (*client.Response, Responses, error) {
 	if f.hasSeenOutage() { // a server that starts gives wrong answers
-		return nil, Answers{}, cluster.ErrOutage
+		return nil, Responses{}, cluster.ErrOutage
 	}
 	if a.object != nil && a.request.Method == http.MethodPost {
 		f.sent = append(f.sent, a.object)
@@ -122,7 +122,7 @@ func (f *fixture) exchange(ctx context.Context, a *action) (*client.Response, An
 	if err == nil && a.resource.Group == admissionregistrationv1.GroupName && a.request.Method != http.MethodGet {
 		f.owner.Remember(got.Object)
 	}
-	return got, Answers{}, err
+	return got, Responses{}, err
 }
 
 // doWhenKindIsKnown sends a request. It repeats it while a mutating policy of the cluster's owner may
@@ -147,7 +147,7 @@ func (f *fixture) check(
 ) (*client.Response, []reports.Failure, error) {
 	got := f.owner.WithoutWarnings(ctx, f.evidence())
 	got.Object = f.assertedIn(got.Object)
-	failures, err := f.run.checkAnswer(step.Expect, got)
+	failures, err := f.run.checkResponse(step.Expect, got)
 	return got, failures, err
 }
 
@@ -284,7 +284,7 @@ func (f *fixture) isAskedFor(expect format.Expect, got *client.Response) bool {
 // mayShowFault reports whether the running step may show a known fault of the server, which can have any code.
 func (f *fixture) mayShowFault() bool {
 	isInStep := func(place string) bool { return strings.HasPrefix(place, f.run.journal.part) }
-	return slices.ContainsFunc(f.run.c.FaultAt, isInStep) && f.run.runner.target.Info().Excuses(*f.run.c.Fault)
+	return slices.ContainsFunc(f.run.c.FaultAt, isInStep) && f.run.runner.target.Info().Waives(*f.run.c.Fault)
 }
 
 // isUnexpected reports whether a request has failed in another way than it should.

@@ -57,7 +57,7 @@ func (j *journal) rejection(err error) string {
 	}
 	var status metav1.Status
 	if step := j.lastStep(); step.Code >= http.StatusBadRequest {
-		_ = json.Unmarshal([]byte(step.Answer), &status) // another answer has no message
+		_ = json.Unmarshal([]byte(step.Response), &status) // another answer has no message
 	}
 	return status.Message
 }

@@ -50,9 +50,9 @@ const (
 	// Dropped means that the server closed the connection, answered 503 itself, or answered 504 for a
 	// slow test webhook, but then answered a control request.
 	Dropped Ending = "dropped"
-	// NoAnswer means any other closed or refused connection, the code 429, 502, 503 or 504, an error in an outage,
+	// NoResponse means any other closed or refused connection, the code 429, 502, 503 or 504, an error in an outage,
 	// expired credentials, or an interruption.
-	NoAnswer Ending = "no answer"
+	NoResponse Ending = "no answer"
 	// OtherError means any other error, such as a request that hangs or a response that is not HTTP.
 	OtherError Ending = "other error"
 )
@@ -95,7 +95,7 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 		// Even a pass does not count: the case may have caused the outage.
 		err = cluster.JoinErrors(err, cluster.ErrOutage)
 	}
-	if cause, reason := whyVoid(s, rule, err); reason != "" && left == nil {
+	if cause, reason := whyNotRun(s, rule, err); reason != "" && left == nil {
 		o.Cause, o.Reason = cause, reason
 		return o
 	}
@@ -116,9 +116,9 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	return o
 }
 
-// whyVoid returns why a run says nothing about the server, or "": rule has disturbed it, or err means that an
+// whyNotRun returns why a run says nothing about the server, or "": rule has disturbed it, or err means that an
 // existing cluster lacks a built-in kind.
-func whyVoid(s *Runner, rule string, err error) (reports.NotRunCause, string) {
+func whyNotRun(s *Runner, rule string, err error) (reports.NotRunCause, string) {
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
 	switch {
 	case rule != "":
@@ -159,13 +159,13 @@ func endingOfError(err, left error) Ending {
 	case err == nil && left == nil:
 		return Passed
 	case isAny(cluster.ErrOutage, cluster.ErrRenewed, cluster.ErrLoggedOut, errInterrupted):
-		return NoAnswer
+		return NoResponse
 	case isAny(cluster.ErrNoEffect), isReset && !isAny(errAlsoWithout):
 		return Crash
 	case isAny(errOnlyWithCase, errOnlyThis):
 		return Dropped
 	case cluster.IsClosed(err), utilnet.IsConnectionRefused(err), cluster.IsUnavailable(cluster.CodeOf(err)):
-		return NoAnswer
+		return NoResponse
 	}
 	return OtherError
 }

@@ -21,13 +21,13 @@ func TestEndingOfErrors(t *testing.T) {
 	ofRequest := func(err error) error { return &url.Error{Op: "Post", URL: "https://127.0.0.1", Err: err} }
 	ofCode := func(code int) error { return (&client.Response{Code: code}).CodeErr() }
 	for err, want := range map[error]Ending{
-		ofRequest(io.EOF):                                   NoAnswer,
-		ofRequest(syscall.ECONNREFUSED):                     NoAnswer,
-		ofCode(http.StatusTooManyRequests):                  NoAnswer,
+		ofRequest(io.EOF):                                   NoResponse,
+		ofRequest(syscall.ECONNREFUSED):                     NoResponse,
+		ofCode(http.StatusTooManyRequests):                  NoResponse,
 		ofRequest(http2.StreamError{}):                      Crash,
 		errors.Join(errAlsoWithout, http2.StreamError{}):    OtherError,
 		errors.Join(errOnlyWithCase, io.EOF):                Dropped,
-		errors.Join(cluster.ErrOutage, cluster.ErrNoEffect): NoAnswer,
+		errors.Join(cluster.ErrOutage, cluster.ErrNoEffect): NoResponse,
 		ofRequest(context.DeadlineExceeded):                 OtherError,
 		ofRequest(errors.New("malformed HTTP response")):    OtherError,
 		ofCode(http.StatusInternalServerError):              OtherError,

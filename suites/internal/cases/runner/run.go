@@ -74,7 +74,7 @@ type dialect interface {
 	// notServed returns the failure for a missing kind, if it is one.
 	notServed(context.Context, *client.NotServedError) (_ reports.Failure, isFailure bool)
 	// exchange sends a request.
-	exchange(context.Context, *action) (*client.Response, Answers, error)
+	exchange(context.Context, *action) (*client.Response, Responses, error)
 	// afterCreate runs for each object that a request has created.
 	afterCreate(_ context.Context, path string, got *client.Response) error
 	// checkEnvironment returns an error if a response says nothing about what the case tests.
@@ -259,15 +259,15 @@ func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error)
 	}
 	j.transcript = append(j.transcript,
 		reports.Step{Step: j.part, Request: a.request.Line(), Body: string(a.request.Body)})
-	got, answers, err := r.dialect.exchange(ctx, a)
+	got, responses, err := r.dialect.exchange(ctx, a)
 	if err != nil {
 		return nil, err
 	}
 	entry := &j.transcript[len(j.transcript)-1]
-	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
-	entry.AuditID, entry.Duration, entry.Decision = got.AuditID, got.Duration, answers.Explanation
-	if r.runner.OnAnswer != nil {
-		r.runner.OnAnswer(r.c.ID, *entry)
+	entry.Code, entry.Response, entry.Warnings = got.Code, string(got.Body), got.Warnings
+	entry.AuditID, entry.Duration, entry.Decision = got.AuditID, got.Duration, responses.Explanation
+	if r.runner.OnResponse != nil {
+		r.runner.OnResponse(r.c.ID, *entry)
 	}
 	if got.IsReplayed {
 		j.addRetry("the server closed the connection")
@@ -330,7 +330,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 		if n := len(r.journal.transcript); n > 0 {
 			entry := &r.journal.transcript[n-1]
 			entry.Calls = append(entry.Calls, reports.Call{Hook: c.Webhook, Review: string(c.Raw),
-				Answer: string(c.Answer)})
+				Response: string(c.Response)})
 		}
 	}
 	return calls, conversions, nil

@@ -261,7 +261,7 @@ func TestPanicIsAnErrorOfTheCase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.OnAnswer = func(string, reports.Step) { panic("a bug") }
+	s.OnResponse = func(string, reports.Step) { panic("a bug") }
 	c := caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]")
 	got := Observe(t.Context(), s, c, NoOwner{})
 	checkResult(t, got.Case, reports.Error, []string{"steps[0]  2"}, "please report it: a bug")

@@ -30,7 +30,7 @@ type Runner struct {
 	OnLeftovers func(id string, paths []string)
 	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
 	// request and response as in transcripts. Set OnAnswer before the first case runs.
-	OnAnswer func(id string, step reports.Step)
+	OnResponse func(id string, step reports.Step)
 	// CheckAllowed, if not nil, returns further failures for a step that has succeeded as expected.
 	CheckAllowed func(context.Context, Allowed) ([]reports.Failure, error)
 	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
@@ -184,7 +184,7 @@ func missingMechanisms(
 		missing = append(missing, m)
 		failures = append(failures, reports.Failure{
 			Message: cause + ": " + probe.Evidence, Cause: cause,
-			Advice: fmt.Sprintf("implement or enable it, or leave out its cases with --labels '!%s'", m),
+			Fix: fmt.Sprintf("implement or enable it, or leave out its cases with --labels '!%s'", m),
 		})
 	}
 	return missing, failures

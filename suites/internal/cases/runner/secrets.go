@@ -69,22 +69,22 @@ func (j *journal) redact(result *reports.Case) {
 func redactTexts(redactor secrets.Redactor, result *reports.Case) {
 	for i := range result.Failures {
 		f := &result.Failures[i]
-		for _, text := range []*string{&f.Message, &f.Advice, &f.Expected, &f.Actual} {
+		for _, text := range []*string{&f.Message, &f.Fix, &f.Expected, &f.Actual} {
 			*text = redactor.Text(*text)
 		}
 	}
 	for i := range result.Transcript {
 		step := &result.Transcript[i]
-		step.Answer, step.Warnings = redactor.Text(step.Answer), redactor.Texts(step.Warnings)
+		step.Response, step.Warnings = redactor.Text(step.Response), redactor.Texts(step.Warnings)
 	}
 }
 
 func withoutSecrets(redactor secrets.Redactor, step reports.Step, isSecret bool) reports.Step {
-	step.Body, step.Answer = redactor.Body(step.Body, isSecret), redactor.Body(step.Answer, isSecret)
+	step.Body, step.Response = redactor.Body(step.Body, isSecret), redactor.Body(step.Response, isSecret)
 	step.Decision = redactor.Text(step.Decision)
 	step.Warnings, step.Calls = redactor.Texts(step.Warnings), slices.Clone(step.Calls)
 	for i, c := range step.Calls {
-		step.Calls[i].Review, step.Calls[i].Answer = redactor.Body(c.Review, isSecret), redactor.Body(c.Answer, isSecret)
+		step.Calls[i].Review, step.Calls[i].Response = redactor.Body(c.Review, isSecret), redactor.Body(c.Response, isSecret)
 	}
 	return step
 }
@@ -110,6 +110,6 @@ func failureWithoutSecrets(redactor secrets.Redactor, f reports.Failure, step, r
 // statusMessage returns the message of a request that has failed.
 func statusMessage(step reports.Step) string {
 	var status metav1.Status
-	_ = json.Unmarshal([]byte(step.Answer), &status) // other answers have none
+	_ = json.Unmarshal([]byte(step.Response), &status) // other answers have none
 	return status.Message
 }

@@ -58,7 +58,7 @@ func (r *run) setUp(ctx context.Context, namespace format.Namespace) error {
 
 // Rejection returns the error for a manifest that has caused a failure.
 func Rejection(m *manifest.Object, f reports.Failure) *manifest.InvalidError {
-	problem := errors.New(strings.TrimSuffix(f.Message+"; "+f.Advice, "; "))
+	problem := errors.New(strings.TrimSuffix(f.Message+"; "+f.Fix, "; "))
 	return &manifest.InvalidError{Position: m.Position, Object: m.GetKind() + " " + m.GetName(), Err: problem}
 }
 
@@ -104,7 +104,7 @@ func Rejected(m *manifest.Object, got *client.Response) reports.Failure {
 		Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got), got.Problem()),
 	}
 	if m != nil && !m.IsAdmissionConfiguration() && !m.IsCRD() {
-		failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
+		failure.Fix = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
 			"manifests are created before each case"
 	}
 	return failure

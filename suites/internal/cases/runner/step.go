@@ -94,7 +94,7 @@ func (r *run) noteWording(expect format.Expect, got *client.Response) error {
 	if r.runner.Strictness == format.Exact || (expect.Error == nil && expect.Warnings == nil) {
 		return nil
 	}
-	differences, err := compare.Answer(expect, got, format.Exact)
+	differences, err := compare.Response(expect, got, format.Exact)
 	for _, d := range differences {
 		r.journal.wording = append(r.journal.wording, r.journal.failure(d))
 	}
@@ -125,7 +125,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	}
 	r.last.got = got
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
-		failures, _ := compare.Answer(step.Expect, got, r.runner.Strictness) // report err, not this error
+		failures, _ := compare.Response(step.Expect, got, r.runner.Strictness) // report err, not this error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	if err != nil {
@@ -206,12 +206,12 @@ func (r *run) checkStored(
 		return nil, fmt.Errorf("expect.stored: the step does not have an object with a name")
 	}
 	get := &client.Request{Method: http.MethodGet, Path: path}
-	stored, answers, err := r.dialect.exchange(ctx, &action{request: get, resource: a.resource})
+	stored, responses, err := r.dialect.exchange(ctx, &action{request: get, resource: a.resource})
 	if err != nil {
 		return nil, err
 	}
-	if answers.Problem != "" {
-		return []reports.Failure{{Path: "expect.stored", Message: answers.Problem}}, nil
+	if responses.Problem != "" {
+		return []reports.Failure{{Path: "expect.stored", Message: responses.Problem}}, nil
 	}
 	stored.Object = r.dialect.assertedIn(stored.Object)
 	return compare.Stored(path, expected, stored)

@@ -30,7 +30,7 @@ type Tested interface {
 	// OtherCRDCreators names the workloads beside that program that do not run, and may create CRDs.
 	OtherCRDCreators(context.Context) []string
 	// Send sends a request of a case. Without a response, the code is 0.
-	Send(context.Context, Request) (*client.Response, Answers)
+	Send(context.Context, Request) (*client.Response, Responses)
 	// Undo takes back the writes of the case.
 	Undo(context.Context) error
 	// Redactor knows all Secrets that the webhooks can read, not only those of the case.
@@ -54,8 +54,8 @@ type Request struct {
 	IsForeign bool
 }
 
-// Answers says what the webhooks under test have made of a request.
-type Answers struct {
+// Responses says what the webhooks under test have made of a request.
+type Responses struct {
 	// IsCalled says for each admission webhook, by name, whether it has got the request.
 	IsCalled map[string]bool
 	// Denials and Warnings are those in the answers.
@@ -78,16 +78,16 @@ func (u *userCase) deliver(ctx context.Context, a *action) (*client.Response, er
 		Resource: a.resource, Stores: a.writes, Object: a.objectPath(nil),
 	}
 	request.IsForeign = request.Object != "" && !u.run.left.owns(request.Object)
-	got, answers := u.tables.Tested.Send(ctx, request)
+	got, responses := u.tables.Tested.Send(ctx, request)
 	if got.Code == 0 {
 		return nil, got.Err()
 	}
-	u.answers = answers
+	u.responses = responses
 	return got, nil
 }
 
 // check is like compare.Answer, but only the webhooks under test can deny a request.
-func (a Answers) check(expect format.Expect, got *client.Response, s format.Strictness) ([]reports.Failure, error) {
+func (a Responses) check(expect format.Expect, got *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	const path = "expect.denied"
 	hasText := func(d metav1.Status) bool { return strings.Contains(d.Message, *expect.Denied) }
 	isDeliberate := func(d metav1.Status) bool { return d.Code < http.StatusInternalServerError }
@@ -105,17 +105,17 @@ func (a Answers) check(expect format.Expect, got *client.Response, s format.Stri
 	case *expect.Denied == "" && !slices.ContainsFunc(a.Denials, isDeliberate):
 		return []reports.Failure{{
 			Path: path, Message: fmt.Sprintf("the webhook answers with the error %d: %s", got.Code, got.Problem()),
-			Advice: "if it denies the request on purpose, let it use the code 403, or expect {denied: TEXT}",
+			Fix: "if it denies the request on purpose, let it use the code 403, or expect {denied: TEXT}",
 		}}, nil
 	case slices.ContainsFunc(a.Denials, hasText):
 		expect.Denied = new("") // the response has only one of several denials
 	}
-	return compare.Answer(expect, got, s)
+	return compare.Response(expect, got, s)
 }
 
 // checkSkipped checks that the named webhook was not called. If no webhook has the name, for
 // example because it is that of a policy, none may have been called.
-func (a Answers) checkSkipped(name *string) []reports.Failure {
+func (a Responses) checkSkipped(name *string) []reports.Failure {
 	if name == nil {
 		return nil
 	}

@@ -18,10 +18,10 @@ import (
 )
 
 // exchange gives each pod the volume of a token, like the admission plugin ServiceAccount.
-func (u *userCase) exchange(ctx context.Context, a *action) (*client.Response, Answers, error) {
+func (u *userCase) exchange(ctx context.Context, a *action) (*client.Response, Responses, error) {
 	if a.resource.GroupResource() != corev1.Resource("pods") {
 		got, err := u.deliver(ctx, a)
-		return got, u.answers, err
+		return got, u.responses, err
 	}
 	inCluster := *a
 	inCluster.request = withToken(ctx, u.tables.client, *a.request, a.objectPath(nil))
@@ -34,7 +34,7 @@ func (u *userCase) exchange(ctx context.Context, a *action) (*client.Response, A
 		}
 		got.Object = workloads.WithoutToken(got.Fields())
 	}
-	return got, u.answers, err
+	return got, u.responses, err
 }
 
 // withToken adds the volume of the service account token to the pod in a request. path is that of
@@ -58,7 +58,7 @@ func withToken(ctx context.Context, c *client.Client, request client.Request, pa
 		}
 		const namespaces = "/api/v1/namespaces/"
 		namespace, _, _ := strings.Cut(strings.TrimPrefix(request.Path, namespaces), "/")
-		settings := read(namespaces + namespace + "/serviceaccounts/" + workloads.AccountOf(pod))
+		settings := read(namespaces + namespace + "/serviceaccounts/" + workloads.ServiceAccountOf(pod))
 		request.Body, _ = json.Marshal(workloads.WithToken(pod, settings)) // no error for decoded JSON
 	}
 	return &request

@@ -46,8 +46,8 @@ func (u *users) grant(ctx context.Context, who *format.User) error {
 	if who == nil || slices.Contains(who.Groups, user.SystemPrivilegedGroup) {
 		return nil
 	}
-	sameRights := func(k format.User) bool { return k.Name == who.Name && reflect.DeepEqual(k.Allow, who.Allow) }
-	if slices.ContainsFunc(u.known, sameRights) {
+	samePermissions := func(k format.User) bool { return k.Name == who.Name && reflect.DeepEqual(k.Allow, who.Allow) }
+	if slices.ContainsFunc(u.known, samePermissions) {
 		return nil
 	}
 	rules, err := policyRules(who.Allow)

@@ -82,8 +82,8 @@ type userCase struct {
 	// undoLabels has a patch for the path of each other namespace that has got them.
 	undoLabels map[string]*client.Request
 	isSetUp    bool
-	// answers are those to the last request.
-	answers Answers
+	// responses are those to the last request.
+	responses Responses
 }
 
 func (t *UserTables) newCase(c *format.LoadedCase) *userCase {
@@ -186,13 +186,13 @@ func (u *userCase) notServed(ctx context.Context, missing *client.NotServedError
 	const maxNames = 5
 	failure := reports.Failure{
 		Message: missing.Error(),
-		Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
+		Fix:     "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
 	}
 	if u.tables.Tested == nil {
 		return failure, true
 	}
 	if others := u.tables.Tested.OtherCRDCreators(ctx); len(others) > 0 {
-		failure.Advice += "; these workloads may create CRDs, but did not run: " + reports.Some(others, maxNames) +
+		failure.Fix += "; these workloads may create CRDs, but did not run: " + reports.Some(others, maxNames) +
 			"; a value of the chart may let the webhook's own process do that"
 	}
 	return failure, true
@@ -219,11 +219,11 @@ func (u *userCase) check(
 		got = withoutConnectionError(got)
 	}
 	if u.tables.Tested == nil {
-		failures, err = u.run.checkAnswer(step.Expect, got)
+		failures, err = u.run.checkResponse(step.Expect, got)
 		return got, failures, err
 	}
-	failures, err = u.answers.check(step.Expect, got, u.tables.Strictness)
-	return got, append(failures, u.answers.checkSkipped(step.Expect.Skipped)...), err
+	failures, err = u.responses.check(step.Expect, got, u.tables.Strictness)
+	return got, append(failures, u.responses.checkSkipped(step.Expect.Skipped)...), err
 }
 
 // nothingRuns matches the errors of a connect request that has passed admission, but finds no node and no running

@@ -229,7 +229,7 @@ func (l *loader) readNeighbor(path string) *tableFile {
 	if !slices.ContainsFunc(l.skipped, func(s *source.SkippedError) bool { return s.Path == path }) {
 		l.skipped = append(l.skipped, &source.SkippedError{
 			Path: path, Reason: "it lies beside a table and may have CRDs, but it is broken: " + l.errs[known].Error(),
-			Remedy: "Correct it, or move it.",
+			Fix: "Correct it, or move it.",
 		})
 	}
 	l.errs = l.errs[:known]

@@ -54,7 +54,7 @@ func segments(pointer string) []string {
 func (c conversion) respond(_ context.Context, call *Call, number int64) (*response, error) {
 	request, _ := call.Review["request"].(map[string]any)
 	objects, _ := request["objects"].([]any)
-	answer, err := c.script.choose(call, map[string]any{"request": request, "objects": objects, "call": number})
+	response, err := c.script.choose(call, map[string]any{"request": request, "objects": objects, "call": number})
 	if err != nil {
 		return nil, err
 	}
@@ -65,15 +65,15 @@ func (c conversion) respond(_ context.Context, call *Call, number int64) (*respo
 		if !ok {
 			return nil, fmt.Errorf("webhook %s: request.objects[%d] is not an object", call.Webhook, i)
 		}
-		if converted[i], err = answer.patchObject(c.convert(original, desired)); err != nil {
+		if converted[i], err = response.patchObject(c.convert(original, desired)); err != nil {
 			return nil, fmt.Errorf("webhook %s: request.objects[%d]: %w", call.Webhook, i, err)
 		}
 	}
 	result := map[string]any{"status": metav1.StatusSuccess}
-	if answer.Status != nil {
-		result = answer.Status
+	if response.Status != nil {
+		result = response.Status
 	}
-	return answer.response(map[string]any{
+	return response.response(map[string]any{
 		"apiVersion": call.Review["apiVersion"], "kind": "ConversionReview",
 		"response": map[string]any{"uid": request["uid"], "result": result, "convertedObjects": converted},
 	})
@@ -139,7 +139,7 @@ func remove(object map[string]any, path []string) {
 }
 
 // patchObject applies the answer's patch to a converted object.
-func (a scriptedAnswer) patchObject(object map[string]any) (any, error) {
+func (a scriptedResponse) patchObject(object map[string]any) (any, error) {
 	if a.patch == nil {
 		return object, nil
 	}

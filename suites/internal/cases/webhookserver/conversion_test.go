@@ -18,14 +18,14 @@ func TestConversions(t *testing.T) {
 	}
 	const metadata = `"kind":"Thing","metadata":{"name":"a","uid":"o1"}`
 	for name, test := range map[string]struct {
-		versions map[string]map[string]string // nil means the versions above
-		answers  []format.Answer
-		version  string // of the review; empty means v1
-		to       string
-		objects  string
-		want     string // the converted objects, or the whole response if it is a mapping
-		code     int    // 0 means 200
-		err      string // the error of the recorded call
+		versions  map[string]map[string]string // nil means the versions above
+		responses []format.Response
+		version   string // of the review; empty means v1
+		to        string
+		objects   string
+		want      string // the converted objects, or the whole response if it is a mapping
+		code      int    // 0 means 200
+		err       string // the error of the recorded call
 	}{
 		"to a version": {
 			to: "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `,"spec":{"size":1,"color":"red"}}]`,
@@ -70,27 +70,27 @@ func TestConversions(t *testing.T) {
 			want: `{"apiVersion":"apiextensions.k8s.io/v1beta1","kind":"ConversionReview","response":{"uid":"r1","result":{"status":"Success"},"convertedObjects":[]}}`,
 		},
 		"a failure": {
-			answers: []format.Answer{{When: "objects[0].spec.a == 1",
+			responses: []format.Response{{When: "objects[0].spec.a == 1",
 				Status: format.Object{"status": "Failure", "message": "no"}}},
 			to: "v3", objects: `[{"apiVersion":"g/v1",` + metadata + `,"spec":{"a":1}}]`,
 			want: `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","response":{"uid":"r1","result":{"status":"Failure","message":"no"},
 				"convertedObjects":[{"apiVersion":"g/v3",` + metadata + `,"spec":{"a":1}}]}}`,
 		},
 		"a patch of each object": {
-			answers: []format.Answer{{Patch: []format.Object{{"op": "replace", "path": "/metadata/uid",
+			responses: []format.Response{{Patch: []format.Object{{"op": "replace", "path": "/metadata/uid",
 				"value": "other"}}}},
 			to: "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`,
 			want: `[{"apiVersion":"g/v2","kind":"Thing","metadata":{"name":"a","uid":"other"}}]`,
 		},
 		"a review that is changed": {
-			answers: []format.Answer{{Review: format.Object{"response": map[string]any{"uid": "other",
+			responses: []format.Response{{Review: format.Object{"response": map[string]any{"uid": "other",
 				"convertedObjects": nil}}}},
 			to: "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`,
 			want: `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","response":{"uid":"other","result":{"status":"Success"}}}`,
 		},
 		"a patch that does not apply is the fixture's failure": {
-			answers: []format.Answer{{Patch: []format.Object{{"op": "remove", "path": "/none"}}}},
-			to:      "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`, code: http.StatusInternalServerError,
+			responses: []format.Response{{Patch: []format.Object{{"op": "remove", "path": "/none"}}}},
+			to:        "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`, code: http.StatusInternalServerError,
 			err: "apply the answer's patch",
 		},
 	} {
@@ -102,7 +102,7 @@ func TestConversions(t *testing.T) {
 				test.version = "v1"
 			}
 			servers := open(t, pool, map[string]format.Webhook{
-				"conversion": {Versions: test.versions, Answer: test.answers}})
+				"conversion": {Versions: test.versions, Answer: test.responses}})
 			config := servers.ClientConfigs()["conversion"]
 			code, body, _, err := post(t, clientFor(t, config, ""), config.URL, `{"apiVersion":"apiextensions.k8s.io/`+
 				test.version+`","kind":"ConversionReview",

@@ -57,8 +57,8 @@ type Call struct {
 	ServerName string
 	// ClientName is the common name in the caller's certificate, or empty if it has sent none.
 	ClientName string
-	// Answer is the response body; for a truncated response, only the part that was sent.
-	Answer []byte
+	// Response is the response body; for a truncated response, only the part that was sent.
+	Response []byte
 	// Code is the HTTP status code sent, or 0 if the server closed the connection without a
 	// response.
 	Code int

@@ -24,7 +24,7 @@ func TestParallel(t *testing.T) {
 			webhooks := map[string]format.Webhook{}
 			for h := range webhooksPerCase {
 				webhooks[fmt.Sprintf("h%d", h)] = format.Webhook{
-					Answer: []format.Answer{{Warnings: []string{fmt.Sprintf("case %d webhook %d", n, h)}}}}
+					Answer: []format.Response{{Warnings: []string{fmt.Sprintf("case %d webhook %d", n, h)}}}}
 			}
 			servers, err := pool.Open("same/id", webhooks)
 			if err != nil {

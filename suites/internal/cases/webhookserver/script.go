@@ -14,25 +14,25 @@ import (
 )
 
 // script is a responder that gives the first answer whose condition is true.
-type script []scriptedAnswer
+type script []scriptedResponse
 
-// scriptedAnswer is one answer of a fixture, with its expressions compiled.
-type scriptedAnswer struct {
+// scriptedResponse is one answer of a fixture, with its expressions compiled.
+type scriptedResponse struct {
 	when  *format.Condition // nil means always
 	patch []byte            // JSON; nil means no patch
 	merge []byte            // the JSON merge patch for the review; nil means no change
 	delay time.Duration
-	format.Answer
+	format.Response
 }
 
 func newScript(webhook format.Webhook) (responder, error) {
-	scope := format.InAnswer
+	scope := format.InResponse
 	if webhook.Versions != nil {
 		scope = format.InConversion
 	}
 	var s script
-	for i, answer := range webhook.Answer {
-		compiled, err := newScriptedAnswer(scope, answer)
+	for i, response := range webhook.Answer {
+		compiled, err := newScriptedResponse(scope, response)
 		if err != nil {
 			return nil, fmt.Errorf("answer[%d].%w", i, err)
 		}
@@ -44,32 +44,32 @@ func newScript(webhook format.Webhook) (responder, error) {
 	return s, nil
 }
 
-// newScriptedAnswer compiles an answer. Its errors start with the name of the field.
-func newScriptedAnswer(scope format.Scope, answer format.Answer) (scriptedAnswer, error) {
-	a := scriptedAnswer{Answer: answer}
+// newScriptedResponse compiles an answer. Its errors start with the name of the field.
+func newScriptedResponse(scope format.Scope, response format.Response) (scriptedResponse, error) {
+	a := scriptedResponse{Response: response}
 	var err error
-	if answer.When != "" {
-		if a.when, err = format.CompileCondition(scope, answer.When); err != nil {
-			return a, fmt.Errorf("when: %q: %w", answer.When, err)
+	if response.When != "" {
+		if a.when, err = format.CompileCondition(scope, response.When); err != nil {
+			return a, fmt.Errorf("when: %q: %w", response.When, err)
 		}
 	}
-	if answer.Patch != nil {
-		if a.patch, err = json.Marshal(answer.Patch); err != nil {
+	if response.Patch != nil {
+		if a.patch, err = json.Marshal(response.Patch); err != nil {
 			return a, fmt.Errorf("patch: %w", err)
 		}
 	}
-	if answer.Review != nil {
-		if a.merge, err = json.Marshal(answer.Review); err != nil {
+	if response.Review != nil {
+		if a.merge, err = json.Marshal(response.Review); err != nil {
 			return a, fmt.Errorf("review: %w", err)
 		}
 	}
-	if answer.Delay != "" {
-		if a.delay, err = time.ParseDuration(answer.Delay); err != nil {
-			return a, fmt.Errorf("delay: %q is not a duration: use a value such as 2s or 300ms", answer.Delay)
+	if response.Delay != "" {
+		if a.delay, err = time.ParseDuration(response.Delay); err != nil {
+			return a, fmt.Errorf("delay: %q is not a duration: use a value such as 2s or 300ms", response.Delay)
 		}
 	}
-	if answer.HTTP != nil && answer.HTTP.Code != 0 && (answer.HTTP.Code < 200 || answer.HTTP.Code > 999) {
-		return a, fmt.Errorf("http.code: %d is not supported: use a status code from 200 to 999", answer.HTTP.Code)
+	if response.HTTP != nil && response.HTTP.Code != 0 && (response.HTTP.Code < 200 || response.HTTP.Code > 999) {
+		return a, fmt.Errorf("http.code: %d is not supported: use a status code from 200 to 999", response.HTTP.Code)
 	}
 	return a, nil
 }
@@ -83,33 +83,33 @@ func (s script) respond(_ context.Context, call *Call, number int64) (*response,
 		"options":   request["options"],
 		"call":      number,
 	}
-	answer, err := s.choose(call, variables)
+	response, err := s.choose(call, variables)
 	if err != nil {
 		return nil, err
 	}
-	return answer.response(answer.review(call.Review))
+	return response.response(response.review(call.Review))
 }
 
 // choose returns the first answer whose condition is true, or an empty answer, which allows the
 // request.
-func (s script) choose(call *Call, variables map[string]any) (scriptedAnswer, error) {
-	for i, answer := range s {
-		if answer.when == nil {
-			return answer, nil
+func (s script) choose(call *Call, variables map[string]any) (scriptedResponse, error) {
+	for i, response := range s {
+		if response.when == nil {
+			return response, nil
 		}
-		holds, err := answer.when.Holds(variables)
+		holds, err := response.when.Holds(variables)
 		if err != nil {
-			return scriptedAnswer{}, fmt.Errorf("webhook %s: answer[%d].when: %w", call.Webhook, i, err)
+			return scriptedResponse{}, fmt.Errorf("webhook %s: answer[%d].when: %w", call.Webhook, i, err)
 		}
 		if holds {
-			return answer, nil
+			return response, nil
 		}
 	}
-	return scriptedAnswer{}, nil
+	return scriptedResponse{}, nil
 }
 
 // response returns the HTTP response that contains the review.
-func (a scriptedAnswer) response(review map[string]any) (*response, error) {
+func (a scriptedResponse) response(review map[string]any) (*response, error) {
 	body, err := a.encode(review)
 	if err != nil {
 		return nil, err
@@ -133,30 +133,30 @@ func (a scriptedAnswer) response(review map[string]any) (*response, error) {
 }
 
 // review returns the AdmissionReview that answers the received one, in the same API version.
-func (a scriptedAnswer) review(received map[string]any) map[string]any {
+func (a scriptedResponse) review(received map[string]any) map[string]any {
 	request, _ := received["request"].(map[string]any)
-	answer := map[string]any{"uid": request["uid"], "allowed": a.Status == nil}
+	response := map[string]any{"uid": request["uid"], "allowed": a.Status == nil}
 	if a.Allowed != nil {
-		answer["allowed"] = *a.Allowed
+		response["allowed"] = *a.Allowed
 	}
 	if a.Status != nil {
-		answer["status"] = a.Status
+		response["status"] = a.Status
 	}
 	if a.patch != nil {
-		answer["patch"] = a.patch // []byte is base64 in JSON
-		answer["patchType"] = admissionv1.PatchTypeJSONPatch
+		response["patch"] = a.patch // []byte is base64 in JSON
+		response["patchType"] = admissionv1.PatchTypeJSONPatch
 	}
 	if a.Warnings != nil {
-		answer["warnings"] = a.Warnings
+		response["warnings"] = a.Warnings
 	}
 	if a.AuditAnnotations != nil {
-		answer["auditAnnotations"] = a.AuditAnnotations
+		response["auditAnnotations"] = a.AuditAnnotations
 	}
-	return map[string]any{"apiVersion": received["apiVersion"], "kind": "AdmissionReview", "response": answer}
+	return map[string]any{"apiVersion": received["apiVersion"], "kind": "AdmissionReview", "response": response}
 }
 
 // encode encodes a review and applies the merge patch of the answer.
-func (a scriptedAnswer) encode(review map[string]any) ([]byte, error) {
+func (a scriptedResponse) encode(review map[string]any) ([]byte, error) {
 	encoded, err := json.Marshal(review)
 	if err != nil {
 		return nil, fmt.Errorf("encode the %s: %w", review["kind"], err)

@@ -17,30 +17,30 @@ import (
 func TestAnswers(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	for _, test := range []struct {
-		name    string
-		answers []format.Answer
-		review  string
-		want    string // the response as JSON
-		code    int    // 0 means 200
-		err     string // the error of the recorded call
+		name      string
+		responses []format.Response
+		review    string
+		want      string // the response as JSON
+		code      int    // 0 means 200
+		err       string // the error of the recorded call
 	}{
 		{
 			name: "no answers allow",
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true}}`,
 		},
 		{
-			name:    "status denies",
-			answers: []format.Answer{{Status: format.Object{"code": 403, "message": "no"}}},
-			want:    `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":false,"status":{"code":403,"message":"no"}}}`,
+			name:      "status denies",
+			responses: []format.Response{{Status: format.Object{"code": 403, "message": "no"}}},
+			want:      `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":false,"status":{"code":403,"message":"no"}}}`,
 		},
 		{
-			name:    "allowed with a status",
-			answers: []format.Answer{{Status: format.Object{"message": "well"}, Allowed: pointer(true)}},
-			want:    `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,"status":{"message":"well"}}}`,
+			name:      "allowed with a status",
+			responses: []format.Response{{Status: format.Object{"message": "well"}, Allowed: pointer(true)}},
+			want:      `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,"status":{"message":"well"}}}`,
 		},
 		{
 			name: "everything",
-			answers: []format.Answer{{
+			responses: []format.Response{{
 				Patch:    []format.Object{{"op": "remove", "path": "/data"}},
 				Warnings: []string{"w"}, AuditAnnotations: map[string]string{"k": "v"},
 			}},
@@ -48,26 +48,26 @@ func TestAnswers(t *testing.T) {
 				"patchType":"JSONPatch","patch":"W3sib3AiOiJyZW1vdmUiLCJwYXRoIjoiL2RhdGEifV0=","warnings":["w"],"auditAnnotations":{"k":"v"}}}`,
 		},
 		{
-			name:    "an empty patch is sent",
-			answers: []format.Answer{{Patch: []format.Object{}}},
+			name:      "an empty patch is sent",
+			responses: []format.Response{{Patch: []format.Object{}}},
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,
 				"patchType":"JSONPatch","patch":"W10="}}`,
 		},
 		{
-			name:    "the review's version is kept",
-			review:  `{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview","request":{"uid":"u2"}}`,
-			want:    `{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview","response":{"uid":"u2","allowed":true}}`,
-			answers: nil,
+			name:      "the review's version is kept",
+			review:    `{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview","request":{"uid":"u2"}}`,
+			want:      `{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview","response":{"uid":"u2","allowed":true}}`,
+			responses: nil,
 		},
 		{
 			name: "review is merged",
-			answers: []format.Answer{{Review: format.Object{"kind": nil, "apiVersion": "v1",
+			responses: []format.Response{{Review: format.Object{"kind": nil, "apiVersion": "v1",
 				"response": map[string]any{"uid": "wrong", "allowed": nil, "more": []any{1}}}}},
 			want: `{"apiVersion":"v1","response":{"uid":"wrong","more":[1]}}`,
 		},
 		{
 			name: "the first answer whose condition is true",
-			answers: []format.Answer{
+			responses: []format.Response{
 				{When: "request.operation == 'DELETE'", Status: format.Object{"message": "1"}},
 				{When: "object.metadata.labels.a == 'b' && oldObject == null && options == null",
 					Status: format.Object{"message": "2"}},
@@ -76,19 +76,19 @@ func TestAnswers(t *testing.T) {
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":false,"status":{"message":"2"}}}`,
 		},
 		{
-			name:    "no condition is true",
-			answers: []format.Answer{{When: "call == 2", Status: format.Object{"message": "1"}}},
-			want:    `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true}}`,
+			name:      "no condition is true",
+			responses: []format.Response{{When: "call == 2", Status: format.Object{"message": "1"}}},
+			want:      `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true}}`,
 		},
 		{
-			name:    "a condition that fails is the fixture's failure",
-			answers: []format.Answer{{When: "object.spec.x == 1"}},
-			code:    http.StatusInternalServerError,
-			err:     "answer[0].when",
+			name:      "a condition that fails is the fixture's failure",
+			responses: []format.Response{{When: "object.spec.x == 1"}},
+			code:      http.StatusInternalServerError,
+			err:       "answer[0].when",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			servers := open(t, pool, map[string]format.Webhook{"first": {Answer: test.answers}})
+			servers := open(t, pool, map[string]format.Webhook{"first": {Answer: test.responses}})
 			config := servers.ClientConfigs()["first"]
 			review := test.review
 			if review == "" {
@@ -118,8 +118,8 @@ func TestAnswers(t *testing.T) {
 			if got := headers.Get("Content-Type"); got != "application/json" {
 				t.Errorf("Content-Type %q", got)
 			}
-			if string(call.Answer) != body || call.Code != code || call.Err != nil || call.Abandoned {
-				t.Errorf("recorded answer %d %q, error %v, abandoned %v; sent was %d %q", call.Code, call.Answer,
+			if string(call.Response) != body || call.Code != code || call.Err != nil || call.Abandoned {
+				t.Errorf("recorded answer %d %q, error %v, abandoned %v; sent was %d %q", call.Code, call.Response,
 					call.Err,
 					call.Abandoned, code, body)
 			}
@@ -141,19 +141,19 @@ func TestAnswers(t *testing.T) {
 func TestScriptErrors(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	for _, test := range []struct {
-		name   string
-		answer format.Answer
-		want   string
+		name     string
+		response format.Response
+		want     string
 	}{
-		{"condition", format.Answer{When: "nothing == 1"},
+		{"condition", format.Response{When: "nothing == 1"},
 			`webhook h: answer[1].when: "nothing == 1": undeclared reference to 'nothing' (in container '')`},
-		{"delay", format.Answer{Delay: "2 seconds"},
+		{"delay", format.Response{Delay: "2 seconds"},
 			`webhook h: answer[1].delay: "2 seconds" is not a duration: use a value such as 2s or 300ms`},
-		{"code", format.Answer{HTTP: &format.HTTPAnswer{Code: 42}},
+		{"code", format.Response{HTTP: &format.HTTPResponse{Code: 42}},
 			`webhook h: answer[1].http.code: 42 is not supported: use a status code from 200 to 999`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			webhooks := map[string]format.Webhook{"h": {Answer: []format.Answer{{}, test.answer}}}
+			webhooks := map[string]format.Webhook{"h": {Answer: []format.Response{{}, test.response}}}
 			servers, err := pool.Open("c", webhooks)
 			if err != nil {
 				t.Fatal(err)
@@ -195,8 +195,8 @@ func TestUnscripted(t *testing.T) {
 
 func TestFaults(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	answered := func(http *format.HTTPAnswer) format.Webhook {
-		return format.Webhook{Answer: []format.Answer{{HTTP: http}}}
+	answered := func(http *format.HTTPResponse) format.Webhook {
+		return format.Webhook{Answer: []format.Response{{HTTP: http}}}
 	}
 	for _, test := range []struct {
 		name    string
@@ -228,30 +228,30 @@ func TestFaults(t *testing.T) {
 		{name: "refused", webhook: format.Webhook{Refuse: true},
 			err: func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }},
 		{
-			name: "code and headers", webhook: answered(&format.HTTPAnswer{Code: 503,
+			name: "code and headers", webhook: answered(&format.HTTPResponse{Code: 503,
 				Headers: map[string]string{"X-Test": "yes"}}),
 			code: 503, header: "yes", calls: 1, recordedCode: 503,
 		},
 		{
-			name: "body", webhook: answered(&format.HTTPAnswer{Body: pointer("no JSON")}),
+			name: "body", webhook: answered(&format.HTTPResponse{Body: pointer("no JSON")}),
 			code: 200, body: func(s string) bool { return s == "no JSON" }, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "empty body", webhook: answered(&format.HTTPAnswer{Body: pointer("")}),
+			name: "empty body", webhook: answered(&format.HTTPResponse{Body: pointer("")}),
 			code: 200, body: func(s string) bool { return s == "" }, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "body size", webhook: answered(&format.HTTPAnswer{BodySize: 1 << 20}),
+			name: "body size", webhook: answered(&format.HTTPResponse{BodySize: 1 << 20}),
 			code: 200, body: func(s string) bool {
 				return strings.HasPrefix(s[1<<20-1:], ` {"apiVersion"`) && strings.TrimSpace(s[:1<<20]) == ""
 			}, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "truncated", webhook: answered(&format.HTTPAnswer{Truncate: 10}),
+			name: "truncated", webhook: answered(&format.HTTPResponse{Truncate: 10}),
 			err:  func(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) },
 			body: func(s string) bool { return len(s) == 10 }, code: 200, calls: 1, recordedCode: 200,
 		},
-		{name: "closed", webhook: answered(&format.HTTPAnswer{Close: true}),
+		{name: "closed", webhook: answered(&format.HTTPResponse{Close: true}),
 			err: func(err error) bool { return errors.Is(err, io.EOF) }, calls: 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -269,8 +269,8 @@ func TestFaults(t *testing.T) {
 				t.Fatalf("%d calls recorded, want %d", len(calls), test.calls)
 			}
 			for _, call := range calls {
-				if call.Code != test.recordedCode || string(call.Answer) != body {
-					t.Errorf("recorded code %d, answer %q", call.Code, call.Answer)
+				if call.Code != test.recordedCode || string(call.Response) != body {
+					t.Errorf("recorded code %d, answer %q", call.Code, call.Response)
 				}
 			}
 		})

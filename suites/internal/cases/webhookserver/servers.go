@@ -224,9 +224,9 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 	if utiljson.Unmarshal(call.Raw, &call.Review) != nil {
 		call.Review = nil
 	}
-	answer, err := respond.respond(ctx, call, number)
-	if err == nil && answer.storedPatch != nil {
-		err = s.writeStored(ctx, answer.storedPatch)
+	reply, err := respond.respond(ctx, call, number)
+	if err == nil && reply.storedPatch != nil {
+		err = s.writeStored(ctx, reply.storedPatch)
 	}
 	if err != nil {
 		if ctx.Err() != nil {
@@ -234,16 +234,16 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 			panic(http.ErrAbortHandler)
 		}
 		call.Err = err
-		answer = &response{code: http.StatusInternalServerError, body: []byte(err.Error())}
+		reply = &response{code: http.StatusInternalServerError, body: []byte(err.Error())}
 	}
-	if answer.delay >= minTimeout || len(answer.waitFor) > 0 {
+	if reply.delay >= minTimeout || len(reply.waitFor) > 0 {
 		s.wasSlow.Store(true)
 	}
-	if !s.waitForCalls(ctx, answer.waitFor) {
+	if !s.waitForCalls(ctx, reply.waitFor) {
 		call.Abandoned = true
 		panic(http.ErrAbortHandler)
 	}
-	answer.write(ctx, w, call)
+	reply.write(ctx, w, call)
 	return true
 }
 
@@ -294,7 +294,7 @@ func (s *Servers) finish(call *Call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	call.Answered = time.Now()
-	s.size += callSize + len(call.Raw) + len(call.Answer)
+	s.size += callSize + len(call.Raw) + len(call.Response)
 	s.active--
 	if s.active == 0 {
 		close(s.idle)
@@ -319,15 +319,15 @@ func (a *response) write(ctx context.Context, w http.ResponseWriter, call *Call)
 	}
 	w.Header().Set("Content-Length", fmt.Sprint(len(a.body)))
 	w.WriteHeader(a.code)
-	call.Code, call.Answer = a.code, a.body
+	call.Code, call.Response = a.code, a.body
 	if a.truncate == 0 {
 		if _, err := w.Write(a.body); err != nil {
 			call.Abandoned = true
 		}
 		return
 	}
-	call.Answer = a.body[:min(a.truncate, int64(len(a.body)))]
-	_, _ = w.Write(call.Answer)
+	call.Response = a.body[:min(a.truncate, int64(len(a.body)))]
+	_, _ = w.Write(call.Response)
 	_ = http.NewResponseController(w).Flush()
 	panic(http.ErrAbortHandler)
 }

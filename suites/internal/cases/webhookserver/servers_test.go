@@ -17,7 +17,7 @@ import (
 // calls in progress.
 func TestDelay(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]format.Webhook{"slow": {Answer: []format.Answer{{Delay: "1h"}}}})
+	servers := open(t, pool, map[string]format.Webhook{"slow": {Answer: []format.Response{{Delay: "1h"}}}})
 	config := servers.ClientConfigs()["slow"]
 	client := clientFor(t, config, "")
 
@@ -55,7 +55,7 @@ func TestDelay(t *testing.T) {
 func TestWaitFor(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	servers := open(t, pool, map[string]format.Webhook{
-		"first":  {Answer: []format.Answer{{WaitFor: []string{"second"}}}},
+		"first":  {Answer: []format.Response{{WaitFor: []string{"second"}}}},
 		"second": {},
 	})
 	post := func(ctx context.Context, name string) error {
@@ -111,7 +111,7 @@ func TestWaitFor(t *testing.T) {
 // TestClose checks that closing servers cancels calls in progress and removes the URLs.
 func TestClose(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]format.Webhook{"slow": {Answer: []format.Answer{{Delay: "1h"}}}})
+	servers := open(t, pool, map[string]format.Webhook{"slow": {Answer: []format.Response{{Delay: "1h"}}}})
 	config := servers.ClientConfigs()["slow"]
 	client := clientFor(t, config, "")
 	ended := make(chan error)
@@ -147,18 +147,18 @@ func TestClose(t *testing.T) {
 // a new sequence, and that each server continues to count its calls.
 func TestSequence(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	numbered := format.Webhook{Answer: []format.Answer{{When: "call == 3", Warnings: []string{"third"}}}}
+	numbered := format.Webhook{Answer: []format.Response{{When: "call == 3", Warnings: []string{"third"}}}}
 	servers := open(t, pool, map[string]format.Webhook{"a": numbered, "b": numbered})
 	configs := servers.ClientConfigs()
 	client := clientFor(t, configs["a"], "")
-	sequence := func(webhooks ...string) (answers []string) {
+	sequence := func(webhooks ...string) (responses []string) {
 		for _, webhook := range webhooks {
 			_, body, _, err := post(t, client, configs[webhook].URL+"/deeper", configMapReview)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if strings.Contains(body, "third") {
-				answers = append(answers, webhook)
+				responses = append(responses, webhook)
 			}
 		}
 		var recorded []string
@@ -168,7 +168,7 @@ func TestSequence(t *testing.T) {
 		if diff := cmp.Diff(webhooks, recorded); diff != "" {
 			t.Errorf("recorded calls (-want +got):\n%s", diff)
 		}
-		return answers
+		return responses
 	}
 	if third := sequence("a", "b", "b", "a"); third != nil {
 		t.Errorf("third calls at %v, want no servers", third)

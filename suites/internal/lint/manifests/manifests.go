@@ -53,7 +53,7 @@ type Installation struct {
 	NetworkPolicies []*networkingv1.NetworkPolicy
 	// Workloads are the pod templates. They name the service account of the webhook.
 	Workloads       []Workload
-	ServiceAccounts []Account
+	ServiceAccounts []ServiceAccount
 	// Installed are the objects to create on the API server, in the order in which to create them. They
 	// lack the webhook configurations.
 	Installed []manifest.Object
@@ -92,10 +92,10 @@ func (w Workload) CanServe() bool {
 	return !isHook && w.Kind != "Job" && w.Kind != "CronJob" && len(w.Template.Spec.Containers) > 0
 }
 
-// Account returns the service account of the workload's pods.
-func (w Workload) Account() Account {
+// ServiceAccount returns the service account of the workload's pods.
+func (w Workload) ServiceAccount() ServiceAccount {
 	spec := w.Template.Spec
-	return Account{w.Namespace, cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount, "default")}
+	return ServiceAccount{w.Namespace, cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount, "default")}
 }
 
 // Certificate is a request for a certificate, which cert-manager makes.
@@ -122,8 +122,8 @@ func (s *Installation) IsSelfSigned(c Certificate) bool {
 	})
 }
 
-// Account is the namespace and the name of a service account.
-type Account struct{ Namespace, Name string }
+// ServiceAccount is the namespace and the name of a service account.
+type ServiceAccount struct{ Namespace, Name string }
 
 // New returns a set of the objects. An error names the position of an object that does not fit its
 // kind.
@@ -273,7 +273,7 @@ func (s *Installation) add(o manifest.Object) error {
 		}
 		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
 	case "ServiceAccount":
-		s.ServiceAccounts = append(s.ServiceAccounts, Account{s.NamespaceOf(o), o.GetName()})
+		s.ServiceAccounts = append(s.ServiceAccounts, ServiceAccount{s.NamespaceOf(o), o.GetName()})
 	}
 	if workloads.Is(gvk.GroupKind()) {
 		return s.addWorkload(o)
@@ -357,22 +357,22 @@ func (s *Installation) AddWebhook(h *Webhook) {
 // AllWebhooks returns the admission webhooks and the conversion webhooks.
 func (s *Installation) AllWebhooks() []*Webhook { return slices.Concat(s.Webhooks, s.Conversions) }
 
-// WebhookAccount returns the service account of the webhook's pods. It is the account of the
+// WebhookServiceAccount returns the service account of the webhook's pods. It is the account of the
 // webhook's workload, else the only ServiceAccount in the manifests, else the account "default" in the
 // Service's namespace.
-func (s *Installation) WebhookAccount() Account {
+func (s *Installation) WebhookServiceAccount() ServiceAccount {
 	if w := s.ServerWorkload(); w != nil {
-		return w.Account()
+		return w.ServiceAccount()
 	}
 	if len(s.ServiceAccounts) == 1 {
 		return s.ServiceAccounts[0]
 	}
 	for _, webhook := range s.AllWebhooks() {
 		if ref := webhook.ClientConfig.Service; ref != nil {
-			return Account{ref.Namespace, "default"}
+			return ServiceAccount{ref.Namespace, "default"}
 		}
 	}
-	return Account{"default", "default"}
+	return ServiceAccount{"default", "default"}
 }
 
 // WorkloadsOf returns the workloads that can serve, and whose pods the Service selects.

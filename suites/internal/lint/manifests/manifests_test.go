@@ -72,8 +72,8 @@ func TestRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := (manifests.Account{Namespace: "system", Name: "manager"}); set.WebhookAccount() != want {
-		t.Errorf("service account %v, want %v", set.WebhookAccount(), want)
+	if want := (manifests.ServiceAccount{Namespace: "system", Name: "manager"}); set.WebhookServiceAccount() != want {
+		t.Errorf("service account %v, want %v", set.WebhookServiceAccount(), want)
 	}
 	if diff := cmp.Diff([]string{"hooks.example.com", "webhook.system.svc"}, set.ServerNames()); diff != "" {
 		t.Errorf("server names (-want +got):\n%s", diff)

@@ -121,7 +121,7 @@ func ErrorRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.error", Level: reports.LevelWarning, Source: readme,
 		Statement: "No expression ends in an error for the request of a case, and each patch applies.",
-		Change: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
+		Fix: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
 			"oldObject is null for CREATE, and object is null for DELETE.",
 	}
 }
@@ -139,15 +139,15 @@ func Errors(step decision.Step, caseName string) (findings []Finding) {
 
 func (e expressionError) finding(caseName string) Finding {
 	f := Finding{
-		Rule: ErrorRule(), Place: e.Place, Key: e.Path, Fault: e.Message,
+		Rule: ErrorRule(), Place: e.Place, Key: e.Path, CausePart: e.Message,
 		Message: fmt.Sprintf("the expression fails in the case %s, so %s: %s", caseName, e.Effect, e.Message),
 	}
 	switch {
 	case e.IsRule():
-		f.Change = "Test optional fields with has(), as in !has(self.size) || self.size < 10, also those of " +
+		f.Fix = "Test optional fields with has(), as in !has(self.size) || self.size < 10, also those of " +
 			"oldSelf. Or make the field required."
 	case e.IsMutation():
-		f.Change = "Test optional fields with has(). A JSON patch must add a parent such as /metadata/labels " +
+		f.Fix = "Test optional fields with has(). A JSON patch must add a parent such as /metadata/labels " +
 			"before its fields; an ApplyConfiguration does that itself."
 	}
 	if e.Reader.IsMessage() { // the request still gets the right verdict

@@ -33,11 +33,11 @@ type Finding struct {
 	Rule  reports.Rule
 	Place Place
 	// Key distinguishes the findings of a rule in one manifest. Fault is the same for copies of a mistake.
-	Key, Fault string
-	Message    string
-	// Change and Level replace those of the rule.
-	Change string
-	Level  reports.Level
+	Key, CausePart string
+	Message        string
+	// Fix and Level replace those of the rule.
+	Fix   string
+	Level reports.Level
 }
 
 // TypesRule returns the rule for the expressions of a policy.
@@ -45,7 +45,7 @@ func TypesRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.types", Level: reports.LevelWarning, Source: readme,
 		Statement: "The expressions fit the schemas of the kinds that the policy matches.",
-		Change:    "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
+		Fix:       "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
 	}
 }
 
@@ -54,7 +54,7 @@ func ResourcesRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
 		Statement: "The resources in rules exist.",
-		Change:    "Use the group, the version and the plural name that kubectl api-resources shows.",
+		Fix:       "Use the group, the version and the plural name that kubectl api-resources shows.",
 	}
 }
 
@@ -63,7 +63,7 @@ func ServedRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.served", Level: reports.LevelWarning, Source: readme,
 		Statement: "API servers serve a policy, a binding or a CRD as it is written.",
-		Change:    "Use version v1 for a policy or a binding. In a CRD, omit caBundle if another program writes it.",
+		Fix:       "Use version v1 for a policy or a binding. In a CRD, omit caBundle if another program writes it.",
 	}
 }
 
@@ -130,14 +130,14 @@ func (l *Linter) LintVersion(m *manifest.Object, written schema.GroupVersionKind
 	message := fmt.Sprintf("this version of Kubernetes does not serve %s in %s by default; the cases ran with v1",
 		written.Kind, written.GroupVersion())
 	finding := newFinding(ServedRule(), m, "apiVersion", written.Kind, message)
-	finding.Fault = written.Version // a policy and its binding have the same mistake
-	finding.Change = "Write apiVersion: " + m.GetAPIVersion() + "."
+	finding.CausePart = written.Version // a policy and its binding have the same mistake
+	finding.Fix = "Write apiVersion: " + m.GetAPIVersion() + "."
 	return []Finding{finding}
 }
 
 func newFinding(rule reports.Rule, m *manifest.Object, path, key, message string) Finding {
 	at := Place{Kind: m.GetKind(), Name: m.GetName(), Path: path}
-	return Finding{Rule: rule, Place: at, Key: key, Fault: message, Message: message}
+	return Finding{Rule: rule, Place: at, Key: key, CausePart: message, Message: message}
 }
 
 // checkFields reports the fields that no kind has. An expression may be meant for only some of the kinds.

@@ -30,8 +30,8 @@ func accessProbe(
 ) probe {
 	return probe{
 		name: roles.Resource,
-		write: func(ctx context.Context, lane, token string) error {
-			err := s.write(ctx, roles, role, namespace, s.sentinel(lane), map[string]any{
+		write: func(ctx context.Context, worker, token string) error {
+			err := s.write(ctx, roles, role, namespace, s.sentinel(worker), map[string]any{
 				"rules": []any{map[string]any{
 					"apiGroups": []any{""}, "resources": []any{configMaps.Resource}, "resourceNames": []any{token},
 					"verbs": []any{"get"},
@@ -40,28 +40,30 @@ func accessProbe(
 			if err != nil {
 				return err
 			}
-			return s.write(ctx, bindings, role+"Binding", namespace, s.sentinel(lane), map[string]any{
-				"roleRef": map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(lane)},
+			return s.write(ctx, bindings, role+"Binding", namespace, s.sentinel(worker), map[string]any{
+				"roleRef": map[string]any{"apiGroup": rbacv1.GroupName, "kind": role, "name": s.sentinel(worker)},
 				"subjects": []any{
-					map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User", "name": s.user(lane, token)},
+					map[string]any{"apiGroup": rbacv1.GroupName, "kind": "User", "name": s.user(worker, token)},
 				},
 			})
 		},
-		check: func(ctx context.Context, lane, token string) (bool, string) {
-			err := s.readAsUser(ctx, lane, token)
+		check: func(ctx context.Context, worker, token string) (bool, string) {
+			err := s.readAsUser(ctx, worker, token)
 			return apierrors.IsNotFound(err), fmt.Sprint(err)
 		},
-		discard: func(ctx context.Context, lane string) error { return s.delete(ctx, namespace, lane, roles, bindings) },
+		discard: func(ctx context.Context, worker string) error {
+			return s.delete(ctx, namespace, worker, roles, bindings)
+		},
 	}
 }
 
-func (s *sentinels) user(lane, token string) string { return s.sentinel(lane) + ":" + token }
+func (s *sentinels) user(worker, token string) string { return s.sentinel(worker) + ":" + token }
 
 // readAsUser impersonates the user of a round, as the cases do with theirs. The ConfigMap does not exist.
-func (s *sentinels) readAsUser(ctx context.Context, lane, token string) error {
+func (s *sentinels) readAsUser(ctx context.Context, worker, token string) error {
 	return s.plain.Send(ctx, &client.Request{
 		Method: http.MethodGet, Path: "/api/v1/namespaces/" + s.name + "/configmaps/" + token,
-		User: &client.User{Username: s.user(lane, token)},
+		User: &client.User{Username: s.user(worker, token)},
 	}).Err()
 }
 
@@ -69,14 +71,14 @@ func (s *sentinels) readAsUser(ctx context.Context, lane, token string) error {
 // a role cannot be written.
 func (p *Prober) TryUsers(ctx context.Context) (denial string) {
 	tried := clusterRoleProbe(p.sentinels)
-	tried.check = func(ctx context.Context, lane, token string) (bool, string) {
-		err := p.sentinels.readAsUser(ctx, lane, token)
+	tried.check = func(ctx context.Context, worker, token string) (bool, string) {
+		err := p.sentinels.readAsUser(ctx, worker, token)
 		if apierrors.IsForbidden(err) {
 			denial = err.Error()
 		}
 		return apierrors.IsNotFound(err), denial
 	}
-	if errors.Is(p.tryProbe(ctx, tried, setupTimeout), errOtherAnswer) {
+	if errors.Is(p.tryProbe(ctx, tried, setupTimeout), errOtherResponse) {
 		return denial
 	}
 	return ""
@@ -88,7 +90,7 @@ func priorityProbe(s *sentinels) probe {
 	last := "" // rounds do not run in parallel
 	return probe{
 		name: "priorityclasses",
-		write: func(ctx context.Context, lane, token string) error {
+		write: func(ctx context.Context, worker, token string) error {
 			name := s.sentinel(token)
 			if err := s.write(ctx, priorityClasses, "PriorityClass", "",
 				name, map[string]any{"value": int64(1)}); err != nil {
@@ -101,7 +103,7 @@ func priorityProbe(s *sentinels) probe {
 			last = name
 			return nil
 		},
-		check: func(ctx context.Context, lane, token string) (bool, string) {
+		check: func(ctx context.Context, worker, token string) (bool, string) {
 			pod := s.object("v1", "Pod", s.name, s.name, map[string]any{"spec": map[string]any{
 				"priorityClassName": s.sentinel(token),
 				"containers":        []any{map[string]any{"name": "none", "image": "none"}},

@@ -13,15 +13,15 @@ import (
 )
 
 // sentinelResource returns the custom resource of a lane's sentinel CRD.
-func (s *sentinels) sentinelResource(lane, version string) schema.GroupVersionResource {
+func (s *sentinels) sentinelResource(worker, version string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{
-		Group: s.sentinel(lane) + ".settle.gatehouse.dev", Version: version, Resource: "sentinels",
+		Group: s.sentinel(worker) + ".settle.gatehouse.dev", Version: version, Resource: "sentinels",
 	}
 }
 
 // writeCRD writes a lane's sentinel CRD. It adds the group, the scope and the names to spec.
-func (s *sentinels) writeCRD(ctx context.Context, lane string, spec map[string]any) error {
-	resource := s.sentinelResource(lane, "").GroupResource()
+func (s *sentinels) writeCRD(ctx context.Context, worker string, spec map[string]any) error {
+	resource := s.sentinelResource(worker, "").GroupResource()
 	spec = merged(spec, map[string]any{
 		"group": resource.Group,
 		"scope": "Cluster",
@@ -54,14 +54,14 @@ func crdProbe(s *sentinels) probe {
 	return probe{
 		name:       crds.Resource,
 		writeTwice: true,
-		write: func(ctx context.Context, lane, token string) error {
-			return s.writeCRD(ctx, lane, map[string]any{"versions": []any{crdVersion("v1", map[string]any{
+		write: func(ctx context.Context, worker, token string) error {
+			return s.writeCRD(ctx, worker, map[string]any{"versions": []any{crdVersion("v1", map[string]any{
 				"type": "object", "required": []any{token},
 				"properties": map[string]any{token: map[string]any{"type": "string"}},
 			})}})
 		},
-		check: func(ctx context.Context, lane, token string) (bool, string) {
-			err := s.createCustomResource(ctx, s.sentinelResource(lane, "v1"), dryRun)
+		check: func(ctx context.Context, worker, token string) (bool, string) {
+			err := s.createCustomResource(ctx, s.sentinelResource(worker, "v1"), dryRun)
 			if err == nil {
 				return false, "the object was admitted"
 			}
@@ -73,9 +73,9 @@ func crdProbe(s *sentinels) probe {
 // tryConversion finds out whether the server calls conversion webhooks. If the server does not serve the sentinel
 // CRD, it returns the zero value: the cases show why.
 func tryConversion(ctx context.Context, s *sentinels) reports.Probe {
-	const lane = "conversion"
+	const worker = "conversion"
 	empty := map[string]any{"type": "object"}
-	err := s.writeCRD(ctx, lane, map[string]any{
+	err := s.writeCRD(ctx, worker, map[string]any{
 		"versions": []any{crdVersion("v1", empty), crdVersion("v2", empty)},
 		"conversion": map[string]any{"strategy": "Webhook", "webhook": map[string]any{
 			"clientConfig": map[string]any{"url": closedPort}, "conversionReviewVersions": []any{"v1"},
@@ -84,7 +84,7 @@ func tryConversion(ctx context.Context, s *sentinels) reports.Probe {
 	if err != nil {
 		return reports.Probe{}
 	}
-	resource := s.sentinelResource(lane, "v2")
+	resource := s.sentinelResource(worker, "v2")
 	await(ctx, func(ctx context.Context) bool {
 		err = s.createCustomResource(ctx, resource, metav1.CreateOptions{})
 		return err == nil || (isRejection(err) && !apierrors.IsNotFound(err))

@@ -56,7 +56,7 @@ func usualProbe(s *sentinels, m model.Mechanism) probe {
 	case model.MutatingPolicies:
 		usual = policyProbe(s, mutating)
 	}
-	usual.discard = func(ctx context.Context, lane string) error { return s.delete(ctx, "", lane, resourcesOf(m)...) }
+	usual.discard = func(ctx context.Context, worker string) error { return s.delete(ctx, "", worker, resourcesOf(m)...) }
 	return usual
 }
 
@@ -132,12 +132,12 @@ func (p *Prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.P
 func (p *Prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout time.Duration) error {
 	usual := usualProbe(p.sentinels, m)
 	usual.writeTwice = true // later rounds need updates
-	usual.check = func(ctx context.Context, lane, token string) (bool, string) {
-		if isEffective, answer := p.sentinels.checkToken(ctx, lane, token); !isEffective {
-			return false, answer
+	usual.check = func(ctx context.Context, worker, token string) (bool, string) {
+		if isEffective, response := p.sentinels.checkToken(ctx, worker, token); !isEffective {
+			return false, response
 		}
-		answer := p.sentinels.dryRunLease(ctx, "other", token) // or the sentinels would hide each other
-		return answer == admitted, "it also rejects a Lease that the objectSelector does not select: " + answer
+		response := p.sentinels.dryRunLease(ctx, "other", token) // or the sentinels would hide each other
+		return response == admitted, "it also rejects a Lease that the objectSelector does not select: " + response
 	}
 	return p.tryProbe(ctx, usual, timeout)
 }
@@ -161,8 +161,8 @@ func (p *Prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.
 
 // tryProbe runs one round in a lane of its own, and deletes the sentinel.
 func (p *Prober) tryProbe(ctx context.Context, tried probe, timeout time.Duration) error {
-	own := &lane{name: utilrand.String(5)}
-	err := (&lanes{prober: p, probe: tried}).runRound(ctx, own, timeout)
+	own := &worker{name: utilrand.String(5)}
+	err := (&workerPool{prober: p, probe: tried}).runRound(ctx, own, timeout)
 	_ = tried.discard(ctx, own.name) // the end of the run tries again, and reports the error
 	return err
 }

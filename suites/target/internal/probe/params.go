@@ -87,13 +87,13 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 	var content map[string]any
 	result := probe{
 		name: fmt.Sprintf("%s as params of %s", mapping.Resource.GroupResource(), kind.policies.Resource),
-		write: func(ctx context.Context, lane, token string) error {
+		write: func(ctx context.Context, worker, token string) error {
 			var err error
-			if content, err = s.writeParam(ctx, mapping, namespace, lane, token, content); err != nil {
+			if content, err = s.writeParam(ctx, mapping, namespace, worker, token, content); err != nil {
 				return err
 			}
 			paramRef := map[string]any{
-				"selector":                map[string]any{"matchLabels": map[string]any{laneLabel: s.sentinel(lane)}},
+				"selector":                map[string]any{"matchLabels": map[string]any{workerLabel: s.sentinel(worker)}},
 				"parameterNotFoundAction": "Deny",
 			}
 			if namespace != "" {
@@ -102,16 +102,16 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 			condition := fmt.Sprintf(
 				"params.metadata.labels['%s'] != object.metadata.labels['%s'] || object.metadata.annotations['%s'] == ''",
 				roundLabel, roundLabel, markOf(param))
-			return s.writePolicy(ctx, kind, lane,
+			return s.writePolicy(ctx, kind, worker,
 				map[string]any{
 					"paramKind":       map[string]any{"apiVersion": gvk.GroupVersion().String(), "kind": gvk.Kind},
 					"matchConditions": []any{map[string]any{"name": markOf(param), "expression": condition}},
 				},
 				map[string]any{"paramRef": paramRef})
 		},
-		check: func(ctx context.Context, lane, token string) (bool, string) {
-			answer := s.dryRunLease(ctx, lane, token)
-			return isRejectedBy(answer, param), answer
+		check: func(ctx context.Context, worker, token string) (bool, string) {
+			response := s.dryRunLease(ctx, worker, token)
+			return isRejectedBy(response, param), response
 		},
 	}
 	if cluster.IsBuiltInGroup(mapping.Resource.Group) {
@@ -125,19 +125,19 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 	}
 	// Delete the sentinel. It would make the server continue to watch a custom resource that can be
 	// deleted and created again, and the policies of others could select the param.
-	result.remove = func(ctx context.Context, lane string) error {
-		err := s.client.Resource(mapping.Resource).Namespace(namespace).Delete(ctx, s.sentinel(lane),
+	result.remove = func(ctx context.Context, worker string) error {
+		err := s.client.Resource(mapping.Resource).Namespace(namespace).Delete(ctx, s.sentinel(worker),
 			metav1.DeleteOptions{})
 		if err == nil {
 			err = pollUntil(ctx, func() (bool, string) {
-				answer := s.dryRunLease(ctx, lane, "")
-				return strings.Contains(answer, s.sentinel(lane)), answer
+				response := s.dryRunLease(ctx, worker, "")
+				return strings.Contains(response, s.sentinel(worker)), response
 			})
 		}
 		if err != nil {
 			return err
 		}
-		return s.delete(ctx, "", lane, kind.policies, kind.bindings)
+		return s.delete(ctx, "", worker, kind.policies, kind.bindings)
 	}
 	return result
 }
@@ -146,12 +146,12 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 // requires more than metadata, it copies the content of any existing object. It returns that
 // content for the next call.
 func (s *sentinels) writeParam(
-	ctx context.Context, mapping *meta.RESTMapping, namespace, lane, token string, content map[string]any,
+	ctx context.Context, mapping *meta.RESTMapping, namespace, worker, token string, content map[string]any,
 ) (map[string]any, error) {
 	for {
 		gvk := mapping.GroupVersionKind
-		object := s.object(gvk.GroupVersion().String(), gvk.Kind, namespace, s.sentinel(lane), content)
-		setLabel(object, laneLabel, s.sentinel(lane))
+		object := s.object(gvk.GroupVersion().String(), gvk.Kind, namespace, s.sentinel(worker), content)
+		setLabel(object, workerLabel, s.sentinel(worker))
 		setLabel(object, roundLabel, token)
 		err := s.store(ctx, mapping.Resource, object)
 		if !apierrors.IsInvalid(err) || content != nil {

@@ -23,26 +23,26 @@ var errNoPlainProbe = errors.New("the suite needs to create and delete namespace
 
 func plainProbe(s *sentinels, m model.Mechanism) probe {
 	isPrepared := false // rounds do not run in parallel
-	discard := func(ctx context.Context, lane string) error { return s.delete(ctx, "", lane, resourcesOf(m)...) }
+	discard := func(ctx context.Context, worker string) error { return s.delete(ctx, "", worker, resourcesOf(m)...) }
 	return probe{
 		name:      resourcesOf(m)[0].Resource,
 		mechanism: m,
 		discard:   discard,
-		write: func(ctx context.Context, lane, token string) error {
+		write: func(ctx context.Context, worker, token string) error {
 			if !isPrepared {
-				if err := s.preparePlainLane(ctx, lane); err != nil {
+				if err := s.preparePlainWorker(ctx, worker); err != nil {
 					return fmt.Errorf("%w: %v", errNoPlainProbe, err)
 				}
 				isPrepared = true
 			}
-			return s.writePlainSentinel(ctx, m, lane, token)
+			return s.writePlainSentinel(ctx, m, worker, token)
 		},
-		check: func(ctx context.Context, lane, _ string) (bool, string) { return s.createConfigMap(ctx, lane) },
-		remove: func(ctx context.Context, lane string) error {
-			if err := discard(ctx, lane); err != nil {
+		check: func(ctx context.Context, worker, _ string) (bool, string) { return s.createConfigMap(ctx, worker) },
+		remove: func(ctx context.Context, worker string) error {
+			if err := discard(ctx, worker); err != nil {
 				return fmt.Errorf("%w: %v", errNoPlainProbe, err)
 			}
-			if err := s.waitUntilAdmitted(ctx, lane); err != nil {
+			if err := s.waitUntilAdmitted(ctx, worker); err != nil {
 				return fmt.Errorf("%w: after the deletion of %s: %v", errNoPlainProbe, describePlainSentinel(m), err)
 			}
 			return nil
@@ -50,34 +50,34 @@ func plainProbe(s *sentinels, m model.Mechanism) probe {
 	}
 }
 
-// preparePlainLane creates the namespace of a lane, and checks that it admits ConfigMaps without the sentinel.
-func (s *sentinels) preparePlainLane(ctx context.Context, lane string) error {
+// preparePlainWorker creates the namespace of a lane, and checks that it admits ConfigMaps without the sentinel.
+func (s *sentinels) preparePlainWorker(ctx context.Context, worker string) error {
 	namespace := s.namespace()
-	namespace.SetName(s.sentinel(lane))
+	namespace.SetName(s.sentinel(worker))
 	setLabel(namespace, corev1.LabelMetadataName, namespace.GetName())
 	if err := s.store(ctx, namespaces, namespace); err != nil {
 		return err
 	}
-	return s.waitUntilAdmitted(ctx, lane)
+	return s.waitUntilAdmitted(ctx, worker)
 }
 
-func (s *sentinels) waitUntilAdmitted(ctx context.Context, lane string) error {
+func (s *sentinels) waitUntilAdmitted(ctx context.Context, worker string) error {
 	err := pollUntil(ctx, func() (bool, string) {
-		_, answer := s.createConfigMap(ctx, lane)
-		return answer == admitted, answer
+		_, response := s.createConfigMap(ctx, worker)
+		return response == admitted, response
 	})
 	if err != nil {
-		return fmt.Errorf("POST /api/v1/namespaces/%s/configmaps: %w", s.sentinel(lane), err)
+		return fmt.Errorf("POST /api/v1/namespaces/%s/configmaps: %w", s.sentinel(worker), err)
 	}
 	return nil
 }
 
 // createConfigMap creates a ConfigMap that the lane's sentinel matches, and deletes it again. It reports whether
 // the server has rejected it or added data, and returns the answer.
-func (s *sentinels) createConfigMap(ctx context.Context, lane string) (isAffected bool, answer string) {
-	resource := s.client.Resource(configMaps).Namespace(s.sentinel(lane))
-	object := s.object("v1", "ConfigMap", s.sentinel(lane), "probe-"+utilrand.String(8), nil)
-	setLabel(object, laneLabel, s.sentinel(lane))
+func (s *sentinels) createConfigMap(ctx context.Context, worker string) (isAffected bool, response string) {
+	resource := s.client.Resource(configMaps).Namespace(s.sentinel(worker))
+	object := s.object("v1", "ConfigMap", s.sentinel(worker), "probe-"+utilrand.String(8), nil)
+	setLabel(object, workerLabel, s.sentinel(worker))
 	created, err := resource.Create(cluster.SendOnce(ctx), object, metav1.CreateOptions{})
 	if err != nil {
 		return isRejection(err), err.Error()
@@ -89,12 +89,12 @@ func (s *sentinels) createConfigMap(ctx context.Context, lane string) (isAffecte
 	return false, admitted
 }
 
-func (s *sentinels) writePlainSentinel(ctx context.Context, m model.Mechanism, lane, token string) error {
-	spec := map[string]any{"matchConstraints": s.matching("resourceRules", configMaps, s.sentinel(lane), lane)}
+func (s *sentinels) writePlainSentinel(ctx context.Context, m model.Mechanism, worker, token string) error {
+	spec := map[string]any{"matchConstraints": s.matching("resourceRules", configMaps, s.sentinel(worker), worker)}
 	switch m {
 	case model.ValidatingPolicies:
 		spec["validations"] = []any{map[string]any{"expression": "false"}}
-		return s.writePolicy(ctx, validating, lane, spec, nil)
+		return s.writePolicy(ctx, validating, worker, spec, nil)
 	case model.MutatingPolicies: // a server may have only one type of patch
 		spec["mutations"] = []any{
 			map[string]any{"patchType": "JSONPatch", "jsonPatch": map[string]any{
@@ -104,11 +104,11 @@ func (s *sentinels) writePlainSentinel(ctx context.Context, m model.Mechanism, l
 				"expression": `Object{data: {"sentinel": ""}}`,
 			}},
 		}
-		return s.writePolicy(ctx, mutating, lane, spec, nil)
+		return s.writePolicy(ctx, mutating, worker, spec, nil)
 	}
-	webhook := merged(s.webhook(lane, token), s.matching("rules", configMaps, s.sentinel(lane), lane))
+	webhook := merged(s.webhook(worker, token), s.matching("rules", configMaps, s.sentinel(worker), worker))
 	delete(webhook, "matchConditions")
-	return s.writeWebhooks(ctx, m, lane, webhook)
+	return s.writeWebhooks(ctx, m, worker, webhook)
 }
 
 func describePlainSentinel(m model.Mechanism) string {

@@ -31,8 +31,8 @@ type Prober struct {
 	cancel context.CancelFunc
 	rounds sync.WaitGroup // the lanes that run
 
-	mu    sync.Mutex        // held while a lane starts, and while the prober closes
-	lanes map[string]*lanes // by the probe's name
+	mu    sync.Mutex             // held while a lane starts, and while the prober closes
+	pools map[string]*workerPool // by the probe's name
 }
 
 // New returns a Prober whose objects belong to the run with this id. server has what an earlier Prober of the run has
@@ -46,7 +46,7 @@ func New(config *rest.Config, monitor *cluster.Monitor, run string, server repor
 	if err != nil {
 		return nil, err
 	}
-	p := &Prober{sentinels: s, monitor: monitor, found: server.Probes, lanes: map[string]*lanes{}}
+	p := &Prober{sentinels: s, monitor: monitor, found: server.Probes, pools: map[string]*workerPool{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p, nil
 }
@@ -87,7 +87,7 @@ func (p *Prober) WaitUntilEffective(ctx context.Context, resources ...schema.Gro
 	errs := make([]error, len(probes))
 	for i, probe := range probes {
 		group.Go(func() error {
-			errs[i] = p.lanesFor(probe).wait(ctx)
+			errs[i] = p.poolFor(probe).wait(ctx)
 			if errors.Is(errs[i], cluster.ErrUnconfirmed) {
 				return nil // the other probes go on
 			}

@@ -29,8 +29,8 @@ type probe struct {
 	name string
 	// mechanism is the one that the resource configures, or "".
 	mechanism model.Mechanism
-	// lanes is the number of rounds that can run at the same time; 0 means one.
-	lanes int
+	// workers is the number of rounds that can run at the same time; 0 means one.
+	workers int
 	// writeTwice makes a lane's first round write the sentinel twice, so that every round ends with
 	// a change of an existing sentinel.
 	writeTwice bool
@@ -38,14 +38,14 @@ type probe struct {
 	// change the sentinel, also with the same token.
 	canBeLost bool
 	// write sets the sentinel's token, and creates the sentinel if necessary.
-	write func(ctx context.Context, lane, token string) error
+	write func(ctx context.Context, worker, token string) error
 	// check reports whether the sentinel is in effect with this token, and returns the server's
 	// answer.
-	check func(ctx context.Context, lane, token string) (effective bool, answer string)
+	check func(ctx context.Context, worker, token string) (effective bool, response string)
 	// discard deletes a sentinel. If it is nil, the probe has no second one; see the package comment.
-	discard func(ctx context.Context, lane string) error
+	discard func(ctx context.Context, worker string) error
 	// remove, if not nil, deletes the sentinel at the end of each round.
-	remove func(ctx context.Context, lane string) error
+	remove func(ctx context.Context, worker string) error
 }
 
 // The resources of sentinels and of the requests that check them.
@@ -113,9 +113,9 @@ func (p *Prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 // dryRunLease sends a dry-run request to create a Lease that matches the lane's sentinel, and
 // returns the server's answer. If the sentinel is in effect, its match condition fails, and the
 // error message names the annotation that the condition reads.
-func (s *sentinels) dryRunLease(ctx context.Context, lane, round string) string {
+func (s *sentinels) dryRunLease(ctx context.Context, worker, round string) string {
 	lease := s.object(leases.GroupVersion().String(), "Lease", s.name, s.name, nil)
-	setLabel(lease, laneLabel, s.sentinel(lane))
+	setLabel(lease, workerLabel, s.sentinel(worker))
 	setLabel(lease, roundLabel, round)
 	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
 	_, err := s.client.Resource(leases).Namespace(s.name).Create(cluster.SendOnce(ctx), lease, dryRun)
@@ -135,7 +135,9 @@ func (s *sentinels) dryRunLease(ctx context.Context, lane, round string) string 
 const admitted = "the request was admitted"
 
 // isOld reports whether an answer of dryRunLease is that without the sentinel, or with an earlier token.
-func isOld(answer string) bool { return answer == admitted || strings.Contains(answer, markOf("")) }
+func isOld(response string) bool {
+	return response == admitted || strings.Contains(response, markOf(""))
+}
 
 // markOf returns a text that only a sentinel with this token has. It is in its names and in its expression,
 // because the words of an error differ between servers.
@@ -151,7 +153,7 @@ func failingCondition(token string) []any {
 
 // matching returns the fields with which a sentinel matches only the new objects of its lane in a namespace: the
 // rules, under the given name, and two selectors.
-func (s *sentinels) matching(rules string, resource schema.GroupVersionResource, namespace, lane string) map[string]any {
+func (s *sentinels) matching(rules string, resource schema.GroupVersionResource, namespace, worker string) map[string]any {
 	return map[string]any{
 		rules: []any{map[string]any{
 			"apiGroups":   []any{resource.Group},
@@ -160,7 +162,7 @@ func (s *sentinels) matching(rules string, resource schema.GroupVersionResource,
 			"resources":   []any{resource.Resource},
 		}},
 		"namespaceSelector": map[string]any{"matchLabels": map[string]any{corev1.LabelMetadataName: namespace}},
-		"objectSelector":    map[string]any{"matchLabels": map[string]any{laneLabel: s.sentinel(lane)}},
+		"objectSelector":    map[string]any{"matchLabels": map[string]any{workerLabel: s.sentinel(worker)}},
 	}
 }
 
@@ -173,7 +175,7 @@ const webhookSuffix = ".settle.gatehouse.dev"
 // webhook returns a webhook that rejects requests with an error that contains the token. It is
 // never called, because its match condition fails. On a server without match conditions, the call
 // fails instead.
-func (s *sentinels) webhook(lane, token string) map[string]any {
+func (s *sentinels) webhook(worker, token string) map[string]any {
 	webhook := map[string]any{
 		"name":                    markOf(token) + webhookSuffix,
 		"clientConfig":            map[string]any{"url": closedPort},
@@ -185,26 +187,26 @@ func (s *sentinels) webhook(lane, token string) map[string]any {
 	if s.hasMatchConditions {
 		webhook["matchConditions"] = failingCondition(token)
 	}
-	return merged(webhook, s.matching("rules", leases, s.name, lane))
+	return merged(webhook, s.matching("rules", leases, s.name, worker))
 }
 
 // isRejectedBy reports whether the answer comes from the webhook or policy with this token.
-func isRejectedBy(answer, token string) bool { return strings.Contains(answer, markOf(token)) }
+func isRejectedBy(response, token string) bool { return strings.Contains(response, markOf(token)) }
 
 // checkToken is the check function for sentinels whose condition reads an annotation named like the
 // token.
-func (s *sentinels) checkToken(ctx context.Context, lane, token string) (bool, string) {
-	answer := s.dryRunLease(ctx, lane, token)
-	return isRejectedBy(answer, token), answer
+func (s *sentinels) checkToken(ctx context.Context, worker, token string) (bool, string) {
+	response := s.dryRunLease(ctx, worker, token)
+	return isRejectedBy(response, token), response
 }
 
 // writeWebhooks writes a lane's sentinel configuration. It is a validating one unless m is MutatingWebhooks.
-func (s *sentinels) writeWebhooks(ctx context.Context, m model.Mechanism, lane string, webhooks ...any) error {
+func (s *sentinels) writeWebhooks(ctx context.Context, m model.Mechanism, worker string, webhooks ...any) error {
 	resource, kind := validatingWebhooks, "ValidatingWebhookConfiguration"
 	if m == model.MutatingWebhooks {
 		resource, kind = mutatingWebhooks, "MutatingWebhookConfiguration"
 	}
-	return s.write(ctx, resource, kind, "", s.sentinel(lane), map[string]any{"webhooks": webhooks})
+	return s.write(ctx, resource, kind, "", s.sentinel(worker), map[string]any{"webhooks": webhooks})
 }
 
 // webhookProbe waits for webhook configurations of one kind.
@@ -219,11 +221,11 @@ func webhookProbe(s *sentinels, m model.Mechanism) probe {
 		mechanism:  m,
 		writeTwice: true,
 		canBeLost:  true,
-		write: func(ctx context.Context, lane, token string) error {
-			webhook := s.webhook(lane, token)
+		write: func(ctx context.Context, worker, token string) error {
+			webhook := s.webhook(worker, token)
 			// An update that changes nothing causes no event.
 			webhook["clientConfig"] = map[string]any{"url": closedPort + utilrand.String(8)}
-			return s.writeWebhooks(ctx, m, lane, webhook)
+			return s.writeWebhooks(ctx, m, worker, webhook)
 		},
 		check: s.checkToken,
 	}
@@ -242,17 +244,17 @@ func namespaceProbe(s *sentinels, webhookKind model.Mechanism) probe {
 	written := false // rounds do not run in parallel
 	return probe{
 		name: namespaces.Resource,
-		write: func(ctx context.Context, lane, token string) error {
+		write: func(ctx context.Context, worker, token string) error {
 			if !written {
 				var webhooks []any
 				for _, value := range []string{"even", "odd"} {
-					webhook := s.webhook(lane, value)
+					webhook := s.webhook(worker, value)
 					webhook["namespaceSelector"] = map[string]any{
 						"matchLabels": map[string]any{corev1.LabelMetadataName: s.name, roundLabel: value},
 					}
 					webhooks = append(webhooks, webhook)
 				}
-				if err := s.writeWebhooks(ctx, webhookKind, lane, webhooks...); err != nil {
+				if err := s.writeWebhooks(ctx, webhookKind, worker, webhooks...); err != nil {
 					return err
 				}
 				written = true
@@ -261,16 +263,16 @@ func namespaceProbe(s *sentinels, webhookKind model.Mechanism) probe {
 			setLabel(namespace, roundLabel, parity(token))
 			return s.store(ctx, namespaces, namespace)
 		},
-		check: func(ctx context.Context, lane, token string) (bool, string) {
-			answer := s.dryRunLease(ctx, lane, token)
-			return isRejectedBy(answer, parity(token)), answer
+		check: func(ctx context.Context, worker, token string) (bool, string) {
+			response := s.dryRunLease(ctx, worker, token)
+			return isRejectedBy(response, parity(token)), response
 		},
 	}
 }
 
-// policyLanes is the number of policy rounds that can run at the same time. These rounds are long,
+// policyWorkers is the number of policy rounds that can run at the same time. These rounds are long,
 // because the server checks for changed policies only once a second.
-const policyLanes = 4
+const policyWorkers = 4
 
 // policyKind describes one of the two kinds of policies and its bindings.
 type policyKind struct {
@@ -303,13 +305,13 @@ var (
 // writePolicy writes a lane's sentinel policy and its binding. It adds the given fields to the
 // required ones.
 func (s *sentinels) writePolicy(
-	ctx context.Context, kind policyKind, lane string, spec, bindingSpec map[string]any,
+	ctx context.Context, kind policyKind, worker string, spec, bindingSpec map[string]any,
 ) error {
-	name := s.sentinel(lane)
+	name := s.sentinel(worker)
 	err := s.write(ctx, kind.policies, kind.policy, "", name, map[string]any{
 		"spec": merged(kind.spec, map[string]any{
 			"failurePolicy":    "Fail",
-			"matchConstraints": s.matching("resourceRules", leases, s.name, lane),
+			"matchConstraints": s.matching("resourceRules", leases, s.name, worker),
 		}, spec),
 	})
 	if err != nil {
@@ -335,9 +337,9 @@ func policyProbe(s *sentinels, kind policyKind) probe {
 	return probe{
 		name:      kind.policies.Resource,
 		mechanism: model.MechanismOf(kind.policies.GroupResource()),
-		lanes:     policyLanes,
-		write: func(ctx context.Context, lane, token string) error {
-			return s.writePolicy(ctx, kind, lane,
+		workers:   policyWorkers,
+		write: func(ctx context.Context, worker, token string) error {
+			return s.writePolicy(ctx, kind, worker,
 				map[string]any{"matchConditions": failingCondition(token)},
 				map[string]any{"matchResources": map[string]any{
 					"objectSelector": map[string]any{"matchLabels": map[string]any{roundLabel: token}},

@@ -30,8 +30,8 @@ import (
 )
 
 const (
-	// laneLabel holds the name of a lane's sentinel. A sentinel matches only requests of its own lane.
-	laneLabel = "settle.gatehouse.dev/lane"
+	// workerLabel holds the name of a lane's sentinel. A sentinel matches only requests of its own lane.
+	workerLabel = "settle.gatehouse.dev/lane"
 	// roundLabel holds the token of the round.
 	roundLabel = "settle.gatehouse.dev/round"
 )
@@ -168,14 +168,14 @@ func setLabel(object *unstructured.Unstructured, key, value string) {
 }
 
 // sentinel returns the name of a lane's sentinel.
-func (s *sentinels) sentinel(lane string) string { return s.name + "-" + lane }
+func (s *sentinels) sentinel(worker string) string { return s.name + "-" + worker }
 
 // delete deletes the objects of a lane's sentinel, if they exist. It begins with the last resource.
-func (s *sentinels) delete(ctx context.Context, namespace, lane string, resources ...schema.GroupVersionResource) error {
+func (s *sentinels) delete(ctx context.Context, namespace, worker string, resources ...schema.GroupVersionResource) error {
 	for _, resource := range slices.Backward(resources) {
-		err := s.client.Resource(resource).Namespace(namespace).Delete(ctx, s.sentinel(lane), metav1.DeleteOptions{})
+		err := s.client.Resource(resource).Namespace(namespace).Delete(ctx, s.sentinel(worker), metav1.DeleteOptions{})
 		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("delete %s %s: %w", resource.GroupResource(), s.sentinel(lane), err)
+			return fmt.Errorf("delete %s %s: %w", resource.GroupResource(), s.sentinel(worker), err)
 		}
 	}
 	return nil

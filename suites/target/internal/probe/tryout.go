@@ -104,12 +104,12 @@ func ruleNames(ctx context.Context, s *sentinels, resources ...schema.GroupVersi
 
 // tryPods finds out whether the cases can create pods, and whether the default plugins change them.
 func tryPods(ctx context.Context, s *sentinels, client kubernetes.Interface) (found Tryout, _ error) {
-	hasAccount := func(ctx context.Context, namespace string) bool {
+	hasServiceAccount := func(ctx context.Context, namespace string) bool {
 		_, err := client.CoreV1().ServiceAccounts(namespace).Get(ctx, "default", metav1.GetOptions{})
 		return err == nil
 	}
-	if hasAccount(ctx, metav1.NamespacePublic) { // a controller creates them, and pods need them
-		await(ctx, func(ctx context.Context) bool { return hasAccount(ctx, s.name) })
+	if hasServiceAccount(ctx, metav1.NamespacePublic) { // a controller creates them, and pods need them
+		await(ctx, func(ctx context.Context) bool { return hasServiceAccount(ctx, s.name) })
 	}
 	if hasPodSecurity(ctx, s, client) && labelAsPrivileged(ctx, s) {
 		await(ctx, func(ctx context.Context) bool { return !hasPodSecurity(ctx, s, client) })
@@ -146,8 +146,8 @@ func sendPod(ctx context.Context, s *sentinels, client kubernetes.Interface, spe
 
 // hasPodSecurity reports whether Pod Security denies a pod that only the level privileged allows, or warns about it.
 func hasPodSecurity(ctx context.Context, s *sentinels, client kubernetes.Interface) bool {
-	answer := sendPod(ctx, s, client, corev1.PodSpec{HostPID: true})
-	return isOfPodSecurity(fmt.Sprint(answer.Error(), answer.Warnings()))
+	response := sendPod(ctx, s, client, corev1.PodSpec{HostPID: true})
+	return isOfPodSecurity(fmt.Sprint(response.Error(), response.Warnings()))
 }
 
 func isOfPodSecurity(message string) bool { return strings.Contains(message, `PodSecurity "`) }

@@ -25,26 +25,26 @@ import (
 
 // Read returns the stored form of an object.
 func (c *Client) Read(ctx context.Context, object Object) (Object, error) {
-	answer := c.Do(ctx, http.MethodGet, c.PathOf(object), nil)
-	return answer.Fields(), answer.Err()
+	response := c.Do(ctx, http.MethodGet, c.PathOf(object), nil)
+	return response.Fields(), response.Err()
 }
 
 // List returns the objects at a path.
 func (c *Client) List(ctx context.Context, path string) (objects []Object, _ error) {
-	answer := c.Do(ctx, http.MethodGet, path, nil)
-	items, _ := answer.Fields()["items"].([]any)
+	response := c.Do(ctx, http.MethodGet, path, nil)
+	items, _ := response.Fields()["items"].([]any)
 	for _, item := range items {
 		objects = append(objects, item.(Object))
 	}
-	return objects, answer.Err()
+	return objects, response.Err()
 }
 
 // DataOf returns the content of a ConfigMap or a Secret, and whether it exists.
 func (c *Client) DataOf(ctx context.Context, kind, namespace, name string) (map[string][]byte, bool) {
 	path := fmt.Sprintf("/api/v1/namespaces/%s/%ss/%s", namespace, strings.ToLower(kind), url.PathEscape(name))
-	answer, data := c.Do(ctx, http.MethodGet, path, nil), map[string][]byte{}
+	response, data := c.Do(ctx, http.MethodGet, path, nil), map[string][]byte{}
 	for _, field := range []string{"data", "binaryData"} {
-		entries, _ := answer.Fields()[field].(Object)
+		entries, _ := response.Fields()[field].(Object)
 		for key, value := range entries {
 			text, _ := value.(string)
 			data[key] = []byte(text)
@@ -53,7 +53,7 @@ func (c *Client) DataOf(ctx context.Context, kind, namespace, name string) (map[
 			}
 		}
 	}
-	return data, answer.Err() == nil
+	return data, response.Err() == nil
 }
 
 // Create stores an object with its status.
@@ -95,11 +95,11 @@ func (c *Client) Install(ctx context.Context, object Object) error {
 // installer would.
 func (c *Client) CreateAsUser(ctx context.Context, object Object) error {
 	path := c.ResourceOf(object).CollectionPath(object)
-	answer := c.Send(ctx, NewRequest(*check.Administrator(), http.MethodPost, path, object))
-	if answer.Status().Reason == metav1.StatusReasonAlreadyExists {
+	response := c.Send(ctx, NewRequest(*check.Administrator(), http.MethodPost, path, object))
+	if response.Status().Reason == metav1.StatusReasonAlreadyExists {
 		return nil
 	}
-	return answer.Err()
+	return response.Err()
 }
 
 // DeleteNow is the body of a DELETE request.
@@ -118,7 +118,7 @@ func (c *Client) Remove(ctx context.Context, object Object) error {
 		}
 	}
 	last := &client.Response{}
-	var refusal error
+	var rejection error
 	isGone := func(ctx context.Context) (bool, error) {
 		last = c.Do(ctx, http.MethodDelete, r.ObjectPath(object), DeleteNow())
 		if last.Code == 0 || last.Code == http.StatusNotFound || last.Fields()["kind"] == "Status" {
@@ -129,7 +129,7 @@ func (c *Client) Remove(ctx context.Context, object Object) error {
 		if patched.Status().Reason == metav1.StatusReasonInvalid { // the object may be valid only in its own version
 			patched = c.Do(ctx, http.MethodPatch, c.PathOf(object), release)
 		}
-		refusal = cmp.Or(refusal, last.Err(), patched.Err())
+		rejection = cmp.Or(rejection, last.Err(), patched.Err())
 		if r.Has("finalize") {
 			c.Do(ctx, http.MethodPut, r.ObjectPath(object)+"/finalize", edit.NewNamespace(edit.NameOf(object), nil))
 		}
@@ -137,7 +137,7 @@ func (c *Client) Remove(ctx context.Context, object Object) error {
 	}
 	err := wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, 30*time.Second, true, isGone)
 	if err != nil || last.Code == 0 {
-		return fmt.Errorf("remove %s: %w", r.ObjectPath(object), cmp.Or(refusal, last.Err(), err))
+		return fmt.Errorf("remove %s: %w", r.ObjectPath(object), cmp.Or(rejection, last.Err(), err))
 	}
 	c.restoreDefault(ctx, r.ObjectPath(object))
 	return nil
@@ -165,8 +165,8 @@ func (c *Client) Validate(ctx context.Context, object Object) error {
 	if c.ResourceOf(object) == nil {
 		return fmt.Errorf("API servers do not serve %v", object["apiVersion"])
 	}
-	if answer := c.tryCreate(ctx, object); answer.Status().Reason != metav1.StatusReasonAlreadyExists {
-		return answer.Err()
+	if response := c.tryCreate(ctx, object); response.Status().Reason != metav1.StatusReasonAlreadyExists {
+		return response.Err()
 	}
 	return nil
 }
@@ -174,8 +174,8 @@ func (c *Client) Validate(ctx context.Context, object Object) error {
 // Decode returns the error of the API server for an object with unknown fields or wrong types, or
 // nil.
 func (c *Client) Decode(ctx context.Context, object Object) error {
-	if answer := c.tryCreate(ctx, object); answer.Code == http.StatusBadRequest {
-		return answer.Err()
+	if response := c.tryCreate(ctx, object); response.Code == http.StatusBadRequest {
+		return response.Err()
 	}
 	return nil
 }

@@ -36,15 +36,15 @@ func (t unobserved) RESTConfig() *rest.Config {
 
 // Allows reports whether a service account may make a request.
 func (c *Client) Allows(
-	ctx context.Context, account manifests.Account, request authorizationv1.ResourceAttributes,
+	ctx context.Context, serviceAccount manifests.ServiceAccount, request authorizationv1.ResourceAttributes,
 ) (bool, error) {
 	const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
-	user := workloads.Account(account.Namespace, account.Name)
+	user := workloads.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name)
 	spec := Object{
 		"user": user.Username, "groups": append(user.Groups, "system:authenticated"), "resourceAttributes": request,
 	}
-	answer := c.Do(ctx, http.MethodPost, path, Object{"spec": spec})
-	return edit.Get(answer.Fields(), "status", "allowed") == true, answer.Err()
+	response := c.Do(ctx, http.MethodPost, path, Object{"spec": spec})
+	return edit.Get(response.Fields(), "status", "allowed") == true, response.Err()
 }
 
 // NewBinding returns a ClusterRoleBinding for a ClusterRole.

@@ -43,9 +43,9 @@ type recordingTransport struct {
 func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = new(*r)
 	request := apiproxy.NewRequest(r)
-	answer, err := t.next.RoundTrip(r)
-	if err == nil && answer.StatusCode/100 == 2 && r.Method != http.MethodGet && !request.DryRun {
+	response, err := t.next.RoundTrip(r)
+	if err == nil && response.StatusCode/100 == 2 && r.Method != http.MethodGet && !request.DryRun {
 		t.writes.times.Store(request.GroupResource(), t.writes.clock.Now())
 	}
-	return answer, err
+	return response, err
 }

@@ -65,7 +65,7 @@ func (c *caseRun) OtherCRDCreators(ctx context.Context) []string {
 	return c.runner.program.OtherCRDCreators(ctx)
 }
 
-func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
+func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Responses) {
 	r := &check.Result{}
 	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
 	if request.IsSetup {
@@ -104,17 +104,17 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			c.runner.registration.AddOfCase(r.Object)
 		}
 	}
-	answers := c.runner.answersTo(r, got.AuditID)
+	responses := c.runner.responsesTo(r, got.AuditID)
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
 		c.addWrite(ctx, request, *r, old)
 		c.otherWebhook = c.runner.project.OtherWebhookFor(&check.Resource{Served: request.Resource})
 	}
 	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
-		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: answers.Explanation}
+		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: responses.Explanation}
 		c.result.Explanations = append(c.result.Explanations, explanation)
 	}
-	return got, answers
+	return got, responses
 }
 
 func subresourceOf(request runner.Request) string {

@@ -111,7 +111,7 @@ func (r *Runner) ResultOf(id string) Result {
 		return Result{}
 	}
 	c := r.log[i].result
-	if gap := r.registration.OnlyNotFound(); gap.Reason != "" && c.Last().HasAnswer(http.StatusNotFound) {
+	if gap := r.registration.OnlyNotFound(); gap.Reason != "" && c.Last().HasResponse(http.StatusNotFound) {
 		c.Outcome, c.Cause, c.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
 		c.Failures, c.Transcript, c.Fixture = nil, nil, nil
 	}
@@ -136,12 +136,12 @@ func (r *Runner) RerunOutdated(ctx context.Context) error {
 const writeFinalWebhooks = "Write the webhooks into the manifests as the program stores them, or let it store " +
 	"them before it is ready, for example by turning off leader election."
 
-// DoubtOutdated gives a gap to the outdated cases that have passed.
-func (r *Runner) DoubtOutdated(ctx context.Context) error {
+// MarkOutdated gives a gap to the outdated cases that have passed.
+func (r *Runner) MarkOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		if c.result.Outcome == reports.Pass {
 			c.result.Gap = reports.Gap{
-				Reason: "the program changed its webhooks after the case had run", Remedy: writeFinalWebhooks,
+				Reason: "the program changed its webhooks after the case had run", Fix: writeFinalWebhooks,
 			}
 		}
 	})
@@ -183,7 +183,7 @@ func afterRerun(first, second Result) Result {
 	passed.Gap = reports.Gap{
 		Reason: "the program changed its webhooks, so the case ran twice, and it failed once with the same calls: " +
 			failed.Finding().Message,
-		Remedy: writeFinalWebhooks,
+		Fix: writeFinalWebhooks,
 	}
 	return passed
 }
@@ -241,7 +241,7 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
 		if !result.Last().HasReached() {
 			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
 		}
-		result.Failures[0].Advice = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
+		result.Failures[0].Fix = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
 	}
 	if result.Outcome == reports.Pass {
 		result.writes = run.writes

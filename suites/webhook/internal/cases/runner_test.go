@@ -62,7 +62,7 @@ func TestOutdatedCaseRunsAgain(t *testing.T) {
 			id := w.Cases.Run(t.Context(), w.Tables.Cases[0]).ID
 			storeField(t, w, test.after)
 			checktest.NoError(t, w.Cases.RerunOutdated(t.Context()))
-			checktest.NoError(t, w.Cases.DoubtOutdated(t.Context()))
+			checktest.NoError(t, w.Cases.MarkOutdated(t.Context()))
 			if got := w.Cases.ResultOf(id); got.Outcome != test.want || got.Gap.Reason != "" {
 				t.Errorf("got the outcome %s and the gap %q, want %s", got.Outcome, got.Gap.Reason, test.want)
 			}
@@ -74,7 +74,7 @@ func TestOutdatedPassIsAGap(t *testing.T) {
 	w := start(t, checktest.ConfigMaps, creation("deny", "denied"))
 	id := w.Cases.Run(t.Context(), w.Tables.Cases[0]).ID
 	storeField(t, w, onlyLabeled)
-	checktest.NoError(t, w.Cases.DoubtOutdated(t.Context()))
+	checktest.NoError(t, w.Cases.MarkOutdated(t.Context()))
 	if w.Cases.ResultOf(id).Gap.Reason == "" {
 		t.Error("got no gap")
 	}

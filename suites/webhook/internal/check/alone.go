@@ -42,7 +42,7 @@ func (b *batcher) failingAlone(planned []Input, limit int) (inputs []Input) {
 
 // mayShowBug reports whether the checks may have a finding for the result of a probe.
 func (p *Pass) mayShowBug(r *Result) bool {
-	return p.Assess(r) == Wrong || r.HasTraces() || (r.IsForReader() && !r.Allowed())
+	return p.Assess(r) == Wrong || r.HasStackTraces() || (r.IsForReader() && !r.Allowed())
 }
 
 // otherMembers returns inputs with an absent struct in place of a field of the sample. It tries up

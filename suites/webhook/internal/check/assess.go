@@ -35,8 +35,8 @@ const (
 	OutsideSteps    Assessment = "outside-steps"
 )
 
-// excuse returns why a wrong answer is no finding, or "".
-func (a Assessment) excuse() string {
+// waiver returns why a wrong answer is no finding, or "".
+func (a Assessment) waiver() string {
 	return map[Assessment]string{
 		InvalidInput:    "no API server would accept the request anyway",
 		WithoutDefaults: "the check had skipped the mutating webhooks, and with them the call does not fail",
@@ -77,11 +77,11 @@ func (r *Result) Assessment() Assessment {
 	return r.assessment
 }
 
-// IsExcused reports whether a webhook has failed for a request, but that is no finding.
-func (r *Result) IsExcused() bool { return r.Assessment().excuse() != "" }
+// IsWaived reports whether a webhook has failed for a request, but that is no finding.
+func (r *Result) IsWaived() bool { return r.Assessment().waiver() != "" }
 
 // HasCrashed reports whether a call has no valid answer, and nothing excuses that.
-func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsExcused() }
+func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsWaived() }
 
 // HasLastingFailure reports whether a request shows a crash or a rejected patch. These count with
 // any configuration, unlike a wrong path or a wrong caBundle.

@@ -23,7 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Call is a call of a webhook. Its fields are for decisions. Its methods are for messages: they redact the values
@@ -35,15 +35,15 @@ type Call struct {
 	// Review is the body of the request, and Request is its content.
 	Review  []byte
 	Request *admissionv1.AdmissionRequest
-	deploy.Answer
+	deploy.HTTPResponse
 	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
 	Response admissionv1.AdmissionResponse
 	// Redactor knows the values of Secrets.
 	Redactor secrets.Redactor
 	// Crash describes the panic or the exception that a framework has turned into a denial, or is "".
 	Crash string
-	// Traces are the stack traces that the program prints for this review. They are redacted.
-	Traces traces.List
+	// StackTraces are the stack traces that the program prints for this review. They are redacted.
+	StackTraces stacktrace.List
 	// Dropped are the fields that the patch sets, although the kind does not have them.
 	Dropped []edit.Path
 
@@ -78,7 +78,7 @@ func (c *Call) Evidence() reports.Call {
 		text := c.Redactor.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
 		return c.Redactor.Text(text) // an earlier webhook may have copied a value anywhere
 	}
-	return reports.Call{Hook: c.Webhook.String(), Review: redact(c.Review), Answer: redact(c.Body)}
+	return reports.Call{Hook: c.Webhook.String(), Review: redact(c.Review), Response: redact(c.Body)}
 }
 
 // Warnings returns the warnings in the answer.
@@ -100,7 +100,7 @@ func (c *Call) Problem() string {
 	case c.Err != nil:
 		return c.Err.Error()
 	case c.Code >= http.StatusMultipleChoices:
-		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Evidence().Answer)))
+		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Evidence().Response)))
 	}
 	return ""
 }
@@ -185,8 +185,8 @@ func hasValues(value any) bool {
 	return value != nil
 }
 
-// HasAnswer reports whether a webhook has answered a call of the request with an HTTP status code.
-func (r *Result) HasAnswer(code int) bool {
+// HasResponse reports whether a webhook has answered a call of the request with an HTTP status code.
+func (r *Result) HasResponse(code int) bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Code == code })
 }
 

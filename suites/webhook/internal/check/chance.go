@@ -10,8 +10,8 @@ const (
 	Undecided Recurrence = iota
 	// Always means that it has occurred in each repetition.
 	Always
-	// ByChance means that it has occurred in some repetitions.
-	ByChance
+	// Flaky means that it has occurred in some repetitions.
+	Flaky
 	// Never means that it has not occurred again.
 	Never
 	// Unrelated means that something else explains it.
@@ -37,7 +37,7 @@ func (seen Repetitions) Recurrence(effort Effort) Recurrence {
 	case seen.Found == 0 && seen.Runs >= effort.Never:
 		return Never
 	case seen.Found > 0 && seen.Found < seen.Runs:
-		return ByChance
+		return Flaky
 	case seen.Found >= effort.Always:
 		return Always
 	}

@@ -13,8 +13,8 @@ func TestRecurrence(t *testing.T) {
 		{Runs: 3}:           Never,
 		{Runs: 1, Found: 1}: Undecided,
 		{Runs: 2, Found: 2}: Always,
-		{Runs: 2, Found: 1}: ByChance,
-		{Runs: 3, Found: 2}: ByChance,
+		{Runs: 2, Found: 1}: Flaky,
+		{Runs: 3, Found: 2}: Flaky,
 
 		{Runs: 3, HasOtherCause: true}:           Unrelated,
 		{Runs: 2, Found: 2, HasOtherCause: true}: Unrelated,

@@ -26,7 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Object is a Kubernetes object as decoded JSON.
@@ -41,26 +41,26 @@ type UnderTest interface {
 	// Matches reports whether a request with one of the operations may show something new. It only saves
 	// requests: the API server decides what applies to them.
 	Matches(r *Resource, subresource string, operations ...admissionregistrationv1.OperationType) bool
-	// Surroundings returns what belongs to the webhook.
-	Surroundings() Surroundings
+	// Environment returns what belongs to the webhook.
+	Environment() Environment
 	// Send makes a step. After an error of the environment, it does nothing.
 	Send(context.Context, Step) *Result
 	// TakeRecord returns the results of all requests since its last call for which MayBeWrong is true. It
 	// leaves out those for which a case has failed.
 	TakeRecord() []*Result
-	// LateTraces waits for the output of the webhook. It returns a new result for each earlier step whose
+	// LateStackTraces waits for the output of the webhook. It returns a new result for each earlier step whose
 	// stack trace came too late for the first one.
-	LateTraces(context.Context) []*Result
+	LateStackTraces(context.Context) []*Result
 	// Count records that a check has evaluated the result of a step for an input.
 	Count(*Result, Input)
-	// Lacks returns why a check cannot run. The gap has no reason if it can.
-	Lacks(Need) reports.Gap
+	// SkipReason returns why a check cannot run. The gap has no reason if it can.
+	SkipReason(Need) reports.Gap
 	// Err returns the first error of the environment.
 	Err() error
 }
 
-// Surroundings is what checks know about a webhook.
-type Surroundings struct {
+// Environment is what checks know about a webhook.
+type Environment struct {
 	// Webhooks are all that are under test, also those for conversions.
 	Webhooks []*manifests.Webhook
 	// Manifests are the objects of the installation.
@@ -219,24 +219,24 @@ func (in Input) String() string {
 type Finding struct {
 	// Webhook is the webhook at fault. The default is the one that decided Result.
 	Webhook *manifests.Webhook
-	// Cause distinguishes the findings of a check. It is a part of the key, so it has only ids and
+	// KeyPart distinguishes the findings of a check. It is a part of the key, so it has only ids and
 	// paths. The default is the id of the step of Result, or Path.
-	Cause   string
+	KeyPart string
 	Message string
-	// Fault is the same for the findings of a check that one mistake explains, whatever their inputs and
+	// CausePart is the same for the findings of a check that one mistake explains, whatever their inputs and
 	// webhooks are. It is data, and no message of a webhook. The default is the id of the step of Result.
-	Fault string
+	CausePart string
 	// Field and Version say where the mistake shows. The default of Field are the edited fields.
 	Field, Version string
 	// Operation is the operation at fault, or nil; see Blame.
 	Operation *Operation
 	// Effect, Change and Level replace those of the check.
-	Effect, Change string
-	Level          reports.Level
+	Effect, Fix string
+	Level       reports.Level
 	// Result is the request that shows the fault, or nil.
 	Result *Result
-	// Traces are the stack traces that show the bug. The default are those of the failed call of Result.
-	Traces traces.List
+	// StackTraces are the stack traces that show the bug. The default are those of the failed call of Result.
+	StackTraces stacktrace.List
 	// Position and Path are the place of the fault in a manifest.
 	Position tree.Position
 	Path     string
@@ -254,9 +254,9 @@ type Finding struct {
 	Key string
 }
 
-// Mistake returns what is the same for the findings that people should see as one. A wrong operation, a
+// Cause returns what is the same for the findings that people should see as one. A wrong operation, a
 // crash or a denial can break several rules.
-func (f Finding) Mistake() string {
+func (f Finding) Cause() string {
 	if f.Operation != nil && cmp.Or(f.Level, f.Check.Level) != reports.LevelNote {
 		return f.Operation.cause()
 	}
@@ -266,11 +266,11 @@ func (f Finding) Mistake() string {
 	if f.ShowsCase && f.Result.Denied() {
 		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
 	}
-	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault, f.Place())
+	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.CausePart, f.Place())
 }
 
 // Place returns where in the webhook's code the request of the finding has crashed, or "".
-func (f Finding) Place() string { return f.Traces.Place() }
+func (f Finding) Place() string { return f.StackTraces.Place() }
 
 // Covers reports whether another finding of the same check adds nothing to f: it has the same key,
 // and is not a crash at another place.
@@ -325,19 +325,19 @@ func (p *Pass) report(f Finding) {
 	f.NeedsWholeRun = f.NeedsWholeRun || p.origin.isReplay
 	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
 	if r := f.Result; r != nil {
-		f.Cause, f.Fault = cmp.Or(f.Cause, r.ID), cmp.Or(f.Fault, r.ID)
+		f.KeyPart, f.CausePart = cmp.Or(f.KeyPart, r.ID), cmp.Or(f.CausePart, r.ID)
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
 			f.Webhook = c.Webhook
 		}
 		if c := r.FailedCall(); c != nil && f.Operation == nil && (c.Webhook == f.Webhook || c.Webhook.IsConversion) {
-			f.Traces = c.Traces
+			f.StackTraces = c.StackTraces
 		}
 	}
-	f.Cause = cmp.Or(f.Cause, f.Path)
+	f.KeyPart = cmp.Or(f.KeyPart, f.Path)
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
 		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
 	}
-	for _, text := range []*string{&f.Cause, &f.Field, &f.Message} { // a patch can use a Secret's value as a key
+	for _, text := range []*string{&f.KeyPart, &f.Field, &f.Message} { // a patch can use a Secret's value as a key
 		*text = p.redactor.ServerText(*text)
 	}
 	f.Key = f.KeyFor(f.Input.Edits)
@@ -347,7 +347,7 @@ func (p *Pass) report(f Finding) {
 // KeyFor returns the key that the finding has for its sample with some edits. It has no values. With edits, it
 // has only the kind of the sample, because a new case can change which sample gets variations.
 func (f Finding) KeyFor(edits edit.Edits) string {
-	words := []string{"", f.Cause}
+	words := []string{"", f.KeyPart}
 	if f.Webhook != nil {
 		words[0] = f.Webhook.String()
 	}

@@ -37,13 +37,13 @@ type fake struct {
 func (f *fake) ResourceOf(check.Object) *check.Resource { return &check.Resource{} }
 func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &f.schema }
 func (f *fake) Count(*check.Result, check.Input)        {}
-func (f *fake) Lacks(check.Need) reports.Gap            { return f.lacks }
-func (f *fake) Surroundings() check.Surroundings {
-	return check.Surroundings{Managers: func() sets.Set[string] { return sets.New("controller") }}
+func (f *fake) SkipReason(check.Need) reports.Gap       { return f.lacks }
+func (f *fake) Environment() check.Environment {
+	return check.Environment{Managers: func() sets.Set[string] { return sets.New("controller") }}
 }
-func (f *fake) TakeRecord() []*check.Result                { return nil }
-func (f *fake) LateTraces(context.Context) []*check.Result { return nil }
-func (f *fake) Err() error                                 { return f.err }
+func (f *fake) TakeRecord() []*check.Result                     { return nil }
+func (f *fake) LateStackTraces(context.Context) []*check.Result { return nil }
+func (f *fake) Err() error                                      { return f.err }
 
 func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
 	return true
@@ -298,7 +298,7 @@ func TestNoteDoesNotHideAnUnconfirmedFinding(t *testing.T) {
 	tested.denies = func(check.Object) bool { return tested.requests == 1 }
 	c := allows()
 	c.Run = func(p *check.Pass) check.Outcome {
-		return check.Join(allows().Run(p), check.Failed(check.Finding{Cause: "always", Level: reports.LevelNote}))
+		return check.Join(allows().Run(p), check.Failed(check.Finding{KeyPart: "always", Level: reports.LevelNote}))
 	}
 	if got := run(t, tested, check.Options{Checks: []*check.Check{c}}); got.Gap().Reason == "" {
 		t.Errorf("got %+v, want a gap", got)
@@ -313,7 +313,7 @@ func TestGivenInputs(t *testing.T) {
 	}}
 	s := sample()
 	given := check.Input{Sample: s, Edits: edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "zone"}}}}
-	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{s}, Given: []check.Input{given}}
+	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{s}, ExtraInputs: []check.Input{given}}
 	if _, _, err := check.Run(t.Context(), &fake{}, o); err != nil || !slices.Equal(got, []string{"", "-spec.zone"}) {
 		t.Errorf("got the inputs %q and the error %v, want the sample and the given one", got, err)
 	}
@@ -397,7 +397,7 @@ func TestRepeatsDenial(t *testing.T) {
 		denies := func(body check.Object) bool { return body["kind"] != nil || name != "an allowed update" }
 		_, statistics, err := check.Run(t.Context(), &fake{denies: denies}, check.Options{
 			Checks: []*check.Check{changing}, Samples: []*check.Sample{s},
-			Given: []check.Input{{Sample: s, Edits: edit.Edits{test.edit}}},
+			ExtraInputs: []check.Input{{Sample: s, Edits: edit.Edits{test.edit}}},
 		})
 		got := strings.Contains(fmt.Sprint(statistics), "1 variation with the same denial")
 		if got != test.want || err != nil {

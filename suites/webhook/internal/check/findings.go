@@ -33,7 +33,7 @@ func withoutNested(findings []Finding) []Finding {
 		hasSameCause := func(g Finding) bool {
 			b := pathOf(g)
 			isNested := len(b) > 0 && (a.HasPrefix(b) || b.HasPrefix(a))
-			return isNested && g.Webhook == f.Webhook && g.Cause == f.Cause && g.Mistake() == f.Mistake()
+			return isNested && g.Webhook == f.Webhook && g.KeyPart == f.KeyPart && g.Cause() == f.Cause()
 		}
 		if len(a) == 0 || !slices.ContainsFunc(groups, hasSameCause) {
 			groups = append(groups, f)
@@ -110,9 +110,9 @@ const (
 func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
 	for i, f := range Numbered(findings) {
-		if r.canShrink(f) && !shrunk.Has(f.Mistake()) && len(shrunk) < maxShrunk {
+		if r.canShrink(f) && !shrunk.Has(f.Cause()) && len(shrunk) < maxShrunk {
 			r.progress("shrinking the input of a finding of " + f.Check.ID)
-			shrunk.Insert(f.Mistake())
+			shrunk.Insert(f.Cause())
 			r.shrink(&findings[i])
 		}
 	}
@@ -139,7 +139,7 @@ func (r *run) shrink(f *Finding) {
 func (r *run) narrow(f Finding) Finding {
 	const maxNeeded = 4 // more are a sign that the finding comes by chance
 	isSame := func(other Finding) bool {
-		return other.Check == f.Check && other.Cause == f.Cause && other.Webhook == f.Webhook && other.hasPlaceOf(f)
+		return other.Check == f.Check && other.KeyPart == f.KeyPart && other.Webhook == f.Webhook && other.hasPlaceOf(f)
 	}
 	for size := len(f.Input.Edits); size > 1 && len(f.Input.Edits) <= maxNeeded*size; {
 		size = (size + 1) / 2
@@ -217,7 +217,7 @@ func (s *shrinker) try(in Input) bool {
 func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	f := s.finding
 	for _, other := range s.rerun(f, in, o).findings {
-		if other.Check == f.Check && other.Cause == f.Cause && other.isLike(f) && other.hasPlaceOf(f) {
+		if other.Check == f.Check && other.KeyPart == f.KeyPart && other.isLike(f) && other.hasPlaceOf(f) {
 			return &other
 		}
 	}

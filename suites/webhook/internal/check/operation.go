@@ -165,9 +165,9 @@ func (c *Call) Without(targets []string) *Call {
 	if len(targets) == 0 {
 		return c
 	}
-	var answer admissionv1.AdmissionReview
+	var response admissionv1.AdmissionReview
 	patch, err := jsonpatch.DecodePatch(c.Response.Patch)
-	if err != nil || utiljson.Unmarshal(c.Body, &answer) != nil {
+	if err != nil || utiljson.Unmarshal(c.Body, &response) != nil {
 		return c
 	}
 	patch = slices.DeleteFunc(patch, func(operation jsonpatch.Operation) bool {
@@ -176,8 +176,8 @@ func (c *Call) Without(targets []string) *Call {
 	})
 	shorter := *c
 	shorter.Response.Patch, _ = json.Marshal(patch) // no error for decoded JSON
-	answer.Response = &shorter.Response
-	shorter.Body, _ = json.Marshal(answer) // likewise
+	response.Response = &shorter.Response
+	shorter.Body, _ = json.Marshal(response) // likewise
 	return &shorter
 }
 

@@ -63,8 +63,8 @@ func NotChecked(why reports.Gap) Outcome { return Outcome{[]part{{state: notChec
 
 // NotCheckedf is like NotChecked for a reason that has no other remedy than a baseline.
 func NotCheckedf(format string, args ...any) Outcome {
-	const remedy = "If that is intended, accept the gap in a baseline."
-	return NotChecked(reports.Gap{Reason: fmt.Sprintf(format, args...), Remedy: remedy})
+	const fix = "If that is intended, accept the gap in a baseline."
+	return NotChecked(reports.Gap{Reason: fmt.Sprintf(format, args...), Fix: fix})
 }
 
 // Join combines the outcomes of the parts of a check. Without any, the rule does not apply.
@@ -143,7 +143,7 @@ type ruleFor struct {
 func Unanswered(r *Result) Outcome {
 	switch {
 	case r.HasCrashed():
-		return NotChecked(noAnswer()).For(r.Broken.Webhook.Title())
+		return NotChecked(noResponse()).For(r.Broken.Webhook.Title())
 	case r.Gap.Reason != "":
 		return NotChecked(r.Gap)
 	}
@@ -153,6 +153,6 @@ func Unanswered(r *Result) Outcome {
 // CorrectFirst is the remedy of a gap that follows from a finding.
 const CorrectFirst = "Correct that first."
 
-func noAnswer() reports.Gap {
-	return reports.Gap{Key: "answers", Reason: "a request gets no valid answer", Remedy: CorrectFirst}
+func noResponse() reports.Gap {
+	return reports.Gap{Key: "answers", Reason: "a request gets no valid answer", Fix: CorrectFirst}
 }

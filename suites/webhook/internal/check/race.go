@@ -20,8 +20,8 @@ const (
 	maxTries = 25
 	// steadyTries is the number of runs after which a finding that has occurred in each one counts as steady.
 	steadyTries = 12
-	// raceCause replaces the step in the key of a crash that comes by chance.
-	raceCause = "race"
+	// raceKeyPart replaces the step in the key of a crash that comes by chance.
+	raceKeyPart = "race"
 )
 
 // tries is what repeated runs of a check have shown for one step.
@@ -57,7 +57,7 @@ func (r *run) withoutNeedlessEdits(f Finding) Finding {
 	if f.Input.IsEdited() && r.try(f, f.Input).recurrence == Always { // it only looks like the race
 		return f
 	}
-	unedited.Cause = raceCause
+	unedited.KeyPart = raceKeyPart
 	unedited.Key = unedited.KeyFor(nil)
 	return unedited
 }
@@ -107,7 +107,7 @@ func (r *run) try(f Finding, in Input) (t tries) {
 
 // isKnownRace reports whether a crash that did not occur again is the same as one that comes by chance.
 func (r *run) isKnownRace(f Finding) bool {
-	isSame := func(race Finding) bool { return race.Cause == raceCause && f.IsCrash() && f.isSameFailure(race) }
+	isSame := func(race Finding) bool { return race.KeyPart == raceKeyPart && f.IsCrash() && f.isSameFailure(race) }
 	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
 		return slices.ContainsFunc(r.summaries[c].Findings, isSame)
 	})
@@ -123,7 +123,7 @@ func (r *run) isChangedByController(f Finding, second *Result) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	managers := r.tested.Surroundings().Managers()
+	managers := r.tested.Environment().Managers()
 	return differInFieldsOf(managers, a.Request.Object, b.Request.Object) ||
 		differInFieldsOf(managers, a.Request.OldObject, b.Request.OldObject)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // This file accounts for each request that may have a wrong answer, whoever has made it: a check, a control, the
@@ -20,7 +20,7 @@ func CallsRule() reports.Rule {
 		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "Each call of a webhook gets a valid answer, also for an invalid request. The finding is a " +
 			"warning if Gatehouse knows no harmless reason for a failed call, and no selected rule reports it.",
-		Change: "Check the object before you use its fields, and deny it with a message if it is invalid.",
+		Fix: "Check the object before you use its fields, and deny it with a message if it is invalid.",
 	}
 }
 
@@ -52,20 +52,22 @@ func failureOf(r *Result) failure {
 // showsFailureOf reports whether two results have the same failure, and other has no other place.
 func (r *Result) showsFailureOf(other *Result) bool {
 	return r.MayBeWrong() && failureOf(r) == failureOf(other) &&
-		slices.Contains([]string{"", r.failedTraces().Place()}, other.failedTraces().Place())
+		slices.Contains([]string{"", r.failedStackTraces().Place()}, other.failedStackTraces().Place())
 }
 
-func (r *Result) failedTraces() traces.List { return cmp.Or(r.FailedCall(), &Call{}).Traces }
+func (r *Result) failedStackTraces() stacktrace.List {
+	return cmp.Or(r.FailedCall(), &Call{}).StackTraces
+}
 
-// account has what is needed of the record at the end of a run.
-type account struct {
+// callLog has what is needed of the record at the end of a run.
+type callLog struct {
 	// wrong has the first results with each failure, and excused the calls with each excuse.
-	wrong   []*Result
-	excused []*excusedCalls
+	wrong  []*Result
+	waived []*waivedCalls
 }
 
-// excusedCalls are the calls of a webhook that have the same excuse as the first one.
-type excusedCalls struct {
+// waivedCalls are the calls of a webhook that have the same excuse as the first one.
+type waivedCalls struct {
 	first *Result
 	count int
 }
@@ -73,16 +75,16 @@ type excusedCalls struct {
 // maxWrong is the number of results that are kept for each failure.
 const maxWrong = 5
 
-func (a *account) add(r *Result) {
+func (a *callLog) add(r *Result) {
 	switch {
-	case r.IsExcused():
-		i := slices.IndexFunc(a.excused, func(e *excusedCalls) bool {
+	case r.IsWaived():
+		i := slices.IndexFunc(a.waived, func(e *waivedCalls) bool {
 			return e.first.Assessment() == r.Assessment() && failureOf(e.first).webhook == failureOf(r).webhook
 		})
 		if i < 0 {
-			a.excused = append(a.excused, &excusedCalls{first: r, count: 1})
+			a.waived = append(a.waived, &waivedCalls{first: r, count: 1})
 		} else {
-			a.excused[i].count++
+			a.waived[i].count++
 		}
 	case r.Assessment() == Wrong, r.Assessment() == OwnRequest:
 		differs := func(other *Result) bool { return !other.showsFailureOf(r) }
@@ -101,16 +103,16 @@ func (r *run) readRecord() {
 				result.Input = p.inputOf(result.Step)
 			}
 			p.Assess(result)
-			r.account.add(result)
+			r.callLog.add(result)
 		}
 	}
 }
 
-// readLateTraces shows the steps with late stack traces to the checks that observe all requests.
-func (r *run) readLateTraces() {
+// readLateStackTraces shows the steps with late stack traces to the checks that observe all requests.
+func (r *run) readLateStackTraces() {
 	p := r.newPass(nil, Input{}, r.newAttempt())
 	var crashes []*Result
-	for _, late := range r.tested.LateTraces(r.ctx) {
+	for _, late := range r.tested.LateStackTraces(r.ctx) {
 		late.assessment = "" // it was made without the stack trace
 		if late.Input.Sample == nil {
 			late.Input = p.inputOf(late.Step)
@@ -147,14 +149,14 @@ func (r *run) dropLaterSteps(crash *Result) {
 // maxReplays ends closeAccount even if each stack trace of a program names a new place.
 const maxReplays = 200
 
-// closeAccount gives the wrong answers that no finding explains to the checks that observe all requests. It
+// reportUnexplained gives the wrong answers that no finding explains to the checks that observe all requests. It
 // returns findings of CallsRule for the rest.
-func (r *run) closeAccount() Summary {
+func (r *run) reportUnexplained() Summary {
 	rest := Summary{Check: &Check{Rule: CallsRule(), Only: Process}, whole: tally{checked: 1}}
 	r.readRecord()
 	replaysLeft := maxReplays
-	for i := 0; i < len(r.account.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
-		wrong := r.account.wrong[i]
+	for i := 0; i < len(r.callLog.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
+		wrong := r.callLog.wrong[i]
 		confirmed := func(s *Summary) []Finding { return s.Findings }
 		if wrong.Assessment() == Wrong && replaysLeft > 0 && !r.hasFinding(wrong, confirmed) {
 			replaysLeft--
@@ -162,7 +164,7 @@ func (r *run) closeAccount() Summary {
 			r.readRecord()
 		}
 	}
-	for _, wrong := range r.account.wrong {
+	for _, wrong := range r.callLog.wrong {
 		all := func(s *Summary) []Finding { return slices.Concat(s.Findings, s.Unconfirmed, s.Races) }
 		f := callWarning(rest.Check, wrong)
 		isReported := slices.ContainsFunc(rest.Findings, func(other Finding) bool { return other.Covers(f) })
@@ -170,9 +172,9 @@ func (r *run) closeAccount() Summary {
 			rest.Findings = append(rest.Findings, f)
 		}
 	}
-	for _, e := range r.account.excused {
+	for _, e := range r.callLog.waived {
 		message := fmt.Sprintf("%s failed, but %s; the first one: %s",
-			reports.Count(e.count, "call"), e.first.Assessment().excuse(), e.first.Failure())
+			reports.Count(e.count, "call"), e.first.Assessment().waiver(), e.first.Failure())
 		rest.Findings = append(rest.Findings, callFinding(rest.Check, e.first, message))
 	}
 	return rest
@@ -211,9 +213,9 @@ func (r *run) replay(wrong *Result) {
 // callWarning returns the finding for a wrong answer that no check reports.
 func callWarning(c *Check, wrong *Result) Finding {
 	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
-	f.Level, f.Change = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
+	f.Level, f.Fix = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
 	if wrong.Assessment() == OwnRequest {
-		f.Message, f.Change = "the webhook crashes for a request of its own process: "+wrong.Failure(), ""
+		f.Message, f.Fix = "the webhook crashes for a request of its own process: "+wrong.Failure(), ""
 	}
 	return f
 }
@@ -223,7 +225,7 @@ func callFinding(c *Check, r *Result, message string) Finding {
 	key := h.String() + " " + string(r.Assessment())
 	return Finding{
 		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
-		Key: key, Fault: key, Traces: r.failedTraces(),
+		Key: key, CausePart: key, StackTraces: r.failedStackTraces(),
 	}
 }
 

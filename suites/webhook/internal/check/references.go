@@ -134,10 +134,10 @@ func (r *run) noteUnvaried(names []string, reason string) {
 // onlyInManifests returns the names of the custom resources in the manifests that a mutating webhook
 // may read, unless another object of their kind is varied.
 func (p *Pass) onlyInManifests(varied []*Sample) (names []string) {
-	if !slices.ContainsFunc(p.Surroundings().Webhooks, func(h *manifests.Webhook) bool { return h.Mutating }) {
+	if !slices.ContainsFunc(p.Environment().Webhooks, func(h *manifests.Webhook) bool { return h.Mutating }) {
 		return nil
 	}
-	for _, o := range p.Surroundings().Manifests {
+	for _, o := range p.Environment().Manifests {
 		r := p.ResourceOf(o.Object)
 		hasKind := func(s *Sample) bool { return p.ResourceOf(s.Object) == r }
 		if r != nil && r.CRD != nil && !slices.ContainsFunc(varied, hasKind) {

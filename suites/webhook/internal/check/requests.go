@@ -51,7 +51,7 @@ func (p *Pass) inputOf(step Step) Input {
 // sendObserved makes a step, and shows its result to the checks that observe all requests.
 func (p *Pass) sendObserved(step Step) *Result {
 	if p.omits(step) {
-		return &Result{Step: step, Gap: noAnswer()}
+		return &Result{Step: step, Gap: noResponse()}
 	}
 	r := p.send(step)
 	p.latest[step.ID] = r
@@ -184,7 +184,7 @@ func (p *Pass) Editing() Step {
 	step := Update(editingID, "UPDATE", old, p.ApplyTo(old))
 	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
 		step = step.Named("update-status", "UPDATE of the status")
-		step.Subresource, step.User = "status", p.Surroundings().Controller
+		step.Subresource, step.User = "status", p.Environment().Controller
 	}
 	return step
 }

@@ -12,8 +12,8 @@ import (
 
 func TestHasLastingFailure(t *testing.T) {
 	h := &manifests.Webhook{Mutating: true}
-	failed := func(answer deploy.Answer) *Result {
-		c := &Call{Webhook: h, Answer: answer}
+	failed := func(response deploy.HTTPResponse) *Result {
+		c := &Call{Webhook: h, HTTPResponse: response}
 		return &Result{Calls: []*Call{c}, Broken: c}
 	}
 	patched := func(code int, assessment Assessment) *Result {
@@ -24,12 +24,12 @@ func TestHasLastingFailure(t *testing.T) {
 		result *Result
 		want   bool
 	}{
-		"a crash":                  {failed(deploy.Answer{Code: 500}), true},
+		"a crash":                  {failed(deploy.HTTPResponse{Code: 500}), true},
 		"a rejected patch":         {patched(422, Wrong), true},
 		"an invalid object":        {patched(422, Correct), false},
 		"an accepted patch":        {patched(201, ""), false},
-		"a 404":                    {failed(deploy.Answer{Code: 404}), false},
-		"an untrusted certificate": {failed(deploy.Answer{Err: &tls.CertificateVerificationError{}}), false},
+		"a 404":                    {failed(deploy.HTTPResponse{Code: 404}), false},
+		"an untrusted certificate": {failed(deploy.HTTPResponse{Err: &tls.CertificateVerificationError{}}), false},
 	} {
 		if got := test.result.HasLastingFailure(); got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)

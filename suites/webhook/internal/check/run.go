@@ -21,8 +21,8 @@ type Options struct {
 	// Inputs is about the number of variations of a sample. If there are several generated
 	// samples, each of them gets half as many.
 	Inputs int
-	// Given are variations of the samples that run in addition, and first.
-	Given []Input
+	// ExtraInputs are variations of the samples that run in addition, and first.
+	ExtraInputs []Input
 	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
 	IsKnown func(Finding) bool
 	// OnConfirmed, if not nil, gets each finding as soon as it is confirmed. Run may still replace
@@ -72,7 +72,7 @@ type run struct {
 	seen      map[string][]Finding // the confirmed findings, by their ids and keys
 	// ofSamples has what the unchanged samples have shown in repeated tries, by the id and the key without edits.
 	ofSamples  map[string]tries
-	account    account
+	callLog    callLog
 	statistics []string
 }
 
@@ -95,23 +95,23 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	runOnce(true)
 	r.runInputs()
 	r.runReferences()
-	r.readLateTraces() // before a check restarts the process
+	r.readLateStackTraces() // before a check restarts the process
 	runOnce(false)
-	r.readLateTraces()
+	r.readLateStackTraces()
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
 		summary.Findings = withoutNested(summary.Findings)
 		r.shrinkFirst(summary.Findings)
 	}
-	calls := r.closeAccount()
+	calls := r.reportUnexplained()
 	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
 		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, func(f Finding) bool {
 			return r.isSeen(f) || r.isKnownRace(f)
 		})
-		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
-			summary.Lack = lack
+		if skipReason := tested.SkipReason(c.Needs); skipReason.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
+			summary.SkipReason = skipReason
 		}
 		summaries = append(summaries, *summary)
 	}
@@ -149,7 +149,7 @@ func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 // runnable returns the checks with some scopes that have what they need.
 func (r *run) runnable(scopes ...Scope) []*Check {
 	return slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
-		return !slices.Contains(scopes, c.Scope) || r.tested.Lacks(c.Needs).Reason != ""
+		return !slices.Contains(scopes, c.Scope) || r.tested.SkipReason(c.Needs).Reason != ""
 	})
 }
 
@@ -170,7 +170,7 @@ func (r *run) runInputs() {
 		return
 	}
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
-	inputs := slices.Clone(r.Given)
+	inputs := slices.Clone(r.ExtraInputs)
 	added := sets.New[string]()
 	for _, s := range r.Samples {
 		limit := r.Inputs
@@ -193,13 +193,13 @@ func (r *run) runInputs() {
 	r.statistics = tried.statistics(r.tested)
 }
 
-// maxFaultsInBatch is how often a batch runs again without the edits of its findings.
-const maxFaultsInBatch = 5
+// maxFindingsInBatch is how often a batch runs again without the edits of its findings.
+const maxFindingsInBatch = 5
 
 // runVariation gives an edited input to the checks, and returns the last pass. A crash hides what the other fields of
 // a batch would show, so these run again.
 func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
-	for faults := 0; ; faults++ {
+	for bugs := 0; ; bugs++ {
 		a, rest := r.newAttempt(), slices.Clone(in.Edits)
 		a.ofSample, a.brokenForSample, a.hanging = ofSample.results, ofSample.broken, ofSample.hanging.Clone()
 		for _, c := range checks {
@@ -210,7 +210,7 @@ func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
 		for _, cause := range a.causes {
 			rest = slices.DeleteFunc(rest, func(e edit.Edit) bool { return e.Path.HasPrefix(cause.Path) })
 		}
-		if len(a.causes) == 0 || len(rest) == 0 || faults == maxFaultsInBatch {
+		if len(a.causes) == 0 || len(rest) == 0 || bugs == maxFindingsInBatch {
 			return r.newPass(nil, in, a)
 		}
 		in.Edits = rest
@@ -219,8 +219,8 @@ func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
 
 // evaluate runs a check, counts its outcome, and keeps the new findings that it can confirm.
 func (r *run) evaluate(c *Check, in Input, a *attempt) {
-	if gap := r.tested.Lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
-		r.summaries[c].Lack = gap
+	if gap := r.tested.SkipReason(c.Needs); gap.Reason != "" && c.Scope == Once {
+		r.summaries[c].SkipReason = gap
 		return
 	}
 	a.findings = nil
@@ -241,7 +241,7 @@ func (r *run) keepFindings(in Input, a *attempt) {
 			a.causes = append(a.causes, a.findings[i].Input.Edits...)
 		}
 		a.findings[i] = r.withoutNeedlessEdits(a.findings[i])
-		if a.findings[i].Cause == raceCause {
+		if a.findings[i].KeyPart == raceKeyPart {
 			r.newPass(nil, in, a).replaceCrash(f.Result)
 		}
 	}
@@ -250,7 +250,7 @@ func (r *run) keepFindings(in Input, a *attempt) {
 
 // isSeen reports whether a finding is confirmed. An edit is not the cause if the sample has the fault too.
 func (r *run) isSeen(f Finding) bool {
-	repeatsSample := f.Input.Sample == nil && f.Cause == creationID // in a check that runs once
+	repeatsSample := f.Input.Sample == nil && f.KeyPart == creationID // in a check that runs once
 	hasPlace := func(other Finding) bool { return other.hasPlaceOf(f) }
 	if slices.ContainsFunc(r.seen[f.Check.ID+" "+f.Key], hasPlace) || (repeatsSample && r.isKnownRace(f)) {
 		return true
@@ -291,14 +291,14 @@ func (r *run) confirm(findings []Finding) {
 		}
 		switch {
 		case recurrence != Never:
-		case f.IsCrash() && r.tested.Lacks(NeedWebhook).Reason != "": // it has not recovered
+		case f.IsCrash() && r.tested.SkipReason(NeedWebhook).Reason != "": // it has not recovered
 			repeated, recurrence = append(repeated, f), Always
 		case f.Result != nil:
 			seen = Repetitions{Runs: effort.Never, HasOtherCause: r.isChangedByController(f, last.latest[f.Result.ID])}
 			recurrence = seen.Recurrence(effort)
 		}
 		switch summary := r.summaries[f.Check]; recurrence {
-		case Always, ByChance:
+		case Always, Flaky:
 			r.addConfirmed(slices.DeleteFunc(slices.Clone(repeated), func(other Finding) bool { return !isSame(other) }))
 		case Unrelated:
 			summary.Races = append(summary.Races, f)
@@ -356,7 +356,7 @@ func (c *coverage) add(p *Pass) {
 	switch created := p.Created(); {
 	case created.Code == 0 || len(p.broken) > 0:
 		c.crashed++
-	case !created.Rejected() && !created.IsExcused():
+	case !created.Rejected() && !created.IsWaived():
 		c.valid++
 		if p.RepeatsDenial() {
 			c.onlyCreated++

@@ -133,7 +133,7 @@ func Administrator() *User { return &User{Username: "admin", Groups: []string{"s
 
 // ServiceAccount returns the user of a service account, with access to the resources of the samples.
 func ServiceAccount(namespace, name string) *User {
-	account := workloads.Account(namespace, name)
-	account.Groups = append(account.Groups, ControllerGroup)
-	return account
+	serviceAccount := workloads.ServiceAccount(namespace, name)
+	serviceAccount.Groups = append(serviceAccount.Groups, ControllerGroup)
+	return serviceAccount
 }

@@ -248,7 +248,7 @@ func (r *Result) otherCrashes() (others []*Result) {
 	}
 	for _, c := range r.Calls {
 		problem := cmp.Or(c.Problem(), c.Crash)
-		if c != r.Broken && problem != "" && len(c.Traces) > 0 {
+		if c != r.Broken && problem != "" && len(c.StackTraces) > 0 {
 			other := *r
 			other.Broken, other.Problem, other.Defect = c, problem, 0
 			others = append(others, &other)
@@ -312,9 +312,9 @@ func (r *Result) IsConvertedForPatch() bool {
 // HasReached reports whether a webhook has got the request.
 func (r *Result) HasReached() bool { return len(r.Calls) > 0 }
 
-// HasTraces reports whether the program has printed a stack trace for the request.
-func (r *Result) HasTraces() bool {
-	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return len(c.Traces) > 0 })
+// HasStackTraces reports whether the program has printed a stack trace for the request.
+func (r *Result) HasStackTraces() bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return len(c.StackTraces) > 0 })
 }
 
 // reached returns the names of the webhooks that have got the request.

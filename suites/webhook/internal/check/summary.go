@@ -17,8 +17,8 @@ type Summary struct {
 	// Findings are confirmed, and Unconfirmed did not occur again. Races did not either, but a controller in the
 	// webhook's process has changed their objects.
 	Findings, Unconfirmed, Races []Finding
-	// Lack says why the check could not run to its end. It has no reason if it could.
-	Lack reports.Gap
+	// SkipReason says why the check could not run to its end. It has no reason if it could.
+	SkipReason reports.Gap
 
 	tallies map[string]tally // by the names of the webhooks or samples
 	whole   tally            // of the inputs that belong to none of these
@@ -48,7 +48,7 @@ func (t tally) note(item reports.Item, key, subject string) reports.Finding {
 	if t.notChecked > 1 { // the others may have other reasons
 		subject += "; the first one"
 	}
-	return reports.Finding{Key: key, Item: item, Message: count + subject + ": " + t.why.Reason, Change: t.why.Remedy}
+	return reports.Finding{Key: key, Item: item, Message: count + subject + ": " + t.why.Reason, Fix: t.why.Fix}
 }
 
 func (s *Summary) add(p part) {
@@ -79,8 +79,8 @@ func (s Summary) testedWith(matches func(tally) bool) []string {
 // checked. Otherwise, Gap returns the zero value.
 func (s Summary) Gap() reports.Gap {
 	const maxNames = 2
-	if s.Lack.Reason != "" {
-		return s.Lack
+	if s.SkipReason.Reason != "" {
+		return s.SkipReason
 	}
 	names := s.testedWith(func(t tally) bool { return t.checked == 0 })
 	if len(names) > 0 {
@@ -95,11 +95,11 @@ func (s Summary) Gap() reports.Gap {
 		gap.Key = cmp.Or(gap.Key, RuleItem(s.Check.ID).String())
 		return gap
 	}
-	isDoubtful := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
-	if i := slices.IndexFunc(s.Unconfirmed, isDoubtful); i >= 0 {
+	isInconclusive := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
+	if i := slices.IndexFunc(s.Unconfirmed, isInconclusive); i >= 0 {
 		return reports.Gap{
 			Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message,
-			Remedy: "Run the check again. If the gap stays, find out why equal requests get different answers.",
+			Fix:    "Run the check again. If the gap stays, find out why equal requests get different answers.",
 		}
 	}
 	return reports.Gap{}
@@ -160,9 +160,9 @@ func (s Summary) stateOfRule() reports.TestState {
 
 func (s Summary) stateFor(tested string) reports.TestState {
 	own, isCounted := s.tallies[tested]
-	isDoubtful := len(s.Unconfirmed) > 0 && s.Gap().Reason != ""
+	isInconclusive := len(s.Unconfirmed) > 0 && s.Gap().Reason != ""
 	switch {
-	case s.Lack.Reason != "", isDoubtful, isCounted && own.checked == 0:
+	case s.SkipReason.Reason != "", isInconclusive, isCounted && own.checked == 0:
 		return reports.TestNotChecked
 	case isCounted:
 		return ""
@@ -177,7 +177,7 @@ func InputsRule() reports.Rule {
 	return reports.Rule{
 		ID: "rule.inputs", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "A rule is checked for each sample and each generated request to which it applies.",
-		Change:    "Remove the cause that the note names.",
+		Fix:       "Remove the cause that the note names.",
 	}
 }
 

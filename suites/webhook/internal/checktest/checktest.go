@@ -31,8 +31,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// Fault is a webhook with one fault. It is correct if the review or the server says that it is fixed.
-type Fault struct {
+// Bug is a webhook with one fault. It is correct if the review or the server says that it is fixed.
+type Bug struct {
 	// Rule is the id of the rule without "contract.".
 	Rule, Name string
 	// Edit is the variation of the last admitted sample that shows the fault, as FIELD: JSON or as -FIELD. It is ""
@@ -156,13 +156,13 @@ type Options struct {
 func AllChecks(string) bool { return true }
 
 // Run runs the check of a fault.
-func (f Fault) Run(t *testing.T, o Options) check.Summary {
+func (f Bug) Run(t *testing.T, o Options) check.Summary {
 	t.Helper()
 	return f.RunChecks(t, o)[0]
 }
 
 // samples returns the samples of a fault, and the one that its edit is for.
-func (f Fault) samples(t testing.TB) (all []*check.Sample, edited *check.Sample) {
+func (f Bug) samples(t testing.TB) (all []*check.Sample, edited *check.Sample) {
 	objects := slices.Concat(parse(t, f.Setup), parse(t, cmp.Or(f.Admitted, Widget)))
 	last := objects[len(objects)-1]
 	if f.Bare == "" {
@@ -177,8 +177,8 @@ func (f Fault) samples(t testing.TB) (all []*check.Sample, edited *check.Sample)
 	return all, edited
 }
 
-// given returns the inputs that show the fault: its edit, and the values of its denied object.
-func (f Fault) given(t testing.TB, sample *check.Sample) (inputs []check.Input) {
+// inputs returns the inputs that show the fault: its edit, and the values of its denied object.
+func (f Bug) inputs(t testing.TB, sample *check.Sample) (inputs []check.Input) {
 	for _, denied := range parse(t, f.Denied) {
 		for _, edits := range generate.ValuesOf(sample.Object, denied.Object) {
 			inputs = append(inputs, check.Input{Sample: sample, Edits: edits, IsFromDenied: true})
@@ -191,7 +191,7 @@ func (f Fault) given(t testing.TB, sample *check.Sample) (inputs []check.Input) 
 }
 
 // edit returns the parsed Edit.
-func (f Fault) edit(t testing.TB, sample object) edit.Edit {
+func (f Bug) edit(t testing.TB, sample object) edit.Edit {
 	if field, isRemoval := strings.CutPrefix(f.Edit, "-"); isRemoval {
 		return edit.Edit{Op: edit.Remove, Path: edit.ParseField(sample, field)}
 	}
@@ -204,7 +204,7 @@ func (f Fault) edit(t testing.TB, sample object) edit.Edit {
 }
 
 // RunChecks runs checks on a new API server and a new webhook.
-func (f Fault) RunChecks(t testing.TB, o Options) []check.Summary {
+func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 	t.Helper()
 	env, isFixed := undertest.NewWebhook(project.New()), o.IsFixed
 	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, isFixed)
@@ -223,7 +223,7 @@ func (f Fault) RunChecks(t testing.TB, o Options) []check.Summary {
 	if o.IsWhole {
 		options.Inputs = cmp.Or(f.Inputs, 40)
 	} else {
-		options.Given = f.given(t, edited)
+		options.ExtraInputs = f.inputs(t, edited)
 	}
 	if f.Denied != "" || f.Cases != "" {
 		env.Tables = Tables(t, cmp.Or(f.Cases, "{name: denied, expect: denied, create: "+f.Denied+"}"))
@@ -264,7 +264,7 @@ func (f Fault) RunChecks(t testing.TB, o Options) []check.Summary {
 	return summaries
 }
 
-func (f Fault) manifests(t testing.TB, isFixed bool) *manifests.Installation {
+func (f Bug) manifests(t testing.TB, isFixed bool) *manifests.Installation {
 	text := crd
 	if f.Bare == "" {
 		text = strings.Replace(text, "properties:\n              size:", projectFields, 1)

@@ -19,7 +19,7 @@ import (
 )
 
 // ExpectGenerated checks that the edit of a fault is among the first variations of its sample. It needs no server.
-func (f Fault) ExpectGenerated(t *testing.T, inputs int) {
+func (f Bug) ExpectGenerated(t *testing.T, inputs int) {
 	t.Helper()
 	_, sample := f.samples(t)
 	want, isMade := f.edit(t, sample.Object), false
@@ -53,13 +53,13 @@ type withoutServer struct {
 }
 
 func (w *withoutServer) ResourceOf(object) *check.Resource { return w.resource }
-func (w *withoutServer) Surroundings() check.Surroundings  { return check.Surroundings{} }
+func (w *withoutServer) Environment() check.Environment    { return check.Environment{} }
 func (w *withoutServer) TakeRecord() []*check.Result       { return nil }
-func (w *withoutServer) Lacks(check.Need) reports.Gap      { return reports.Gap{} }
+func (w *withoutServer) SkipReason(check.Need) reports.Gap { return reports.Gap{} }
 func (w *withoutServer) Err() error                        { return nil }
 func (w *withoutServer) Count(*check.Result, check.Input)  {}
 
-func (w *withoutServer) LateTraces(context.Context) []*check.Result { return nil }
+func (w *withoutServer) LateStackTraces(context.Context) []*check.Result { return nil }
 
 func (w *withoutServer) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
 	return true

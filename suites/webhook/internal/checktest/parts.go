@@ -44,7 +44,7 @@ func NewProject(t *testing.T, manifestText string) *project.Project {
 	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: test}, stringData: {a: " + Password + "}}"
 	installation, err := manifests.New(parse(t, manifestText+"\n---\n"+secret))
 	NoError(t, err)
-	byName := Fault{Bare: "it has no widgets", Validate: func(r *Review) {
+	byName := Bug{Bare: "it has no widgets", Validate: func(r *Review) {
 		if r.Name == "crash" {
 			panic(Password)
 		}

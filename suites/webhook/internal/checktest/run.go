@@ -12,9 +12,9 @@ import (
 // Run checks that the rule of each fault finds it with its edit, and passes the fixed webhook in a whole run, because
 // any input can cause a false failure. The first fault of each rule is found in a whole run. With -short, only the
 // first fault of each property is tested, with its edit.
-func Run(t *testing.T, faults []Fault) {
-	for i, f := range faults {
-		isFirst := i == slices.IndexFunc(faults, func(other Fault) bool { return other.Rule == f.Rule })
+func Run(t *testing.T, bugs []Bug) {
+	for i, f := range bugs {
+		isFirst := i == slices.IndexFunc(bugs, func(other Bug) bool { return other.Rule == f.Rule })
 		t.Run(f.Rule+" "+f.Name, func(t *testing.T) {
 			if !isFirst || strings.Contains(f.Rule, ".") {
 				SkipIfShort(t, "the quick tests have one fault for each property")
@@ -29,7 +29,7 @@ func Run(t *testing.T, faults []Fault) {
 }
 
 // ExpectFound checks that the rule of a fault finds it, and nothing else.
-func (f Fault) ExpectFound(t *testing.T, o Options) {
+func (f Bug) ExpectFound(t *testing.T, o Options) {
 	t.Helper()
 	found := f.Run(t, o).Findings
 	i := slices.IndexFunc(found, func(finding check.Finding) bool { return finding.Key == f.Key })
@@ -38,7 +38,7 @@ func (f Fault) ExpectFound(t *testing.T, o Options) {
 	}
 	got := found[i]
 	hasOtherCause := func(other check.Finding) bool {
-		return other.Mistake() != got.Mistake() && other.Level != reports.LevelNote
+		return other.Cause() != got.Cause() && other.Level != reports.LevelNote
 	}
 	if slices.ContainsFunc(found, hasOtherCause) {
 		t.Errorf("got the findings\n%swant one cause", Describe(found))
@@ -52,7 +52,7 @@ func (f Fault) ExpectFound(t *testing.T, o Options) {
 }
 
 // ExpectFixed checks that some rules apply to the fixed webhook, and pass it.
-func (f Fault) ExpectFixed(t *testing.T, o Options) {
+func (f Bug) ExpectFixed(t *testing.T, o Options) {
 	t.Helper()
 	o.IsFixed = true
 	for _, fixed := range f.RunChecks(t, o) {
@@ -70,7 +70,7 @@ func (f Fault) ExpectFixed(t *testing.T, o Options) {
 
 // ExpectFoundAgain runs all checks. Then it runs for each finding only the checks that the command after "run it
 // again" selects.
-func (f Fault) ExpectFoundAgain(t *testing.T) {
+func (f Bug) ExpectFoundAgain(t *testing.T) {
 	var found []check.Finding
 	for _, summary := range f.RunChecks(t, Options{Checks: AllChecks}) {
 		if !strings.HasPrefix(summary.Check.ID, "contract.time.") && summary.Check.Needs != check.NeedManifests {
@@ -80,7 +80,7 @@ func (f Fault) ExpectFoundAgain(t *testing.T) {
 	if len(found) == 0 {
 		t.Error("got no finding")
 	}
-	hasSameCause := func(a, b check.Finding) bool { return a.Mistake() == b.Mistake() }
+	hasSameCause := func(a, b check.Finding) bool { return a.Cause() == b.Cause() }
 	for _, finding := range slices.CompactFunc(found, hasSameCause) { // as they are shown
 		isSelected := func(id string) bool { return id == finding.Check.ID || id == finding.Origin.ID }
 		var again []check.Finding
@@ -97,17 +97,17 @@ func (f Fault) ExpectFoundAgain(t *testing.T) {
 }
 
 // Named returns the fault with a name. It panics if there is none.
-func Named(faults []Fault, name string) Fault {
-	return faults[slices.IndexFunc(faults, func(f Fault) bool { return f.Name == name })]
+func Named(bugs []Bug, name string) Bug {
+	return bugs[slices.IndexFunc(bugs, func(f Bug) bool { return f.Name == name })]
 }
 
-// ExpectAFaultForEach checks that each of some rules is documented, and has a fault.
-func ExpectAFaultForEach(t *testing.T, checks []*check.Check, faults []Fault) {
+// ExpectABugForEach checks that each of some rules is documented, and has a fault.
+func ExpectABugForEach(t *testing.T, checks []*check.Check, bugs []Bug) {
 	for _, c := range checks {
-		if !slices.ContainsFunc(faults, func(f Fault) bool { return "contract."+f.Rule == c.ID }) {
+		if !slices.ContainsFunc(bugs, func(f Bug) bool { return "contract."+f.Rule == c.ID }) {
 			t.Errorf("%s has no faulty webhook", c.ID)
 		}
-		if slices.Contains([]string{c.Statement, c.Effect, c.Change, c.Source}, "") {
+		if slices.Contains([]string{c.Statement, c.Effect, c.Fix, c.Source}, "") {
 			t.Errorf("the documentation of %s is incomplete", c.ID)
 		}
 	}

@@ -53,7 +53,7 @@ type Review struct {
 	Index    int // of the object in a conversion
 	Response admissionv1.AdmissionResponse
 	// Answer, if not nil, replaces the answer.
-	Answer func(http.ResponseWriter)
+	Respond func(http.ResponseWriter)
 }
 
 // Get returns a field of the object.
@@ -107,7 +107,7 @@ func (r *Review) patch() []byte {
 	return patch
 }
 
-func (f Fault) handler(s *Server) http.Handler {
+func (f Bug) handler(s *Server) http.Handler {
 	mux := http.NewServeMux()
 	for path, decide := range map[string]func(*Review){
 		"/mutate": f.Mutate, "/validate": f.Validate, "/default": defaultWidget, "/check": checkWidget,
@@ -134,8 +134,8 @@ func (f Fault) handler(s *Server) http.Handler {
 				r.Response.PatchType = new(admissionv1.PatchTypeJSONPatch)
 			}
 			w.Header().Set("Content-Type", "application/json")
-			if r.Answer != nil {
-				r.Answer(w)
+			if r.Respond != nil {
+				r.Respond(w)
 				return
 			}
 			_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: received.TypeMeta, Response: &r.Response})
@@ -168,8 +168,8 @@ func (f Fault) handler(s *Server) http.Handler {
 
 // Main is the TestMain of a package with faults. It runs the test binary as the process of a webhook if FAULT names
 // one.
-func Main(m *testing.M, faults []Fault) {
-	i := slices.IndexFunc(faults, func(f Fault) bool { return f.Name == os.Getenv("FAULT") })
+func Main(m *testing.M, bugs []Bug) {
+	i := slices.IndexFunc(bugs, func(f Bug) bool { return f.Name == os.Getenv("FAULT") })
 	if i < 0 {
 		os.Exit(m.Run())
 	}
@@ -181,11 +181,11 @@ func Main(m *testing.M, faults []Fault) {
 		TLS:  &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return LoadCertificate() }},
 		Stop: func(server *http.Server) { _ = server.Shutdown(context.Background()) },
 	}
-	faults[i].Serve(s)
-	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: faults[i].handler(s), TLSConfig: s.TLS}
+	bugs[i].Serve(s)
+	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: bugs[i].handler(s), TLSConfig: s.TLS}
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	go func() { _ = server.ListenAndServeTLS("", "") }() // ends with the process
-	if faults[i].Bare == "" {
+	if bugs[i].Bare == "" {
 		runController(ctx, config)
 	}
 	<-ctx.Done()

@@ -21,7 +21,7 @@ func cacheCheck(w *undertest.Webhook) *check.Check {
 			Statement: "An object gets the same result even if its namespace and the objects that it needs " +
 				"were just created.",
 			Effect: "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",
-			Change: "If the cache of the webhook does not have an object, read it from the API server before you " +
+			Fix: "If the cache of the webhook does not have an object, read it from the API server before you " +
 				"decide: informers see new objects with a delay.",
 			Source: properties.GoodPractices,
 		},

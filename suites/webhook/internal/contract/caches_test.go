@@ -7,8 +7,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func cacheFaults() []Fault {
-	return []Fault{
+func cacheBugs() []Bug {
+	return []Bug{
 		{Rule: "consistent.caches", Name: "trusts its informer",
 			Key: "validate.example.com create-right-after-namespace", Want: "moment later: unknown namespace",
 			Validate: func(r *Review) {

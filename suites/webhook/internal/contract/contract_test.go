@@ -11,23 +11,23 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 )
 
-func faults() []Fault {
-	return slices.Concat(conversionFaults(), cacheFaults(), sideEffectFaults(), directFaults(), processFaults(),
-		ownRequestFaults())
+func bugs() []Bug {
+	return slices.Concat(conversionBugs(), cacheBugs(), sideEffectBugs(), directBugs(), processBugs(),
+		ownRequestBugs())
 }
 
-func TestMain(m *testing.M) { Main(m, append(faults(), untidyOperator())) }
+func TestMain(m *testing.M) { Main(m, append(bugs(), untidyOperator())) }
 
 func TestChecks(t *testing.T) {
 	t.Parallel()
-	Run(t, faults())
+	Run(t, bugs())
 }
 
 func TestEveryCheckHasAFault(t *testing.T) {
 	isOfLint := func(c *check.Check) bool { // package lint has their mistakes
 		return c.Needs == check.NeedManifests || c.ID == "contract.registration.accepted"
 	}
-	ExpectAFaultForEach(t, slices.DeleteFunc(contract.Checks(nil)[len(properties.All()):], isOfLint), faults())
+	ExpectABugForEach(t, slices.DeleteFunc(contract.Checks(nil)[len(properties.All()):], isOfLint), bugs())
 }
 
 type object = edit.Object
@@ -40,6 +40,6 @@ func TestFindingsOccurAgain(t *testing.T) {
 		"a check without an input runs again": "writes in dry runs",
 		"it is certain at once":               "starts only once",
 	} {
-		t.Run(way, func(t *testing.T) { Named(faults(), name).ExpectFoundAgain(t) })
+		t.Run(way, func(t *testing.T) { Named(bugs(), name).ExpectFoundAgain(t) })
 	}
 }

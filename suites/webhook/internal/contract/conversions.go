@@ -22,7 +22,7 @@ func listCheck(w *undertest.Webhook) *check.Check {
 			Statement: "The conversion webhook converts a review with several objects.",
 			Effect: "List requests fail if the API server sends several objects in one review, " +
 				"which the API allows.",
-			Change: "Convert each item of request.objects, and keep their order.",
+			Fix:    "Convert each item of request.objects, and keep their order.",
 			Source: properties.Versioning,
 		},
 		Scope: check.Samples, Run: on(w, convertsLists),
@@ -35,14 +35,14 @@ func convertsLists(p *pass) check.Outcome {
 		if !r.Allowed() || len(r.Calls) == 0 {
 			return check.NotCheckedf("the sample is not converted")
 		}
-		var review, answer object
+		var review, response object
 		_ = utiljson.Unmarshal(r.Calls[0].Review, &review) // the API server has encoded it
 		first, _ := edit.Get(review, "request", "objects", edit.Index(0)).(object)
 		both := []any{first, edit.With(first, "second", "metadata", "name")}
 		body, _ := json.Marshal(edit.With(review, both, "request", "objects")) // no error for decoded JSON
 		sent := p.webhook.Forwarder.Post(p.Context(), r.Calls[0], body)
-		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
-		if edit.Get(answer, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
+		_ = utiljson.Unmarshal(sent.Body, &response) // another answer has no second object
+		if edit.Get(response, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
 			return check.Passed()
 		}
 		step := directStep{"two-objects", "review with two objects"}
@@ -56,7 +56,7 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 			ID: "contract.round-trip.storage", Level: reports.LevelWarning,
 			Statement: "If a CRD has no conversion webhook, its storage version has the fields of each sample.",
 			Effect:    "Objects that users write in this version lose values when they are stored.",
-			Change: "Set spec.conversion in the CRD. In a kubebuilder project, turn on the patch for it in " +
+			Fix: "Set spec.conversion in the CRD. In a kubebuilder project, turn on the patch for it in " +
 				"config/crd/kustomization.yaml.",
 			Source: properties.Versioning,
 		},
@@ -94,7 +94,7 @@ func survivesStorage(p *pass) check.Outcome {
 			name := resource.CRD.Name
 			return check.Failed(check.Finding{
 				Result: read, Position: s.Position, Field: field, Version: resource.Version,
-				Cause: fmt.Sprint(name, " ", resource.Version, " ", field), Fault: name,
+				KeyPart: fmt.Sprint(name, " ", resource.Version, " ", field), CausePart: name,
 				Message: fmt.Sprintf("the CRD %s has no conversion, so %s is lost when %s is stored", name, c.Path, s),
 			})
 		}))

@@ -6,8 +6,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func conversionFaults() []Fault {
-	return []Fault{
+func conversionBugs() []Bug {
+	return []Bug{
 		{Rule: "round-trip.lists", Name: "converts only the first object of a list",
 			Key: "conversion.widgets.example.com two-objects", Want: "lacks the second",
 			Convert: func(r *Review, widget object) object {

@@ -21,7 +21,7 @@ func BenchmarkOptionalFields(b *testing.B) {
 			for i := range count / perPart {
 				parts += fmt.Sprintf("part%d: {type: object, properties: {%s}}\n              ", i, fields)
 			}
-			wide := Fault{
+			wide := Bug{
 				Bare: "only the defaulter is measured", Replace: []string{"size: {", parts + "size: {"}, Inputs: 100,
 				Mutate: func(r *Review) { omitZeros(r.Object) },
 			}

@@ -19,7 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -32,7 +32,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.consistent.load", Level: reports.LevelFailure,
 			Statement: "Concurrent reviews get the same answers as single ones.",
 			Effect:    "If several users send requests at the same time, some requests {fail} or get the result of another one.",
-			Change:    "Keep the data of a request in local variables: the server handles many requests at the same time.",
+			Fix:       "Keep the data of a request in local variables: the server handles many requests at the same time.",
 			Source:    properties.GoodPractices,
 		},
 		InGo: "Run the webhook's tests with -race.",
@@ -43,7 +43,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			Statement: "The webhook ignores and keeps fields that it does not know, except in its own custom " +
 				"resources. The finding is a note if a patch only drops such a field.",
 			Effect: "After an upgrade of Kubernetes, requests {fail} or objects lose new fields.",
-			Change: "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
+			Fix:    "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest",
 		},
 		Run: on(w, toleratesUnknownFields),
@@ -52,7 +52,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.time.half-timeout", Level: reports.LevelWarning,
 			Statement: "The webhook answers 64 concurrent reviews within half of its timeout.",
 			Effect:    "Users wait for the webhook. When the cluster is busy, some requests time out.",
-			Change:    "Do less work during a review: avoid locks and calls to other servers, and read objects from a cache.",
+			Fix:       "Do less work during a review: avoid locks and calls to other servers, and read objects from a cache.",
 			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook.timeoutSeconds",
 		},
 		InGo: "By default, client-go sends only 5 requests per second: set QPS and Burst.",
@@ -62,7 +62,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,
 			Statement: "The webhook answers a review of 3 MiB.",
 			Effect:    "Requests for very large objects {fail}.",
-			Change: "Accept request bodies of at least 4 MiB: a review may contain an object and its old version, and " +
+			Fix: "Accept request bodies of at least 4 MiB: a review may contain an object and its old version, and " +
 				"etcd stores up to 1.5 MiB for each.",
 			Source: "k8s.io/apiserver pkg/server/config.go",
 		},
@@ -128,7 +128,7 @@ func withoutTypicalCall(p *pass) check.Outcome {
 	}
 	return check.NotChecked(reports.Gap{
 		Key: "reviews", Reason: "no request for a sample got a valid answer",
-		Remedy: "Add a sample that the webhook matches and allows.",
+		Fix: "Add a sample that the webhook matches and allows.",
 	})
 }
 
@@ -250,7 +250,7 @@ func sameUnderLoad(p *pass) check.Outcome {
 			}
 			if problem != "" {
 				return failedCall(p, r, c, directStep{"concurrent", "concurrent reviews"},
-					"with 64 concurrent reviews, "+problem, traces.Excerpt(output()))
+					"with 64 concurrent reviews, "+problem, stacktrace.Excerpt(output()))
 			}
 		}
 		return outcome

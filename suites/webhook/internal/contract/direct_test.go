@@ -13,8 +13,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func directFaults() []Fault {
-	return []Fault{
+func directBugs() []Bug {
+	return []Bug{
 		{Rule: "consistent.load", Name: "shares the uid between requests",
 			Key: "validate.example.com concurrent", Want: "the uid of another review",
 			Validate: func(r *Review) {

@@ -17,7 +17,7 @@ func manifestChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.registration.accepted", Level: reports.LevelFailure,
 			Statement: "API servers accept the webhook configurations.",
 			Effect:    "The webhook cannot be installed: the API server rejects its configuration.",
-			Change:    "Use admissionregistration.k8s.io/v1, and correct the field that the API server's message names.",
+			Fix:       "Use admissionregistration.k8s.io/v1, and correct the field that the API server's message names.",
 			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook",
 		},
 		Needs: check.NeedServer, Run: on(w, accepted),
@@ -36,7 +36,7 @@ func linted(p *pass, rule string) check.Outcome {
 			outcome = check.Join(outcome, check.Failed(check.Finding{
 				NeedsWholeRun: f.Webhook != nil && len(f.Webhook.Rewritten) > 0, // the rule alone starts no program
 				Webhook:       f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
-				Fault: edit.ParseField(nil, f.Path).Field().String(), IsCertain: true,
+				CausePart: edit.ParseField(nil, f.Path).Field().String(), IsCertain: true,
 			}))
 		}
 	}
@@ -50,10 +50,10 @@ func accepted(p *pass) check.Outcome {
 			return check.Passed()
 		}
 		return check.Failed(check.Finding{
-			Position: configuration.Position,
-			Fault:    configuration.ID().String(),
-			Cause:    configuration.GetKind() + " " + configuration.GetName(),
-			Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
+			Position:  configuration.Position,
+			CausePart: configuration.ID().String(),
+			KeyPart:   configuration.GetKind() + " " + configuration.GetName(),
+			Message:   fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
 		})
 	})
 }

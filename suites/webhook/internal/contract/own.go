@@ -6,7 +6,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -18,7 +18,7 @@ func ownRequestsCheck(w *undertest.Webhook) *check.Check {
 				"the object of a case. If it denies the update, the finding is a warning. The process does not " +
 				"exit while the object exists.",
 			Effect: "The controller cannot write the object, so it may never be reconciled.",
-			Change: "Allow what the controller writes, such as a finalizer, a default or the status. The old object " +
+			Fix: "Allow what the controller writes, such as a finalizer, a default or the status. The old object " +
 				"may lack these fields.",
 			Source: properties.GoodPractices,
 		},
@@ -48,16 +48,16 @@ func answersOwnRequests(p *pass) check.Outcome {
 	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
 	if ending := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
-			Result: &check.Result{Step: step, Output: traces.Excerpt(output())}, Cause: "stored " + p.Sample.String(),
+			Result: &check.Result{Step: step, Output: stacktrace.Excerpt(output())}, KeyPart: "stored " + p.Sample.String(),
 			Position: p.Sample.Position, Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect: "The process ends again after each restart, so the webhook answers no review.",
-			Change: "Correct the controller, or deny the object.",
+			Fix:    "Correct the controller, or deny the object.",
 		})
 	}
 	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {
 		if r.Denied() {
 			return check.Failed(check.Finding{
-				Result: r, Level: reports.LevelWarning, Cause: r.ID + " denied", IsCertain: true,
+				Result: r, Level: reports.LevelWarning, KeyPart: r.ID + " denied", IsCertain: true,
 				Message: "the webhook denies a write of its own process: " + r.Reason(),
 			})
 		}

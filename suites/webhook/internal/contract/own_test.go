@@ -10,14 +10,14 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func ownRequestFaults() []Fault {
+func ownRequestBugs() []Bug {
 	// Only the controller of the project adds this annotation.
 	isReconciling := func(r *Review) bool {
 		reconciled := edit.Path{"metadata", "annotations", "reconciled"}
 		return reconciled.Get(r.Object) != reconciled.Get(r.Old) &&
 			r.Operation == "UPDATE"
 	}
-	return []Fault{
+	return []Bug{
 		{Rule: "own-requests", Name: "crashes for the write of its controller",
 			Key: "validate.example.com update widgets", Want: "crashes for a request of its own process",
 			Validate: func(r *Review) { r.CrashIf(isReconciling(r)) }},

@@ -38,7 +38,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Statement: "The webhook's service account may make the requests that the webhook makes. The finding " +
 				"is a note if the resource does not exist, and Gatehouse has made up its name.",
 			Effect: "The webhook may decide wrongly, because it cannot read or write what it needs.",
-			Change: grantPermission,
+			Fix:    grantPermission,
 			Source: "https://kubernetes.io/docs/reference/access-authn-authz/rbac/",
 		},
 		Needs: check.NeedProxy, Run: on(w, hasPermissions),
@@ -48,7 +48,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Statement: "The webhook's own certificate is strong, is valid for at least 30 more days, and has the " +
 				"name that API servers use. A short life is a note if the program has just made the certificate.",
 			Effect: "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
-			Change: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
+			Fix: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
 				"key on P-256, and automate its renewal.",
 			Source: caBundle,
 		},
@@ -58,7 +58,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.availability.cert-rotation", Level: reports.LevelWarning,
 			Statement: "If something in the manifests renews the certificate, the webhook serves the new one.",
 			Effect:    "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
-			Change: "Read the certificate again when its files change. If the webhook needs more time for " +
+			Fix: "Read the certificate again when its files change. If the webhook needs more time for " +
 				"that, increase --rotation-wait.",
 			Source: caBundle,
 		},
@@ -70,7 +70,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Statement: "After SIGTERM, the webhook answers the reviews that are in progress. The finding is a note if " +
 				"the signal itself ends a program that is not written in Go.",
 			Effect: "Each time the webhook restarts, some requests {fail}.",
-			Change: "After SIGTERM, accept no new connections and finish the reviews in progress.",
+			Fix:    "After SIGTERM, accept no new connections and finish the reviews in progress.",
 			Source: properties.GoodPractices,
 		},
 		InGo:  "Use http.Server.Shutdown.",
@@ -81,7 +81,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Statement: "The webhook starts with the RBAC roles in its manifests, and can restart while its " +
 				"configuration is installed.",
 			Effect: "All requests that the webhook matches {fail}, because it answers no review.",
-			Change: grantPermission,
+			Fix:    grantPermission,
 			Source: properties.GoodPractices,
 		},
 		Needs: check.NeedServer, Run: on(w, starts),
@@ -95,17 +95,17 @@ func starts(p *pass) check.Outcome {
 		return startsAgain(p)
 	case failed.Forbidden != "":
 		return check.Failed(check.Finding{
-			Cause: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
+			KeyPart: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
 			Result: &check.Result{Output: failed.Output}, IsCertain: true,
 		})
 	}
-	return check.NotChecked(w.Lacks(check.NeedWebhook))
+	return check.NotChecked(w.SkipReason(check.NeedWebhook))
 }
 
 // startsAgain restarts the process, unless an earlier restart has failed.
 func startsAgain(p *pass) check.Outcome {
 	w := p.webhook
-	if w.Handler == nil && w.Lacks(check.NeedProcess).Reason == "" {
+	if w.Handler == nil && w.SkipReason(check.NeedProcess).Reason == "" {
 		_ = w.Registration.RestartAsInCluster(p.Context()) // see RestartError
 	}
 	failed, hasRun := errors.AsType[*deploy.StartError](w.Program.RestartError())
@@ -114,13 +114,13 @@ func startsAgain(p *pass) check.Outcome {
 	}
 	f := check.Finding{
 		Result: &check.Result{Output: failed.Output}, IsCertain: true,
-		Cause: "second-start", Message: "the webhook starts the first time, but cannot restart",
-		Change: "At startup, accept what an earlier process left behind, such as objects on the API server.",
+		KeyPart: "second-start", Message: "the webhook starts the first time, but cannot restart",
+		Fix: "At startup, accept what an earlier process left behind, such as objects on the API server.",
 	}
 	if w.Registration.Restart(p.Context()) == nil {
-		f.Cause, f.IsCertain = "own-requests", false
+		f.KeyPart, f.IsCertain = "own-requests", false
 		f.Message = "after a crash, the webhook cannot start again, because it matches its own requests"
-		f.Change = "Serve the webhook before you send requests that it matches, or exclude these requests."
+		f.Fix = "Serve the webhook before you send requests that it matches, or exclude these requests."
 	}
 	f.Message += ": " + failed.Err.Error()
 	if !failed.HasEnded { // the machine may be slow
@@ -130,8 +130,8 @@ func startsAgain(p *pass) check.Outcome {
 }
 
 func forbidden(p *pass, request string) string {
-	account := p.webhook.Manifests.WebhookAccount()
-	return fmt.Sprintf("its service account %s/%s is not allowed to %s", account.Namespace, account.Name, request)
+	serviceAccount := p.webhook.Manifests.WebhookServiceAccount()
+	return fmt.Sprintf("its service account %s/%s is not allowed to %s", serviceAccount.Namespace, serviceAccount.Name, request)
 }
 
 func hasPermissions(p *pass) check.Outcome {
@@ -145,11 +145,11 @@ func hasPermissions(p *pass) check.Outcome {
 		if !request.LacksPermission {
 			continue
 		}
-		f := check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())}
+		f := check.Finding{KeyPart: request.Resource(), Message: forbidden(p, request.String())}
 		resource := request.GroupResource()
 		isMadeUp := generate.IsWord(resource.Resource) || generate.IsWord(resource.Group)
 		if isMadeUp && !p.webhook.API.Serves(resource) {
-			f.Level, f.Change = reports.LevelNote, "Nothing: no role should name this resource."
+			f.Level, f.Fix = reports.LevelNote, "Nothing: no role should name this resource."
 			f.Message += ", but only a generated value names this resource"
 		}
 		outcome = check.Join(outcome, check.Failed(f))
@@ -178,7 +178,7 @@ func hasGoodCertificate(p *pass) check.Outcome {
 		}
 		f := check.Finding{Message: "the server's certificate " + strings.Join(problems, ", and ")}
 		if len(problems) == 1 && problems[0] == validity && isMadeByProgram(w, certificate) {
-			f.Level, f.Change = reports.LevelNote, "Nothing, if the program renews it in time."
+			f.Level, f.Fix = reports.LevelNote, "Nothing, if the program renews it in time."
 		}
 		return check.Failed(f)
 	})
@@ -246,7 +246,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 		return check.NotCheckedf("connect to the webhook: %v", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
-	_ = connection.SetDeadline(time.Now().Add(w.Waits.Answer))
+	_ = connection.SetDeadline(time.Now().Add(w.Waits.Response))
 	half := len(c.Review) / 2
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
 		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:half])
@@ -255,15 +255,15 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint().IsListening(ctx) })
 	w.Waits.Sleep(ctx, w.Waits.Reaction)     // a server that is not graceful closes its connections now
 	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
-	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
+	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
 	_ = connection.Close()
 	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again
-	if err == nil && answer.StatusCode == http.StatusOK {
+	if err == nil && response.StatusCode == http.StatusOK {
 		return check.Passed()
 	}
 	f := check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"}
 	if server := w.Program.Endpoint(); !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
-		f.Level, f.Cause = reports.LevelNote, "no-handler"
+		f.Level, f.KeyPart = reports.LevelNote, "no-handler"
 		f.Message += ", because the program has no handler; as process 1 of a container, it would ignore the signal"
 		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
 	}

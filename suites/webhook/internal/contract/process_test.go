@@ -14,9 +14,9 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func processFaults() []Fault {
+func processBugs() []Bug {
 	noPermissions, permissions := []string{"cluster-admin", "view"}, []string{"name: view", "name: cluster-admin"}
-	return []Fault{
+	return []Bug{
 		{Rule: "process.starts", Name: "needs a permission to start",
 			Key: "start", Want: "is not allowed to GET /api/v1/nodes",
 			Replace: noPermissions, Fix: permissions, Serve: func(s *Server) { Must(listNodes(s)) }},

@@ -25,7 +25,7 @@ import (
 func TestProjectWithoutAFault(t *testing.T) {
 	SkipIfShort(t, "it runs all checks")
 	t.Parallel()
-	for _, correct := range []Fault{{Name: "an idle mutator", Mutate: func(*Review) {}}, untidyOperator()} {
+	for _, correct := range []Bug{{Name: "an idle mutator", Mutate: func(*Review) {}}, untidyOperator()} {
 		t.Run(correct.Name, func(t *testing.T) {
 			correct.Inputs = 100
 			for _, summary := range correct.RunChecks(t, Options{IsFixed: true, IsWhole: true, Checks: AllChecks}) {
@@ -41,7 +41,7 @@ func TestProjectWithoutAFault(t *testing.T) {
 }
 
 // untidyOperator adds to the project what published operators have. Nothing of it is a bug.
-func untidyOperator() Fault {
+func untidyOperator() Bug {
 	const frameSchema = `frame:
                 type: object
                 required: [material, width, parts]
@@ -57,7 +57,7 @@ func untidyOperator() Fault {
                       properties: {name: {type: string}, side: {type: string, enum: [left, right]}}
               lid:`
 	const frame = "frame: {material: wood, width: 2, parts: [{side: left}, {name: handle, side: right}]}, size:"
-	return Fault{
+	return Bug{
 		Name: "an untidy operator", Replace: []string{"lid:", frameSchema},
 		Admitted: strings.Replace(Widget, "size:", frame, 1),
 		Mutate:   defaultFrame, Validate: func(r *Review) { Log("validated " + r.Name) },

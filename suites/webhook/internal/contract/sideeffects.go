@@ -27,7 +27,7 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 			Statement: "The webhook writes nothing during a dry run. The finding is a warning if it writes " +
 				"an Event, or if its process writes shortly after each dry run.",
 			Effect: "The cluster changes during a dry run, such as kubectl diff.",
-			Change: "Do not write anything if request.dryRun is true.",
+			Fix:    "Do not write anything if request.dryRun is true.",
 			Source: source,
 		},
 		Needs: check.NeedProxy, Run: on(w, dryRunsWriteNothing),
@@ -36,7 +36,7 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.no-side-effects.declared", Level: reports.LevelWarning,
 			Statement: "A webhook with sideEffects None writes nothing.",
 			Effect:    "What the webhook wrote for a request remains after the request is rejected.",
-			Change:    "Do not write anything during a review. Or declare sideEffects: NoneOnDryRun.",
+			Fix:       "Do not write anything during a review. Or declare sideEffects: NoneOnDryRun.",
 			Source:    source,
 		},
 		Needs: check.NeedProxy, Run: on(w, declaresWrites),
@@ -86,7 +86,7 @@ func dryRunsWriteNothing(p *pass) check.Outcome {
 	requests := p.webhook.Program.Proxy().Follow()
 	outcome := check.Each(steps, func(step check.Step) check.Outcome { return search.confirm(p.Repeat(step)) })
 
-	outcome = check.Join(outcome, search.afterAnswers(steps, requests))
+	outcome = check.Join(outcome, search.afterResponses(steps, requests))
 	search.needsWholeRun = true
 	for _, s := range effects.Suspects() {
 		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // it has no step
@@ -133,11 +133,11 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	})
 	return check.Join(check.Passed(r), check.Each(kinds, func(kind string) check.Outcome {
 		message := "the webhook writes to the API server " + s.when + ": " + writes[kind]
-		f, writers := check.Finding{Result: r, Cause: kind, Message: message}, s.writersOf(r, kind, 0)
+		f, writers := check.Finding{Result: r, KeyPart: kind, Message: message}, s.writersOf(r, kind, 0)
 		if len(writers) == 0 { // a write after one response can fall into the call of a slower webhook
 			writers = s.writersOf(r, kind, s.webhook.Waits.Idle)
 			if len(writers) > 0 {
-				f.Cause, f.Level = kind+" later", reports.LevelWarning
+				f.KeyPart, f.Level = kind+" later", reports.LevelWarning
 			}
 		}
 		return s.blame(writers, kind, f)
@@ -150,9 +150,9 @@ func (s writeSearch) isExplained(r *check.Result, kind string) bool {
 	return slices.ContainsFunc(s.found[kind].UnsortedList(), r.Called) && !slices.ContainsFunc(r.Calls, isNewWriter)
 }
 
-// afterAnswers looks for writes that the webhook makes in the background, in one step for each verb and set of
+// afterResponses looks for writes that the webhook makes in the background, in one step for each verb and set of
 // webhooks. requests returns those of the process since the steps were made.
-func (s writeSearch) afterAnswers(steps []check.Step, requests func() []apiproxy.Request) check.Outcome {
+func (s writeSearch) afterResponses(steps []check.Step, requests func() []apiproxy.Request) check.Outcome {
 	s.webhook.Waits.Sleep(s.Context(), s.webhook.Waits.Idle)
 	if len(writesIn(requests())) == 0 {
 		return check.Join()
@@ -187,7 +187,7 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 	})
 	return check.Each(kinds, func(kind string) check.Outcome {
 		return s.blame(s.writersOf(r, kind, window), kind, check.Finding{
-			Result: r, Cause: kind + " later", Level: reports.LevelWarning,
+			Result: r, KeyPart: kind + " later", Level: reports.LevelWarning,
 			Message: "the process writes to the API server shortly after each dry run: " + writes[kind],
 		})
 	})
@@ -203,9 +203,9 @@ func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
 
 // blame returns a finding about a confirmed kind of write for each webhook that causes it.
 func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Finding) check.Outcome {
-	f.Fault, f.IsCertain, f.NeedsWholeRun = kind, true, s.needsWholeRun
+	f.CausePart, f.IsCertain, f.NeedsWholeRun = kind, true, s.needsWholeRun
 	if kind == events { // they come from a queue, so they can be early in one run and late in the next
-		f.Cause, f.Level = kind, reports.LevelWarning
+		f.KeyPart, f.Level = kind, reports.LevelWarning
 	}
 	s.found[kind] = s.found[kind].Union(sets.New(writers...))
 	if len(writers) == 0 {
@@ -263,11 +263,11 @@ func (s writeSearch) noteUnconfirmed(suspect program.Suspect) check.Outcome {
 		return check.Join()
 	}
 	return check.Failed(check.Finding{
-		Result: withoutBlame(suspect.Result), Cause: kind + " unconfirmed", Fault: kind, Level: reports.LevelNote,
+		Result: withoutBlame(suspect.Result), KeyPart: kind + " unconfirmed", CausePart: kind, Level: reports.LevelNote,
 		IsCertain: true, NeedsWholeRun: true,
 		Message: fmt.Sprintf("the process has sent %s during the dry run %s, but does not do so each time",
 			suspect.Write, suspect.Request),
-		Change: "Find out whether the webhook or a controller writes. The webhook must not write if " +
+		Fix: "Find out whether the webhook or a controller writes. The webhook must not write if " +
 			"request.dryRun is true.",
 	})
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
-func sideEffectFaults() []Fault {
-	return []Fault{
+func sideEffectBugs() []Bug {
+	return []Bug{
 		{Rule: "no-side-effects", Name: "writes in dry runs",
 			Key: "validate.example.com POST/configmaps", Want: "POST /api/v1/namespaces/default/configmaps",
 			Validate: func(r *Review) { r.WriteIf(!*r.DryRun || !r.IsFixed) }},
@@ -142,7 +142,7 @@ func TestWriteIsBlamedOnItsWebhook(t *testing.T) {
 		"[validate.example.com mutate.example.com]": func(r *Review) { r.WriteIf(r.Operation == "DELETE") },
 	} {
 		var got []string
-		both := Fault{Rule: "no-side-effects.declared", Mutate: first, Validate: write}
+		both := Bug{Rule: "no-side-effects.declared", Mutate: first, Validate: write}
 		for _, f := range both.Run(t, Options{}).Findings {
 			got = append(got, f.Webhook.Name)
 		}

@@ -21,8 +21,8 @@ type denial struct {
 	metav1.Status
 	// isExpected means that a case asks for its text.
 	isExpected bool
-	// hasTrace means that the program prints the trace of an exception for its review.
-	hasTrace bool
+	// hasStackTrace means that the program prints the trace of an exception for its review.
+	hasStackTrace bool
 }
 
 // crash describes the panic or the exception that a framework has turned into a denial. It returns
@@ -34,7 +34,7 @@ func (d denial) crash() string {
 		return ""
 	case isPanic:
 		return "the webhook panics: " + text
-	case d.hasTrace:
+	case d.hasStackTrace:
 		return "the webhook answers with an exception: " + d.Message
 	}
 	return ""
@@ -84,17 +84,17 @@ func (e *expectedDenials) asksFor(c *check.Call) bool {
 // far.
 func (e *expectedDenials) setCrash(c *check.Call) {
 	if c.Denies() {
-		c.Crash = denial{Status: c.Status(), isExpected: e.asksFor(c), hasTrace: len(c.Traces) > 0}.crash()
+		c.Crash = denial{Status: c.Status(), isExpected: e.asksFor(c), hasStackTrace: len(c.StackTraces) > 0}.crash()
 	}
 }
 
-// needsTrace reports whether a stack trace would say something about a call.
-func (e *expectedDenials) needsTrace(c *check.Call) bool {
+// needsStackTrace reports whether a stack trace would say something about a call.
+func (e *expectedDenials) needsStackTrace(c *check.Call) bool {
 	isExpected := c.Denies() && e.asksFor(c)
 	return c.HasConnected() && c.Code != http.StatusNotFound && !isExpected
 }
 
-// needingTraces returns the calls of a request for which needsTrace is true.
-func (e *expectedDenials) needingTraces(r *check.Result) []*check.Call {
-	return slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return !e.needsTrace(c) })
+// needingStackTraces returns the calls of a request for which needsTrace is true.
+func (e *expectedDenials) needingStackTraces(r *check.Result) []*check.Call {
+	return slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return !e.needsStackTrace(c) })
 }

@@ -13,13 +13,13 @@ func TestCrash(t *testing.T) {
 		isCrash bool
 	}{
 		{denial{Status: status(500, "panic: nil map")}, true},
-		{denial{Status: status(500, "KeyError"), hasTrace: true}, true},
+		{denial{Status: status(500, "KeyError"), hasStackTrace: true}, true},
 		{denial{Status: status(500, "too large")}, false},
 		{denial{Status: status(403, "panic: is not a valid name")}, false},
-		{denial{Status: status(403, "too large"), hasTrace: true}, false},
-		{denial{Status: status(500, "too large"), hasTrace: true, isExpected: true}, false},
+		{denial{Status: status(403, "too large"), hasStackTrace: true}, false},
+		{denial{Status: status(500, "too large"), hasStackTrace: true, isExpected: true}, false},
 		{denial{Status: status(500, "panic: nil map"), isExpected: true}, false},
-		{denial{hasTrace: true}, false},
+		{denial{hasStackTrace: true}, false},
 	} {
 		if got := test.crash(); (got != "") != test.isCrash {
 			t.Errorf("%+v: got %q", test.denial, got)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Functions are what a Detector needs of the webhook's server. The functions are safe for
@@ -33,18 +33,18 @@ type Functions struct {
 // Detector says how the calls of a program have ended. Only InspectCall is safe for concurrent use.
 type Detector struct {
 	// isProcess is false for a Handler and a URL. Gatehouse does not have all of their output.
-	isProcess bool
-	expected  *expectedDenials
-	tracer    *tracer
-	late      *lateTraces
+	isProcess   bool
+	expected    *expectedDenials
+	stackFinder *stackFinder
+	late        *lateStackTraces
 }
 
 // NewDetector returns a detector for the program of a project.
 func NewDetector(p *project.Project, f Functions) *Detector {
-	t := &tracer{waits: p.Waits, follow: f.Follow, resend: f.Resend, pause: f.Pause}
+	t := &stackFinder{waits: p.Waits, follow: f.Follow, resend: f.Resend, pause: f.Pause}
 	return &Detector{
 		isProcess: p.StartsProcess(), expected: newExpectedDenials(p.Tables.Cases),
-		tracer: t, late: &lateTraces{tracer: t},
+		stackFinder: t, late: &lateStackTraces{stackFinder: t},
 	}
 }
 
@@ -55,11 +55,11 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 		d.expected.notice(c)
 		d.expected.setCrash(c)
 		if c.Err != nil && !d.isProcess { // the server of a Handler logs only its panics, and does so at once
-			c.Traces = traces.Find(output())
+			c.StackTraces = stacktrace.Find(output())
 		}
 	}
 	if d.isProcess {
-		d.tracer.findAll(ctx, r, d.expected.needingTraces(r), output, p)
+		d.stackFinder.findAll(ctx, r, d.expected.needingStackTraces(r), output, p)
 	}
 	for _, c := range r.Calls {
 		d.expected.setCrash(c)
@@ -73,8 +73,8 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	c := r.Calls[0]
 	d.expected.setCrash(c)
-	if d.isProcess && r.Circumstance == check.FromProgram && isSuspicious(r, c) && d.expected.needsTrace(c) {
-		c.Traces = d.tracer.attribute(ctx, c, d.tracer.await(ctx, c, output, p), p)
+	if d.isProcess && r.Circumstance == check.FromProgram && isSuspicious(r, c) && d.expected.needsStackTrace(c) {
+		c.StackTraces = d.stackFinder.attribute(ctx, c, d.stackFinder.await(ctx, c, output, p), p)
 		d.expected.setCrash(c)
 	}
 	r.Problem = cmp.Or(c.Problem(), c.Crash)
@@ -89,7 +89,7 @@ func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func
 // Watch keeps the calls of an inspected step for FindLate. output is that of InspectStep.
 func (d *Detector) Watch(r *check.Result, output func() string) {
 	if d.isProcess {
-		d.late.add(r, d.expected.needingTraces(r), output)
+		d.late.add(r, d.expected.needingStackTraces(r), output)
 	}
 }
 
@@ -107,4 +107,4 @@ func (d *Detector) FindLate(ctx context.Context, prepare func(check.Step)) (resu
 }
 
 // Background returns the stack traces that the program has printed while it got no review.
-func (d *Detector) Background() traces.List { return d.tracer.known.background() }
+func (d *Detector) Background() stacktrace.List { return d.stackFinder.known.background() }

@@ -14,7 +14,7 @@ import (
 func newDetector(p *slowLogger, expected ...string) *Detector {
 	described := project.New()
 	described.Config = &config.File{Run: &config.Run{}}
-	t := p.late.tracer
+	t := p.late.stackFinder
 	d := NewDetector(described, Functions{Follow: t.follow, Resend: t.resend, Pause: t.pause})
 	d.expected.texts = expected
 	return d

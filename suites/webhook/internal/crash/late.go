@@ -6,21 +6,21 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// lateTraces finds the calls whose stack traces came when nobody waited for them any longer. A run
+// lateStackTraces finds the calls whose stack traces came when nobody waited for them any longer. A run
 // cannot wait after each of thousands of ordinary responses. So lateTraces keeps the calls shortly
 // before such a stack trace, and searches among them later.
-type lateTraces struct {
-	tracer *tracer
+type lateStackTraces struct {
+	stackFinder *stackFinder
 
 	// recent may still print a stack trace.
 	recent []pastCall
 	// suspects came shortly before one.
 	suspects []pastCall
 	// unexplained has the stack traces for which ordinary calls became suspects, one list for each time.
-	unexplained []traces.List
+	unexplained []stacktrace.List
 }
 
 // pastCall is a call of a step that had no stack trace.
@@ -34,30 +34,30 @@ type pastCall struct {
 func (c pastCall) isSuspicious() bool { return isSuspicious(c.result, c.Call) }
 
 // add adds some calls of a step. output returns what the program has printed since it began.
-func (l *lateTraces) add(r *check.Result, calls []*check.Call, output func() string) {
-	waits := l.tracer.waits
+func (l *lateStackTraces) add(r *check.Result, calls []*check.Call, output func() string) {
+	waits := l.stackFinder.waits
 	isControl := r.Without != 0 || r.WithoutOperations != nil
 	for _, c := range calls {
 		isReportable := !isControl && !c.Webhook.IsConversion && (r.Allowed() || c.Denies())
-		if len(c.Traces) == 0 && c.Err == nil && (isReportable || isSuspicious(r, c)) {
+		if len(c.StackTraces) == 0 && c.Err == nil && (isReportable || isSuspicious(r, c)) {
 			l.recent = append(l.recent, pastCall{c, r, output, waits.Clock.Now()})
 		}
 	}
-	if len(l.recent) > 0 && waits.Clock.Since(l.recent[0].endedAt) > 2*waits.Trace { // to read the output rarely
+	if len(l.recent) > 0 && waits.Clock.Since(l.recent[0].endedAt) > 2*waits.StackTrace { // to read the output rarely
 		l.expire()
 	}
 }
 
 // expire removes the recent calls whose time is over. If a stack trace has followed, they become suspects.
-func (l *lateTraces) expire() {
+func (l *lateStackTraces) expire() {
 	const maxSuspects, maxTimes = 5000, 4
-	waits, seen := l.tracer.waits, l.tracer.foregroundIn(l.recent[0].output())
-	unexplained := l.tracer.known.noticeUnexplained(seen)
-	suspectsAll := hasRareTrace(unexplained, l.unexplained, maxTimes) && len(l.suspects) < maxSuspects
+	waits, seen := l.stackFinder.waits, l.stackFinder.foregroundIn(l.recent[0].output())
+	unexplained := l.stackFinder.known.noticeUnexplained(seen)
+	suspectsAll := hasRareStackTrace(unexplained, l.unexplained, maxTimes) && len(l.suspects) < maxSuspects
 	if suspectsAll {
 		l.unexplained = append(l.unexplained, unexplained)
 	}
-	for len(l.recent) > 0 && waits.Clock.Since(l.recent[0].endedAt) >= waits.Trace {
+	for len(l.recent) > 0 && waits.Clock.Since(l.recent[0].endedAt) >= waits.StackTrace {
 		if c := l.recent[0]; suspectsAll || (len(seen) > 0 && c.isSuspicious()) {
 			l.suspects = append(l.suspects, c)
 		}
@@ -67,10 +67,10 @@ func (l *lateTraces) expire() {
 
 // find waits for the last stack traces, and returns the calls that cause late ones. Their Traces are
 // set. Of ordinary calls with the same stack trace, it returns only the first.
-func (l *lateTraces) find(ctx context.Context, prepare func(check.Step)) []pastCall {
+func (l *lateStackTraces) find(ctx context.Context, prepare func(check.Step)) []pastCall {
 	if len(l.recent) > 0 {
-		waits := l.tracer.waits
-		waits.Sleep(ctx, waits.Trace-waits.Clock.Since(l.recent[len(l.recent)-1].endedAt))
+		waits := l.stackFinder.waits
+		waits.Sleep(ctx, waits.StackTrace-waits.Clock.Since(l.recent[len(l.recent)-1].endedAt))
 		l.expire()
 	}
 	var suspicious, ordinary []pastCall
@@ -82,12 +82,12 @@ func (l *lateTraces) find(ctx context.Context, prepare func(check.Step)) []pastC
 		}
 	}
 	l.suspects = nil
-	defer l.tracer.pause()()
+	defer l.stackFinder.pause()()
 	return slices.Concat(l.search(ctx, suspicious, prepare), l.search(ctx, ordinary, prepare))
 }
 
 // search divides suspects into halves until it has those that cause a stack trace.
-func (l *lateTraces) search(ctx context.Context, suspects []pastCall, prepare func(check.Step)) (found []pastCall) {
+func (l *lateStackTraces) search(ctx context.Context, suspects []pastCall, prepare func(check.Step)) (found []pastCall) {
 	const maxGroups = 100
 	groups := [][]pastCall{suspects}
 	for i := 0; i < maxGroups && len(groups) > 0 && ctx.Err() == nil; i++ {
@@ -98,8 +98,8 @@ func (l *lateTraces) search(ctx context.Context, suspects []pastCall, prepare fu
 		case len(group) > 1:
 			groups = slices.Insert(groups, 0, group[:len(group)/2], group[len(group)/2:])
 		default:
-			group[0].Traces = l.tracer.attribute(ctx, group[0].Call, seen, FullPatience)
-			if len(group[0].Traces) > 0 {
+			group[0].StackTraces = l.stackFinder.attribute(ctx, group[0].Call, seen, FullPatience)
+			if len(group[0].StackTraces) > 0 {
 				found = append(found, group[0])
 			}
 		}
@@ -108,16 +108,16 @@ func (l *lateTraces) search(ctx context.Context, suspects []pastCall, prepare fu
 }
 
 // resendAll sends the reviews of some calls again, and returns the stack traces that are worth a search.
-func (l *lateTraces) resendAll(ctx context.Context, calls []pastCall, prepare func(check.Step)) traces.List {
+func (l *lateStackTraces) resendAll(ctx context.Context, calls []pastCall, prepare func(check.Step)) stacktrace.List {
 	if len(calls) == 0 {
 		return nil
 	}
-	t, output := l.tracer, l.tracer.follow()
+	t, output := l.stackFinder, l.stackFinder.follow()
 	for _, c := range calls {
 		prepare(check.Step{Setup: c.result.Setup})
 		t.resend(ctx, c.Call)
 	}
-	t.waits.Sleep(ctx, t.waits.Trace)
+	t.waits.Sleep(ctx, t.waits.StackTrace)
 	seen := t.foregroundIn(output())
 	t.listen(ctx, seen, 1)
 	if calls[0].isSuspicious() {

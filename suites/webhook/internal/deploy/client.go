@@ -16,9 +16,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// maxAnswer is the limit in bytes for an answer. It is enough for a patch that replaces the largest
+// maxResponse is the limit in bytes for an answer. It is enough for a patch that replaces the largest
 // object that an API server accepts.
-const maxAnswer = 5 << 20
+const maxResponse = 5 << 20
 
 // Client sends requests to the server of a webhook as an API server does. It is safe for concurrent use.
 type Client struct {
@@ -88,8 +88,8 @@ func (c *Client) Close() { c.transport.CloseIdleConnections() }
 // ErrTimeout means that a request has not ended within its time limit.
 var ErrTimeout = errors.New("no answer")
 
-// Answer is the result of a request.
-type Answer struct {
+// HTTPResponse is the result of a request.
+type HTTPResponse struct {
 	// Code, Header and Body are those of the response. Code is 0 if the server has not answered.
 	Code   int
 	Header http.Header
@@ -102,37 +102,37 @@ type Answer struct {
 }
 
 // Do sends a request with a JSON body, and waits at most for the limit. The path may have a query.
-func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (answer Answer) {
+func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (response HTTPResponse) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	url := "https://" + c.Server.Address + path
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
-		return Answer{Err: err}
+		return HTTPResponse{Err: err}
 	}
 	request.Header = http.Header{
 		"Accept": {"application/json, */*"}, "Content-Type": {"application/json"},
 		"User-Agent": {"kube-apiserver-admission"},
 	}
 	start := time.Now()
-	response, err := c.transport.RoundTrip(request)
+	received, err := c.transport.RoundTrip(request)
 	if err == nil {
-		answer.Code, answer.Header = response.StatusCode, response.Header
-		answer.Body, err = manifest.ReadAll(response.Body, maxAnswer)
-		err = errors.Join(err, response.Body.Close())
+		response.Code, response.Header = received.StatusCode, received.Header
+		response.Body, err = manifest.ReadAll(received.Body, maxResponse)
+		err = errors.Join(err, received.Body.Close())
 	}
-	answer.Took = time.Since(start)
+	response.Took = time.Since(start)
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded): // a handler that ends because of it may still answer
-		answer.Err = fmt.Errorf("%w within %s", ErrTimeout, limit)
+		response.Err = fmt.Errorf("%w within %s", ErrTimeout, limit)
 	case errors.As(err, new(manifest.TooLargeError)):
-		answer.Err = fmt.Errorf("the answer is larger than %d MiB, which no review needs", maxAnswer>>20)
+		response.Err = fmt.Errorf("the answer is larger than %d MiB, which no review needs", maxResponse>>20)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), isConnectionError(err):
-		answer.Err = errors.New("the connection ends without an answer")
+		response.Err = errors.New("the connection ends without an answer")
 	default:
-		answer.Err = err
+		response.Err = err
 	}
-	return answer
+	return response
 }
 
 // isConnectionError reports whether a connection was made and then broke.

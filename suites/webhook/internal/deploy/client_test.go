@@ -45,13 +45,13 @@ func TestClient(t *testing.T) {
 		{"webhook.test.svc", "/endless", time.Minute, "the answer is larger than 5 MiB"},
 	} {
 		output := server.Follow()
-		answer := server.NewClient(t.Context(), test.name, nil).
+		response := server.NewClient(t.Context(), test.name, nil).
 			Do(t.Context(), test.path, nil, test.limit)
-		if !strings.Contains(fmt.Sprint(answer.Err), test.want) {
-			t.Errorf("%s%s: got %v, want %s", test.name, test.path, answer.Err, test.want)
+		if !strings.Contains(fmt.Sprint(response.Err), test.want) {
+			t.Errorf("%s%s: got %v, want %s", test.name, test.path, response.Err, test.want)
 		}
-		if got := errors.Is(answer.Err, deploy.ErrTimeout); got != (test.path == "/hang") {
-			t.Errorf("%s: got errors.Is(%v, ErrTimeout) = %t", test.path, answer.Err, got)
+		if got := errors.Is(response.Err, deploy.ErrTimeout); got != (test.path == "/hang") {
+			t.Errorf("%s: got errors.Is(%v, ErrTimeout) = %t", test.path, response.Err, got)
 		}
 		if got := output(); strings.Contains(got, "out of range") != (test.path == "/panic") {
 			t.Errorf("%s: got the output %q", test.path, got)

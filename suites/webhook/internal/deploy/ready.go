@@ -118,14 +118,14 @@ func (s *Endpoint) runProbe(ctx context.Context, probe *corev1.Probe) error {
 	transport := &http.Transport{
 		DialContext: s.connect, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true,
 	}
-	answer, err := transport.RoundTrip(request) // it follows no redirect
+	response, err := transport.RoundTrip(request) // it follows no redirect
 	if err != nil {
 		return err
 	}
-	if answer.StatusCode >= http.StatusBadRequest {
-		err = fmt.Errorf("GET %s: %s", url, answer.Status)
+	if response.StatusCode >= http.StatusBadRequest {
+		err = fmt.Errorf("GET %s: %s", url, response.Status)
 	}
-	return errors.Join(err, answer.Body.Close())
+	return errors.Join(err, response.Body.Close())
 }
 
 func localAddress(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

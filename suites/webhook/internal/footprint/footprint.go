@@ -116,7 +116,7 @@ func registrars(run Run) (lines []string) {
 	var underTest []string
 	for _, w := range run.Manifests.Workloads {
 		switch {
-		case !allowed[permissions.ServiceAccount(w.Account())]:
+		case !allowed[permissions.ServiceAccount(w.ServiceAccount())]:
 		case run.hasRun(w):
 			underTest = append(underTest, w.Kind+" "+w.Name+" (under test)")
 		default:

@@ -133,15 +133,15 @@ func TestOnlyDefaultsAndIneffectiveRulesAreLeftOut(t *testing.T) {
 
 // TestRulesAgreeWithAccessReviews reads the RBAC rules in the section as a person would.
 func TestRulesAgreeWithAccessReviews(t *testing.T) {
-	const accounts = 24
+	const serviceAccounts = 24
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(values ...string) string { return values[random.IntN(len(values))] }
 	var text strings.Builder
-	for i := range 4 * accounts {
-		name, namespace := fmt.Sprint("role", i), fmt.Sprint("team", i%accounts)
+	for i := range 4 * serviceAccounts {
+		name, namespace := fmt.Sprint("role", i), fmt.Sprint("team", i%serviceAccounts)
 		subject := pick("{kind: ServiceAccount, name: a, namespace: %s}",
 			"{kind: User, name: system:serviceaccount:%s:a}")
-		if i >= accounts { // the service account has its row
+		if i >= serviceAccounts { // the service account has its row
 			subject = pick(subject, "{kind: Group, name: system:serviceaccounts:%s}")
 		}
 		verbs, groups := pick("get", "patch", "get, delete", "*"), pick("", "", "apps", `apps, ""`, "*")
@@ -151,23 +151,23 @@ func TestRulesAgreeWithAccessReviews(t *testing.T) {
 	}
 	w, rows := install(t, text.String())
 	allowed := 0
-	for i := range accounts {
-		account := manifests.Account{Namespace: fmt.Sprint("team", i), Name: "a"}
-		details := rows[account.Namespace+"/a"].Details
+	for i := range serviceAccounts {
+		serviceAccount := manifests.ServiceAccount{Namespace: fmt.Sprint("team", i), Name: "a"}
+		details := rows[serviceAccount.Namespace+"/a"].Details
 		for _, request := range requests() {
-			want, err := w.API.Allows(t.Context(), account, request)
+			want, err := w.API.Allows(t.Context(), serviceAccount, request)
 			checktest.NoError(t, err)
 			lines := slices.Concat(linesOf(details, "rules in the whole cluster"),
 				linesOf(details, "rules in "+request.Namespace))
 			if got := allows(lines, request); got != want {
-				t.Fatalf("%v, %v: the API server says %t, but the section has %q", account, &request, want, lines)
+				t.Fatalf("%v, %v: the API server says %t, but the section has %q", serviceAccount, &request, want, lines)
 			}
 			if want {
 				allowed++
 			}
 		}
 	}
-	if all := accounts * len(requests()); allowed < all/20 || allowed > all*9/10 {
+	if all := serviceAccounts * len(requests()); allowed < all/20 || allowed > all*9/10 {
 		t.Errorf("%d of %d requests are allowed, which shows too little", allowed, all)
 	}
 }

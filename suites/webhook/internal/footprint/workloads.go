@@ -51,7 +51,7 @@ func workloadTable(run Run) reports.Table {
 		} else {
 			row.Details.Add("why it is not restricted", details...)
 		}
-		row.Cells = [][]string{{nameOf(w)}, security, {w.Account().Name}, {state}}
+		row.Cells = [][]string{{nameOf(w)}, security, {w.ServiceAccount().Name}, {state}}
 		table.Rows = append(table.Rows, row)
 	}
 	return table
@@ -89,7 +89,7 @@ func subjectTable(run Run) reports.Table {
 	}
 	workloads := map[permissions.Subject][]string{}
 	for _, w := range run.Manifests.Workloads {
-		subject := permissions.ServiceAccount(w.Account())
+		subject := permissions.ServiceAccount(w.ServiceAccount())
 		workloads[subject] = append(workloads[subject], w.Kind+" "+w.Name)
 	}
 	for _, access := range run.Permissions {
@@ -112,7 +112,7 @@ func subjectTable(run Run) reports.Table {
 			row.Details.Add("rules in "+cmp.Or(namespace, "the whole cluster"), ruleLines(access.Rules[namespace])...)
 		}
 		row.Details.Add("bindings", access.Bindings...)
-		if access.Subject == permissions.ServiceAccount(run.Manifests.WebhookAccount()) {
+		if access.Subject == permissions.ServiceAccount(run.Manifests.WebhookServiceAccount()) {
 			read, written := accessed(run.Requests)
 			row.Details.Add("read in this run", read...)
 			row.Details.Add("written in this run", written...)

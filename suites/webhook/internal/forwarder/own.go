@@ -15,7 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/crash"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // ownRequests observes the calls that belong to no step. Controllers in the webhook's process cause
@@ -58,7 +58,7 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	defer o.endInspection(r)
 	o.detector.InspectCall(ctx, r, output, patience)
 	if r.Circumstance == check.FromProgram && (r.Broken != nil || r.Denied()) {
-		r.Step, r.Output = ownStep(c.Request), traces.Excerpt(output())
+		r.Step, r.Output = ownStep(c.Request), stacktrace.Excerpt(output())
 		o.add(r)
 	}
 	return r
@@ -113,7 +113,7 @@ func (o *ownRequests) add(r *check.Result) {
 // take waits for the inspections that have begun, and removes the failed requests so far.
 func (o *ownRequests) take(ctx context.Context) []*check.Result {
 	begun := o.inspectedNow()
-	o.waits.Until(ctx, o.waits.Answer, func() bool { return len(begun.Intersection(o.inspectedNow())) == 0 })
+	o.waits.Until(ctx, o.waits.Response, func() bool { return len(begun.Intersection(o.inspectedNow())) == 0 })
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	failed := o.failed

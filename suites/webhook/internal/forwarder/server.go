@@ -74,8 +74,8 @@ type route struct {
 func Start(p *project.Project, authority *certs.Authority) (*Server, error) {
 	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor()}
 	s.detector = crash.NewDetector(p, crash.Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
-	account := p.Manifests.WebhookAccount()
-	s.own = newOwnRequests(serviceaccount.MakeUsername(account.Namespace, account.Name), s.detector, p.Waits)
+	serviceAccount := p.Manifests.WebhookServiceAccount()
+	s.own = newOwnRequests(serviceaccount.MakeUsername(serviceAccount.Namespace, serviceAccount.Name), s.detector, p.Waits)
 	server, err := deploy.Serve(s.mux, authority, []string{ServiceName + "." + metav1.NamespaceSystem + ".svc"})
 	if err != nil {
 		return nil, err
@@ -200,16 +200,16 @@ func (s *Server) call(ctx context.Context, h *manifests.Webhook, body []byte) *c
 	c.Err = check.ErrNotReady
 	if to := s.routeTo(h); to.client != nil {
 		c.Path = to.path
-		c.Answer = to.client.Do(ctx, to.path+to.query, body, to.limit)
+		c.HTTPResponse = to.client.Do(ctx, to.path+to.query, body, to.limit)
 	}
 	if c.Code == http.StatusNotFound {
 		s.hasNotFound.Store(true)
 	} else if c.Code != 0 {
 		s.hasOther.Store(true)
 	}
-	var answer admissionv1.AdmissionReview
-	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
-		c.Response = *answer.Response
+	var response admissionv1.AdmissionReview
+	if utiljson.Unmarshal(c.Body, &response) == nil && response.Response != nil { // case-sensitive, as API servers
+		c.Response = *response.Response
 	}
 	return c
 }

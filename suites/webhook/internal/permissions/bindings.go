@@ -26,7 +26,7 @@ import (
 type Subject struct{ Kind, Namespace, Name string }
 
 // ServiceAccount returns the subject for a service account.
-func ServiceAccount(a manifests.Account) Subject {
+func ServiceAccount(a manifests.ServiceAccount) Subject {
 	return Subject{rbacv1.ServiceAccountKind, a.Namespace, a.Name}
 }
 

@@ -125,19 +125,19 @@ func (r *Reviewer) Review(ctx context.Context) ([]Access, error) {
 // borrowed has those that must already exist.
 func serviceAccounts(set *manifests.Installation) (all []Subject, borrowed sets.Set[Subject]) {
 	borrowed = sets.New[Subject]()
-	add := func(a manifests.Account) {
+	add := func(a manifests.ServiceAccount) {
 		all = append(all, ServiceAccount(a))
 		if a.Name != "default" && !slices.Contains(set.ServiceAccounts, a) {
 			borrowed.Insert(ServiceAccount(a))
 		}
 	}
 	for _, w := range set.Workloads {
-		add(w.Account())
+		add(w.ServiceAccount())
 	}
 	for _, s := range set.Secrets {
 		if s.Type == corev1.SecretTypeServiceAccountToken {
 			name := s.Annotations[corev1.ServiceAccountNameKey]
-			add(manifests.Account{Namespace: cmp.Or(s.Namespace, set.Namespace), Name: name})
+			add(manifests.ServiceAccount{Namespace: cmp.Or(s.Namespace, set.Namespace), Name: name})
 		}
 	}
 	return all, borrowed

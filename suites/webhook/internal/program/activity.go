@@ -44,7 +44,7 @@ func (p *Program) lastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.H
 // template. That time begins with Gatehouse's last write. AwaitKind does not wait for a kind of the
 // installation, or if the program lacks the permission.
 func (p *Program) AwaitKind(ctx context.Context, object Object) {
-	if !p.api.IsLateKind(object) || !p.mayDefineKinds(ctx, p.project.Manifests.WebhookAccount()) {
+	if !p.api.IsLateKind(object) || !p.mayDefineKinds(ctx, p.project.Manifests.WebhookServiceAccount()) {
 		return
 	}
 	p.WaitForCaches(ctx) // the program may still have to remove the CRD of an earlier setup
@@ -65,15 +65,15 @@ func (p *Program) OtherCRDCreators(ctx context.Context) (names []string) {
 	server := p.project.Manifests.ServerWorkload()
 	for _, w := range p.project.Manifests.Workloads {
 		isServer := server != nil && w.Object == server.Object
-		if !isServer && p.mayDefineKinds(ctx, w.Account()) {
+		if !isServer && p.mayDefineKinds(ctx, w.ServiceAccount()) {
 			names = append(names, w.Kind+" "+w.Name)
 		}
 	}
 	return names
 }
 
-func (p *Program) mayDefineKinds(ctx context.Context, account manifests.Account) bool {
-	isAllowed, err := p.api.Allows(ctx, account, authorizationv1.ResourceAttributes{
+func (p *Program) mayDefineKinds(ctx context.Context, serviceAccount manifests.ServiceAccount) bool {
+	isAllowed, err := p.api.Allows(ctx, serviceAccount, authorizationv1.ResourceAttributes{
 		Verb: "create", Group: apiextensionsv1.GroupName, Resource: "customresourcedefinitions",
 	})
 	return isAllowed || err != nil
@@ -134,7 +134,7 @@ func (p *Program) hasAnyVerb(ctx context.Context, object Object, subresource str
 	r := p.api.ResourceOf(object)
 	namespace, _ := edit.Get(object, "metadata", "namespace").(string)
 	return slices.ContainsFunc(verbs, func(verb string) bool {
-		isAllowed, err := p.api.Allows(ctx, p.project.Manifests.WebhookAccount(), authorizationv1.ResourceAttributes{
+		isAllowed, err := p.api.Allows(ctx, p.project.Manifests.WebhookServiceAccount(), authorizationv1.ResourceAttributes{
 			Verb: verb, Group: r.Group, Resource: r.Resource, Subresource: subresource,
 			Namespace: namespace, Name: edit.NameOf(object),
 		})

@@ -34,12 +34,12 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig,
 		APIServer: p.proxy.Address(), Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
 	}
-	account := p.project.Manifests.WebhookAccount()
+	serviceAccount := p.project.Manifests.WebhookServiceAccount()
 	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
 	source.Data = func(ctx context.Context, kind, name string) (map[string][]byte, bool) {
-		return p.api.DataOf(ctx, kind, account.Namespace, name)
+		return p.api.DataOf(ctx, kind, serviceAccount.Namespace, name)
 	}
-	command.Container.Mounts = []pod.Mount{pod.AccountMount(account.Namespace, source)}
+	command.Container.Mounts = []pod.Mount{pod.ServiceAccountMount(serviceAccount.Namespace, source)}
 	if workload := p.project.Manifests.ServerWorkload(); workload != nil {
 		if err := p.readContainer(ctx, workload, source); err != nil {
 			return nil, err
@@ -133,7 +133,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
 	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
 	own.Name, own.Namespace = workload.Name, workload.Namespace
-	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.project.Manifests.WebhookAccount().Name
+	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.project.Manifests.WebhookServiceAccount().Name
 	owner, err := p.api.Read(ctx, p.api.InNamespace(workload.Object.Object, workload.Namespace))
 	if err == nil && workload.Kind == "Deployment" {
 		spec := Object{"selector": edit.Get(owner, "spec", "selector"), "template": edit.Get(owner, "spec", "template")}
@@ -183,7 +183,7 @@ func (p *Program) writeOwnSecrets(ctx context.Context) error {
 
 // newSecret returns an empty Secret in the namespace of the program.
 func (p *Program) newSecret(name string) Object {
-	metadata := Object{"name": name, "namespace": p.project.Manifests.WebhookAccount().Namespace}
+	metadata := Object{"name": name, "namespace": p.project.Manifests.WebhookServiceAccount().Namespace}
 	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 }
 

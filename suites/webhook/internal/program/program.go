@@ -114,27 +114,27 @@ func (p *Program) Stop() (err error) {
 // startProxy starts the proxy, with the credentials of the webhook's service account. A webhook
 // without manifests may do everything.
 func (p *Program) startProxy(ctx context.Context) error {
-	account, object := p.project.Manifests.WebhookAccount(), p.project.Account()
-	err := p.api.Install(ctx, edit.NewNamespace(account.Namespace, nil))
+	serviceAccount, object := p.project.Manifests.WebhookServiceAccount(), p.project.ServiceAccount()
+	err := p.api.Install(ctx, edit.NewNamespace(serviceAccount.Namespace, nil))
 	if _, notFound := p.api.Read(ctx, object); notFound != nil {
 		err = errors.Join(err, p.api.Install(ctx, object))
 	}
 	p.api.KeepDefault(p.api.PathOf(object)) // the token would end with the account
 	if len(p.project.Config.Manifests) == 0 {
-		subject := Object{"kind": "ServiceAccount", "name": account.Name, "namespace": account.Namespace}
+		subject := Object{"kind": "ServiceAccount", "name": serviceAccount.Name, "namespace": serviceAccount.Namespace}
 		binding := apiclient.NewBinding("cluster-admin", subject)
 		err = errors.Join(err, p.api.Install(ctx, binding), p.api.WaitUntilInEffect(ctx))
 	}
-	answer := p.api.Do(ctx, http.MethodPost, p.api.PathOf(object)+"/token",
+	response := p.api.Do(ctx, http.MethodPost, p.api.PathOf(object)+"/token",
 		Object{"spec": Object{"expirationSeconds": 24 * 60 * 60}})
-	if err := errors.Join(err, answer.Err()); err != nil {
-		return fmt.Errorf("create a token of the service account %s/%s: %w", account.Namespace, account.Name, err)
+	if err := errors.Join(err, response.Err()); err != nil {
+		return fmt.Errorf("create a token of the service account %s/%s: %w", serviceAccount.Namespace, serviceAccount.Name, err)
 	}
 	certificate, err := p.authority.Server("127.0.0.1")
 	if err != nil {
 		return err
 	}
-	p.token, _ = edit.Get(answer.Fields(), "status", "token").(string)
+	p.token, _ = edit.Get(response.Fields(), "status", "token").(string)
 	p.proxy, err = apiproxy.Start(p.api.RESTConfig(), p.token, certificate, p.authority.PEM())
 	if err != nil {
 		return err
@@ -248,12 +248,12 @@ func (p *Program) MayRecover() bool {
 func (p *Program) LacksServer() reports.Gap {
 	switch {
 	case p.endpoint == nil:
-		return reports.Gap{Key: "start", Reason: "the webhook does not start", Remedy: check.CorrectFirst}
+		return reports.Gap{Key: "start", Reason: "the webhook does not start", Fix: check.CorrectFirst}
 	case errors.Is(p.restartError, errEndsOften):
-		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
+		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Fix: "Correct the crashes first."}
 	case p.restartError != nil:
 		reason := "the webhook does not start again: " + p.project.Redactor().Text(p.restartError.Error())
-		return reports.Gap{Key: "restart", Reason: reason, Remedy: check.CorrectFirst}
+		return reports.Gap{Key: "restart", Reason: reason, Fix: check.CorrectFirst}
 	}
 	return reports.Gap{}
 }

@@ -15,9 +15,9 @@ import (
 // StartError says why a process has not become ready.
 type StartError struct {
 	*deploy.StartError
-	// Refused are the requests of the process that the API server has rejected. Last are its last
+	// Rejected are the requests of the process that the API server has rejected. Last are its last
 	// other ones, which show what a process waits for.
-	Refused, Last []string
+	Rejected, Last []string
 	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely
 	// cause.
 	Forbidden string
@@ -32,8 +32,8 @@ func (e *StartError) Error() string {
 	if e.Output != "" {
 		lines = append(lines, "the end of its output:", indent(e.Output))
 	}
-	if len(e.Refused) > 0 {
-		lines = append(lines, "the API server has rejected these requests:", indent(strings.Join(e.Refused, "\n")))
+	if len(e.Rejected) > 0 {
+		lines = append(lines, "the API server has rejected these requests:", indent(strings.Join(e.Rejected, "\n")))
 	}
 	if len(e.Last) > 0 {
 		lines = append(lines, "its last successful requests:", indent(strings.Join(e.Last, "\n")))
@@ -53,12 +53,12 @@ func indent(text string) string {
 
 // explainStart adds the rejected requests and the likely cause to the error of a process.
 func (p *Program) explainStart(failed *deploy.StartError) *StartError {
-	const maxRefused, maxLast = 8, 5
+	const maxRejected, maxLast = 8, 5
 	e := &StartError{StartError: failed}
 	for _, request := range p.proxy.Requests() {
 		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
-		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Refused, text) {
-			e.Refused = append(e.Refused, text)
+		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Rejected, text) {
+			e.Rejected = append(e.Rejected, text)
 		} else if request.Code < http.StatusBadRequest && !failed.HasEnded {
 			e.Last = slices.DeleteFunc(e.Last, func(earlier string) bool { return earlier == request.String() })
 			e.Last = append(e.Last[max(len(e.Last)+1-maxLast, 0):], request.String())
@@ -72,7 +72,7 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 			e.Cause = fmt.Sprintf("the API server considers its request %s invalid", request)
 		}
 	}
-	e.Refused = e.Refused[max(len(e.Refused)-maxRefused, 0):]
+	e.Rejected = e.Rejected[max(len(e.Rejected)-maxRejected, 0):]
 	if errors.Is(failed, process.ErrSucceeded) && e.Cause == "" {
 		e.Cause = "it exited with status 0 at two starts, so it probably lacks the argument that makes it serve"
 	}
@@ -90,7 +90,7 @@ func (p *Program) differencesFromPod() []string {
 	if p.info.Images != nil {
 		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
 	}
-	isVolume := func(m pod.Mount) bool { return m.Path != pod.AccountDir }
+	isVolume := func(m pod.Mount) bool { return m.Path != pod.ServiceAccountDir }
 	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, isVolume)
 	if hasVolume && !p.project.Config.Run.ContainerPaths { // not every program names a missing file
 		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
@@ -111,7 +111,7 @@ func (p *Program) causeInSetup(output string) string {
 	const lastLines = 5 // earlier ones may be about what the program can do without
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
-	signs := []string{pod.AccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
+	signs := []string{pod.ServiceAccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
 	for _, m := range p.info.Container.Mounts {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
 	}

@@ -171,13 +171,13 @@ func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 	if other := p.Manifests.OtherServer(h); other != "" {
 		return reports.Gap{
 			Reason: "another container serves the webhook: " + other,
-			Remedy: "Check it in another run, with --workload " + other + ".",
+			Fix:    "Check it in another run, with --workload " + other + ".",
 		}
 	}
 	if p.Config.Run.Image && !p.Manifests.LeadsToServer(h) {
 		return reports.Gap{
 			Reason: "the address of the webhook does not lead to the image, so Gatehouse does not connect to it",
-			Remedy: "Add the Service that selects its pods. If it runs elsewhere, check it with url in gatehouse.yaml.",
+			Fix:    "Add the Service that selects its pods. If it runs elsewhere, check it with url in gatehouse.yaml.",
 		}
 	}
 	return reports.Gap{}

@@ -22,11 +22,11 @@ func (p *Project) DefaultUser() (*check.User, rbacv1.Subject) {
 	written := cmp.Or(p.Config.User, &config.User{Name: format.DefaultUser})
 	user := &check.User{Username: written.Name, UID: written.UID, Groups: written.Groups, Extra: written.Extra}
 	namespace, _, err := serviceaccount.SplitUsername(user.Username)
-	isAccount := err == nil // it can be that of the webhook, or of a controller in a check
-	if isAccount && len(user.Groups) == 0 {
+	isServiceAccount := err == nil // it can be that of the webhook, or of a controller in a check
+	if isServiceAccount && len(user.Groups) == 0 {
 		user.Groups = serviceaccount.MakeGroupNames(namespace)
 	}
-	if isAccount || p.isLimited(user.Username) {
+	if isServiceAccount || p.isLimited(user.Username) {
 		user.Groups = append(slices.Clone(user.Groups), privilegedGroup)
 		return user, rbacv1.Subject{Kind: rbacv1.GroupKind, Name: privilegedGroup}
 	}
@@ -45,9 +45,9 @@ func (p *Project) isLimited(name string) bool {
 	return name == check.PlainUser
 }
 
-// Account returns the ServiceAccount of the program.
-func (p *Project) Account() Object {
-	account := p.Manifests.WebhookAccount()
-	metadata := Object{"name": account.Name, "namespace": account.Namespace}
+// ServiceAccount returns the ServiceAccount of the program.
+func (p *Project) ServiceAccount() Object {
+	serviceAccount := p.Manifests.WebhookServiceAccount()
+	metadata := Object{"name": serviceAccount.Name, "namespace": serviceAccount.Namespace}
 	return Object{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}
 }

@@ -17,8 +17,8 @@ type Waits struct {
 	Interval time.Duration
 	// Reaction is the time that the process gets to see a change or to read a request.
 	Reaction time.Duration
-	// Trace is the time that the process gets to print the stack trace of a call after its response.
-	Trace time.Duration
+	// StackTrace is the time that the process gets to print the stack trace of a call after its response.
+	StackTrace time.Duration
 	// Idle is the longest wait for the process to send no more requests to the API server.
 	Idle time.Duration
 	// Quiet is how long the process must write no webhook configuration before they count as complete.
@@ -34,25 +34,25 @@ type Waits struct {
 	Caches time.Duration
 	// Shutdown is the time that the process gets to close its port.
 	Shutdown time.Duration
-	// Answer is the time that a process which is ending gets for a review.
-	Answer time.Duration
+	// Response is the time that a process which is ending gets for a review.
+	Response time.Duration
 }
 
 // DefaultWaits returns the waits of a run, with the real clock.
 func DefaultWaits() Waits {
 	return Waits{
-		Clock:    clock.RealClock{},
-		Interval: 20 * time.Millisecond,
-		Reaction: 50 * time.Millisecond,
-		Trace:    500 * time.Millisecond,
-		Idle:     500 * time.Millisecond,
-		Quiet:    1500 * time.Millisecond,
-		Rules:    10 * time.Second,
-		Issuer:   5 * time.Second,
-		Rotation: DefaultRotation,
-		Caches:   config.MinCacheWait,
-		Shutdown: time.Second,
-		Answer:   30 * time.Second,
+		Clock:      clock.RealClock{},
+		Interval:   20 * time.Millisecond,
+		Reaction:   50 * time.Millisecond,
+		StackTrace: 500 * time.Millisecond,
+		Idle:       500 * time.Millisecond,
+		Quiet:      1500 * time.Millisecond,
+		Rules:      10 * time.Second,
+		Issuer:     5 * time.Second,
+		Rotation:   DefaultRotation,
+		Caches:     config.MinCacheWait,
+		Shutdown:   time.Second,
+		Response:   30 * time.Second,
 	}
 }
 

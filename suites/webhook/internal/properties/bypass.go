@@ -22,7 +22,7 @@ func bypassChecks() []*check.Check {
 			Statement: "If a case expects a value to be denied, users cannot set it through an update, a " +
 				"subresource, another container or another API version.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
-			Change: change, Source: source,
+			Fix:    change, Source: source,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: func(p *check.Pass) check.Outcome {
@@ -37,7 +37,7 @@ func bypassChecks() []*check.Check {
 			Statement: "If the webhook denies a generated value in one type of request, users cannot set it " +
 				"with another type.",
 			Effect: "Users may be able to bypass the webhook: it denies a value only in some requests.",
-			Change: change + " Ignore this warning if the value is wrong only for a new object.",
+			Fix:    change + " Ignore this warning if the value is wrong only for a new object.",
 			Source: source,
 		},
 		Scope: check.Inputs,
@@ -69,7 +69,7 @@ func findBypass(p *check.Pass) check.Outcome {
 // isSame compares the request of a case with it.
 func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) check.Outcome {
 	denied := p.Created()
-	for _, expected := range p.Surroundings().ExpectedLike(p.Context(), r.Step) {
+	for _, expected := range p.Environment().ExpectedLike(p.Context(), r.Step) {
 		if settles(denied.Denial, r, expected.Result, createAsCase(p, isSame(expected, r), expected.Places)) {
 			return check.Passed(denied)
 		}
@@ -79,13 +79,13 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 		Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason(),
 	}
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
-		f.Fault, f.Version = "version", version.Version
+		f.CausePart, f.Version = "version", version.Version
 	}
 	if !p.IsFromDenied && p.IsEdited() {
 		if f.Webhook.Mutating && !r.Called(f.Webhook) {
 			return check.NotApplicable("the mutating webhook only denies what it cannot change")
 		}
-		f.Cause = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
+		f.KeyPart = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
 	}
 	return check.Failed(f)
 }
@@ -168,7 +168,7 @@ func uncheckedCreation(p *check.Pass) check.Outcome {
 	}
 	r := p.Do(check.Annotating(created.Stored()))
 	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(check.Annotating(p.Base().Stored())).Allowed() {
-		return check.Failed(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
+		return check.Failed(check.Finding{Result: r, KeyPart: p.ResourceOf(created.Body).Kind + " create",
 			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
 	}
 	return check.Passed(r)

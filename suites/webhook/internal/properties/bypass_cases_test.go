@@ -11,11 +11,11 @@ import (
 
 func TestSettles(t *testing.T) {
 	guard, other := &manifests.Webhook{}, &manifests.Webhook{}
-	answer := func(h *manifests.Webhook, isAllowed bool) *check.Result {
+	response := func(h *manifests.Webhook, isAllowed bool) *check.Result {
 		response := admissionv1.AdmissionResponse{Allowed: isAllowed}
 		return &check.Result{Calls: []*check.Call{{Webhook: h, Response: response}}}
 	}
-	allowed, denied, skipped := answer(guard, true), answer(guard, false), &check.Result{}
+	allowed, denied, skipped := response(guard, true), response(guard, false), &check.Result{}
 	for name, test := range map[string]struct {
 		bypass, expected *check.Result
 		asNew            []*check.Result
@@ -28,7 +28,7 @@ func TestSettles(t *testing.T) {
 		"exempt by a selector":             {skipped, skipped, []*check.Result{skipped}, false},
 		"only the case skips the webhook":  {allowed, skipped, []*check.Result{denied}, false},
 		"exempt in one form of its place":  {allowed, allowed, []*check.Result{denied, allowed}, false},
-		"denied only by the other webhook": {allowed, allowed, []*check.Result{answer(other, false)}, false},
+		"denied only by the other webhook": {allowed, allowed, []*check.Result{response(other, false)}, false},
 	} {
 		if got := settles(denied.Calls[0], test.bypass, test.expected, test.asNew); got != test.want {
 			t.Errorf("%s: got %t", name, got)

@@ -10,10 +10,10 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func bypassFaults() []Fault {
+func bypassBugs() []Bug {
 	red, latest := strings.Replace(Widget, "green", "red", 1), strings.Replace(Pod, "web:v1", "web:latest", 1)
 	allOfPods := []string{Widgets, strings.NewReplacer("CREATE", "CREATE, UPDATE", "pods", "pods, pods/ephemeralcontainers").Replace(Pods)}
-	return []Fault{
+	return []Bug{
 		{Rule: "no-bypass", Name: "validates only new objects",
 			Key:    "validate.example.com update example.com/v1 Widget spec.color",
 			Want:   "the webhook denies this in a new object, but an update",
@@ -71,7 +71,7 @@ func bypassFaults() []Fault {
 // TestInjectorNeedsNoUpdates tests that a mutating webhook may deny the new pods that it cannot change.
 func TestInjectorNeedsNoUpdates(t *testing.T) {
 	t.Parallel()
-	injector := Fault{Rule: "no-bypass.generated", Replace: ForPods, Admitted: Pod, Edit: `metadata.labels.a: "b"`}
+	injector := Bug{Rule: "no-bypass.generated", Replace: ForPods, Admitted: Pod, Edit: `metadata.labels.a: "b"`}
 	injector.Mutate = func(r *Review) {
 		r.DenyIf(r.Get("metadata", "annotations") != nil || r.Get("metadata", "labels") != nil, "cannot inject")
 	}

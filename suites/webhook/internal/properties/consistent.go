@@ -14,7 +14,7 @@ func consistentChecks() []*check.Check {
 			Statement: "The decision does not change if a request is a dry run, is repeated, or uses " +
 				"another API version.",
 			Effect: "The same object is sometimes allowed and sometimes denied.",
-			Change: "Decide only by the request and by stored data. Answer a dry run like the real request, and omit " +
+			Fix: "Decide only by the request and by stored data. Answer a dry run like the real request, and omit " +
 				"only the side effects. Validate all versions of a resource in the same way.",
 			Source: GoodPractices,
 		},
@@ -76,7 +76,7 @@ func agree(a, b *check.Result, otherwise string) check.Outcome {
 	}
 	if a.Denied() && b.Allowed() {
 		message := fmt.Sprintf("the webhook denies this request, but allows it %s: %s", otherwise, a.Reason())
-		return check.Failed(check.Finding{Result: a, Fault: otherwise, Message: message})
+		return check.Failed(check.Finding{Result: a, CausePart: otherwise, Message: message})
 	}
 	return check.Passed(a, b)
 }

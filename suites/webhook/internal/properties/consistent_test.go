@@ -7,8 +7,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func consistentFaults() []Fault {
-	return []Fault{
+func consistentBugs() []Bug {
+	return []Bug{
 		{Rule: "consistent", Name: "denies dry runs",
 			Key: "validate.example.com create-dry-run", Want: "if only dryRun differs",
 			Validate: func(r *Review) { r.DenyIf(*r.DryRun && !r.IsFixed, "no dry runs") }},

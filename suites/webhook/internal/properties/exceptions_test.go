@@ -15,10 +15,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// nearlyExcusedFaults has the real bugs that are nearest to an exception in a check. Most of the fixed webhooks do
+// nearlyWaivedBugs has the real bugs that are nearest to an exception in a check. Most of the fixed webhooks do
 // what the exception is for.
-func nearlyExcusedFaults() []Fault {
-	return []Fault{
+func nearlyWaivedBugs() []Bug {
+	return []Bug{
 		{Rule: "answers", Name: "crashes for an absent color, or only for an invalid one",
 			Edit: "-spec.color",
 			Key:  "mutate.example.com create example.com/v1 Widget -spec.color", Want: "the connection ends",
@@ -270,7 +270,7 @@ func nearlyExcusedFaults() []Fault {
 func TestLateTraceGivesOneKey(t *testing.T) {
 	SkipIfShort(t, "it waits for the output of a process")
 	t.Parallel()
-	f := Named(faults(), "has one message for an exception and for deliberate denials")
+	f := Named(bugs(), "has one message for an exception and for deliberate denials")
 	if found := f.Run(t, Options{}).Findings; len(found) != 1 {
 		t.Errorf("got the findings\n%swant only that of the creation", Describe(found))
 	}

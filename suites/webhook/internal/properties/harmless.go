@@ -18,7 +18,7 @@ func harmlessChecks() []*check.Check {
 				"writing the status, scaling to the same number of replicas, and applying the object again. It " +
 				"can decode the subresource requests that the scheduler and controllers send.",
 			Effect: "Users and controllers cannot update an object that the webhook has allowed.",
-			Change: "In an UPDATE, deny only what has changed. Compare values, not their formatting or pointers " +
+			Fix: "In an UPDATE, deny only what has changed. Compare values, not their formatting or pointers " +
 				"to them. Allow a manifest that is applied again: it has the old values of the fields that " +
 				"the webhook changed.",
 			Source: GoodPractices,
@@ -31,7 +31,7 @@ func harmlessChecks() []*check.Check {
 // writingStatus returns the update with which a controller says that an object is ready.
 func writingStatus(p *check.Pass, old object) check.Step {
 	return check.Step{ID: "status", Title: "request for status", Verb: check.Patch, Subresource: "status", Old: old,
-		Body: object{"status": generate.Status(p.SchemaOf(old), "Ready")}, User: p.Surroundings().Controller}
+		Body: object{"status": generate.Status(p.SchemaOf(old), "Ready")}, User: p.Environment().Controller}
 }
 
 // applying returns the request of kubectl apply --server-side with the manifest of a stored sample.
@@ -61,7 +61,7 @@ func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Ou
 	}
 	return check.NotChecked(reports.Gap{
 		Key: "valid-sample", Reason: "an update of a generated sample is denied, but the sample may be invalid",
-		Remedy: "Add a sample of this kind.",
+		Fix: "Add a sample of this kind.",
 	})
 }
 
@@ -101,7 +101,7 @@ func harmlessSubresource(p *check.Pass, old object, name string) check.Outcome {
 	switch {
 	case undecoded.HasFailed():
 		return undecoded
-	case r.Denied() && r.Denial.IsBadRequest() && p.Surroundings().IsExpectedDenial(r.Step):
+	case r.Denied() && r.Denial.IsBadRequest() && p.Environment().IsExpectedDenial(r.Step):
 		return check.Passed(r)
 	case name == "status":
 		return harmlessStatus(p, old)
@@ -128,14 +128,14 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 		return check.Passed(byController)
 	case !isDeniedToAll(p, step):
 		return check.Failed(check.Finding{
-			Result: byController, Level: reports.LevelNote, Cause: "status-by-account",
+			Result: byController, Level: reports.LevelNote, KeyPart: "status-by-account",
 			Message: "some users may write the status, but the webhook's own service account may not: " +
 				byController.Reason(),
-			Change: "Nothing, if the controller of the kind has another account.",
+			Fix: "Nothing, if the controller of the kind has another account.",
 		})
 	case p.Sample.Source == check.FromSchema:
 		return check.NotChecked(reports.Gap{
-			Reason: "the status of a generated sample is denied", Remedy: "Add a sample of this kind.",
+			Reason: "the status of a generated sample is denied", Fix: "Add a sample of this kind.",
 		})
 	}
 	return allows(byController, "the webhook denies the status that a controller writes")

@@ -8,8 +8,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func harmlessFaults() []Fault {
-	return []Fault{
+func harmlessBugs() []Bug {
+	return []Bug{
 		{Rule: "harmless-update", Name: "considers an optional field always changed",
 			Edit: "spec.lid: {}", IsIdleIfFixed: true,
 			Key:  "validate.example.com update-annotation example.com/v1 Widget spec.lid",

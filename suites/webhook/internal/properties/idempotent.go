@@ -20,7 +20,7 @@ func idempotentChecks() []*check.Check {
 			Statement: "The webhooks allow an object that they have changed, and do not change it again.",
 			Effect: "Objects change again or are denied when the webhook gets them a second time: " +
 				"for example, they get a second sidecar container.",
-			Change: "Check whether the object already has the change before you make it, and allow your own changes: " +
+			Fix: "Check whether the object already has the change before you make it, and allow your own changes: " +
 				"the webhook gets the changed object in updates, with reinvocationPolicy IfNeeded, and when a user " +
 				"restores it from a backup.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
@@ -62,7 +62,7 @@ func idempotent(p *check.Pass) check.Outcome {
 		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {
 			f := finding(changesAgain + ": " + c.String()).Blame(c.Path)
 			f.Field = fieldOf(c)
-			f.Cause = ownResult + " " + f.Field
+			f.KeyPart = ownResult + " " + f.Field
 			return check.Failed(f)
 		}))
 	case second.Rejected():

@@ -11,8 +11,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func idempotentFaults() []Fault {
-	return []Fault{
+func idempotentBugs() []Bug {
+	return []Bug{
 		{Rule: "idempotent", Name: "adds a port each time",
 			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", Want: `is added: {"name":"admin"}`,
 			Mutate: func(r *Review) {

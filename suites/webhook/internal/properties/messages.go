@@ -39,14 +39,14 @@ func messageChecks() []*check.Check {
 			ID: "contract.messages.secrets", Level: reports.LevelWarning,
 			Statement: "Messages, warnings and audit annotations do not contain the values of Secrets.",
 			Effect:    "Passwords and keys from Secrets appear in logs and on terminals.",
-			Change:    "Name the key of a Secret, not its value.",
+			Fix:       "Name the key of a Secret, not its value.",
 			Source:    source + "status",
 		}),
 		newCheck(denialProblems, reports.Rule{
 			ID: "contract.messages.denials", Level: reports.LevelWarning,
 			Statement: "A denial has a message, and its status code is not a server error (5xx).",
 			Effect:    "Users do not learn why their request is denied, or clients send it again and again.",
-			Change: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
+			Fix: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
 				"response.status.code, or use one from 400 to 499. If the webhook really had an internal " +
 				"error, fix that error.",
 			Source: source + "status",
@@ -55,14 +55,14 @@ func messageChecks() []*check.Check {
 			ID: "contract.messages.warnings", Level: reports.LevelWarning,
 			Statement: `A warning is one line of at most 256 characters, without the prefix "Warning:".`,
 			Effect:    "Users may see only a part of the warning, or nothing.",
-			Change:    `Write each warning in one line, preferably of at most 120 characters. Clients add "Warning:".`,
+			Fix:       `Write each warning in one line, preferably of at most 120 characters. Clients add "Warning:".`,
 			Source:    source + "warnings",
 		}),
 		newCheck(annotationProblems, reports.Rule{
 			ID: "contract.messages.audit-annotations", Level: reports.LevelWarning,
 			Statement: "Audit annotations have valid keys and short values.",
 			Effect:    "The audit log does not contain what the webhook reports, or grows fast.",
-			Change: "Use at most 63 letters, digits, -, _ and . in a key: the API server adds the webhook's name " +
+			Fix: "Use at most 63 letters, digits, -, _ and . in a key: the API server adds the webhook's name " +
 				"and a slash before it. Put a short text into the value, not an object.",
 			Source: source + "auditAnnotations",
 		}),
@@ -70,7 +70,7 @@ func messageChecks() []*check.Check {
 }
 
 func problem(cause, format string, args ...any) check.Finding {
-	return check.Finding{Cause: cause, Fault: cause, Message: fmt.Sprintf(format, args...)}
+	return check.Finding{KeyPart: cause, CausePart: cause, Message: fmt.Sprintf(format, args...)}
 }
 
 func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {

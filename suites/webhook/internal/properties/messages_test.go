@@ -6,8 +6,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func messageFaults() []Fault {
-	return []Fault{
+func messageBugs() []Bug {
+	return []Bug{
 		{Rule: "messages.secrets", Name: "repeats a password",
 			Key: "validate.example.com value", Want: "data[password]",
 			Replace: []string{Widgets, strings.Replace(Pods, "pods", "secrets", 1)},

@@ -15,7 +15,7 @@ func orderChecks() []*check.Check {
 			ID: "contract.order", Level: reports.LevelFailure,
 			Statement: "A mutating webhook allows an object whether another webhook changes it before or after.",
 			Effect:    "Requests are denied in clusters that have another mutating webhook.",
-			Change: "Decide only by the fields that your webhook needs: with reinvocationPolicy IfNeeded, it gets its " +
+			Fix: "Decide only by the fields that your webhook needs: with reinvocationPolicy IfNeeded, it gets its " +
 				"own result with the changes of other webhooks.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
@@ -25,7 +25,7 @@ func orderChecks() []*check.Check {
 			ID: "contract.order.result", Level: reports.LevelWarning,
 			Statement: "The final object does not depend on whether another webhook is called before or after.",
 			Effect:    "What other webhooks add later, such as a container, does not get the changes of this webhook.",
-			Change: "Set reinvocationPolicy: IfNeeded. Check each container, instead of a label or an annotation that " +
+			Fix: "Set reinvocationPolicy: IfNeeded. Check each container, instead of a label or an annotation that " +
 				"says that the object is complete.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},

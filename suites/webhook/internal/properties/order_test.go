@@ -5,8 +5,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func orderFaults() []Fault {
-	return []Fault{
+func orderBugs() []Bug {
+	return []Bug{
 		{Rule: "order", Name: "denies changes after its own",
 			Key: "mutate.example.com create-after-peer", Want: "called again after another webhook",
 			Mutate: func(r *Review) {

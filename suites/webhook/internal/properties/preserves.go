@@ -26,7 +26,7 @@ func preservesChecks() []*check.Check {
 			Statement: "A mutating webhook keeps the fields and list items that users and other webhooks have set. " +
 				"The finding is a note if Gatehouse has given the field a value that API servers reject.",
 			Effect: "Objects lose what users or other webhooks added to them.",
-			Change: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
+			Fix: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
 				"with the path /- instead of replacing it.",
 			Source: GoodPractices,
 		},
@@ -38,7 +38,7 @@ func preservesChecks() []*check.Check {
 			Statement: "A mutating webhook does not replace a value that the user has set. The finding is a " +
 				"warning if it replaces a text by an empty one, or if it replaces 0 or false in a custom resource.",
 			Effect: "The stored value differs from the value that the user wrote.",
-			Change: "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
+			Fix:    "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
 			Source: GoodPractices,
 		},
 		InGo:  "If 0 or false are valid values, make the field a pointer.",
@@ -183,12 +183,12 @@ func isExplicitZero(value any) bool { return value == false || value == int64(0)
 // ofZero returns a finding about a lost zero value in a custom resource. Only the code of its controller says whether
 // an absent field means the same.
 func ofZero(f check.Finding, change edit.Change) check.Finding {
-	f.Level, f.Cause = reports.LevelNote, f.Cause+" zero"
-	f.Change = "Nothing, if an absent field means the same. Otherwise, keep the value: in Go, make the field a pointer."
+	f.Level, f.KeyPart = reports.LevelNote, f.KeyPart+" zero"
+	f.Fix = "Nothing, if an absent field means the same. Otherwise, keep the value: in Go, make the field a pointer."
 	if !change.IsRemoval() && isExplicitZero(change.Old) {
 		f.Level = reports.LevelWarning
 		f.Effect = "Users cannot set the field to 0 or false."
-		f.Change = "Distinguish an absent field from its zero value: in Go, make the field a pointer."
+		f.Fix = "Distinguish an absent field from its zero value: in Go, make the field a pointer."
 	}
 	return f
 }
@@ -208,8 +208,8 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 		}
 		f := removalFinding(p, effect, change)
 		if cmp.Or(f.Level, reports.LevelFailure) == reports.LevelFailure && isMadeInvalidAt(p, change.Path) {
-			f.Level, f.Cause = reports.LevelNote, f.Cause+" invalid"
-			f.Change = "Nothing, if the webhook corrects an invalid value on purpose."
+			f.Level, f.KeyPart = reports.LevelNote, f.KeyPart+" invalid"
+			f.Fix = "Nothing, if the webhook corrects an invalid value on purpose."
 		}
 		return check.Failed(f)
 	}))
@@ -259,21 +259,21 @@ func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Find
 	case isElsewhere && slices.ContainsFunc(scalarsIn(change.Old), isDistinctive):
 		f.Level = reports.LevelNote
 	case isElsewhere && e.isRenamed(change):
-		f.Level, f.Operation, f.Fault = reports.LevelWarning, nil, "renamed" // one warning for all keys
+		f.Level, f.Operation, f.CausePart = reports.LevelWarning, nil, "renamed" // one warning for all keys
 	case isElsewhere && isCustom:
 		f.Level = reports.LevelWarning
 	default:
 		return f
 	}
-	f.Cause += " moved"
+	f.KeyPart += " moved"
 	f.Message += ", but writes the same value to another field"
-	f.Change = "Nothing, if the webhook moves the field on purpose."
+	f.Fix = "Nothing, if the webhook moves the field on purpose."
 	return f
 }
 
 func fieldFinding(r *check.Result, change edit.Change, message string) check.Finding {
 	field := change.Path.Field().String()
-	return check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", field), Field: field, Message: message}
+	return check.Finding{Result: r, KeyPart: fmt.Sprint(r.Body["kind"], " ", field), Field: field, Message: message}
 }
 
 func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
@@ -291,9 +291,9 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 			f = ofZero(f, change)
 		}
 		if effect.isEmptied(change) {
-			f.Level, f.Cause = reports.LevelWarning, f.Cause+" emptied"
+			f.Level, f.KeyPart = reports.LevelWarning, f.KeyPart+" emptied"
 			f.Effect = "The value that the user wrote is lost."
-			f.Change = "Do not set the field to an empty text. If users must not set it, deny the request."
+			f.Fix = "Do not set the field to an empty text. If users must not set it, deny the request."
 		}
 		return check.Failed(f)
 	}))

@@ -10,8 +10,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func preservesFaults() []Fault {
-	return []Fault{
+func preservesBugs() []Bug {
+	return []Bug{
 		{Rule: "preserves", Name: "replaces a list",
 			Key: "mutate.example.com Widget spec.ports", Want: "the patch removes spec.ports[0]",
 			Admitted: strings.Replace(Widget, "size: 3", "ports: [{name: web}]", 1),
@@ -121,9 +121,9 @@ func preservesFaults() []Fault {
 }
 
 // losesInPod returns a webhook that loses a field of the security context, and sets others to true and false.
-func losesInPod(field string) Fault {
+func losesInPod(field string) Bug {
 	const context = `securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsGroup: 0}, `
-	return Fault{Rule: "preserves", Name: "loses " + field, Inputs: 1,
+	return Bug{Rule: "preserves", Name: "loses " + field, Inputs: 1,
 		Key: "mutate.example.com Pod spec.containers.securityContext." + field, Want: "the patch removes",
 		Replace: ForPods, Admitted: strings.Replace(Pod, "image:", context+"image:", 1),
 		Mutate: func(r *Review) {
@@ -146,7 +146,7 @@ func wideSchema() []string {
 
 func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
 	t.Parallel()
-	f := Fault{
+	f := Bug{
 		Rule: "preserves", Replace: ForPods, Inputs: 1,
 		Admitted: strings.Replace(Pod, "spec: {", "spec: {hostname: a, evictionResponders: [{name: example.com/a}], ", 1),
 		Mutate: func(r *Review) {
@@ -164,7 +164,7 @@ func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
 func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
 	SkipIfShort(t, "it sends many inputs")
 	t.Parallel()
-	f := Fault{
+	f := Bug{
 		Rule: "preserves", Replace: ForPods, Inputs: 200, Admitted: Pod,
 		Mutate: func(r *Review) {
 			r.Object = edit.Without(edit.Without(r.Object, "spec", "evictionResponders"), "spec", "hostnameOverride")
@@ -188,7 +188,7 @@ func TestInvalidEditHidesNoFailure(t *testing.T) {
 		"only if it is invalid": {want: "[note]"},
 		"always":                {dropsAll: true, want: "[ note]"},
 	} {
-		f := Fault{
+		f := Bug{
 			Rule: "preserves", Replace: ForPods, Edit: limit + `: "7"`,
 			Admitted: strings.Replace(Pod, "image:", `resources: {limits: {example.com/card: "1"}, requests: {example.com/card: "1"}}, image:`, 1),
 			Mutate: func(r *Review) {

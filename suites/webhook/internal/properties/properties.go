@@ -27,7 +27,7 @@ import (
 func All() []*check.Check {
 	const admission = check.Mutating | check.Validating
 	return slices.Concat(
-		answerChecks(),
+		responseChecks(),
 		check.Only(check.Mutating, slices.Concat(validResultChecks(), idempotentChecks(), preservesChecks())...),
 		sampleChecks(),
 		check.Only(check.Conversion, roundTripChecks()...),
@@ -65,7 +65,7 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 	}
 	return check.NotChecked(reports.Gap{
 		Key: "allowed-sample", Reason: "the rule needs an allowed object, but the sample is rejected",
-		Remedy: "Add a case or a sample that is allowed, for each kind.",
+		Fix: "Add a case or a sample that is allowed, for each kind.",
 	})
 }
 
@@ -98,7 +98,7 @@ func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial
 	for _, s := range p.Samples {
 		isAlike := s != p.Sample && s.Source != check.Denied && p.ResourceOf(s.Object) == p.ResourceOf(old)
 		other := *s
-		other.User = cmp.Or(s.User, p.Surroundings().User) // not that of the input
+		other.User = cmp.Or(s.User, p.Environment().User) // not that of the input
 		if isAlike && differs(other.Complete(request(p.Do(other.Creation()).Stored()))) {
 			return false
 		}
@@ -112,7 +112,7 @@ func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial
 func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outcome {
 	isBadRequest := func(r *check.Result) bool { return r.Denied() && r.Denial.IsBadRequest() }
 	step := request(p.Created().Stored())
-	if !p.Sample.IsVaried() || p.Surroundings().IsExpectedDenial(step) || !deniesEach(p, request, isBadRequest) {
+	if !p.Sample.IsVaried() || p.Environment().IsExpectedDenial(step) || !deniesEach(p, request, isBadRequest) {
 		return check.Join()
 	}
 	r := p.Do(step)
@@ -120,14 +120,14 @@ func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outc
 		Result: r, ShowsCase: true,
 		Message: fmt.Sprintf("the webhook denies each %s with the code 400, so it probably cannot decode it: %s",
 			r.Title, r.Reason()),
-		Change: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
+		Fix: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
 			"request.oldObject, because request.object is null. Or remove these requests from the rules.",
 	})
 }
 
 // isDeniedToAll reports whether a step is denied to the user of the sample, the default user and an administrator.
 func isDeniedToAll(p *check.Pass, step check.Step) bool {
-	users := []*check.User{p.Sample.User, p.Surroundings().User, check.Administrator()}
+	users := []*check.User{p.Sample.User, p.Environment().User, check.Administrator()}
 	return !slices.ContainsFunc(users, func(user *check.User) bool {
 		step.User = user
 		return !p.Do(step).Denied()

@@ -10,28 +10,28 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 )
 
-func faults() []Fault {
-	return slices.Concat(answerFaults(), validResultFaults(), idempotentFaults(), preservesFaults(), orderFaults(),
-		consistentFaults(), harmlessFaults(), removableFaults(), bypassFaults(), roundTripFaults(), sampleFaults(),
-		messageFaults(), referenceFaults(), nearlyExcusedFaults())
+func bugs() []Bug {
+	return slices.Concat(responseBugs(), validResultBugs(), idempotentBugs(), preservesBugs(), orderBugs(),
+		consistentBugs(), harmlessBugs(), removableBugs(), bypassBugs(), roundTripBugs(), sampleBugs(),
+		messageBugs(), referenceBugs(), nearlyWaivedBugs())
 }
 
-func TestMain(m *testing.M) { Main(m, faults()) }
+func TestMain(m *testing.M) { Main(m, bugs()) }
 
 func TestChecks(t *testing.T) {
 	t.Parallel()
-	Run(t, faults())
+	Run(t, bugs())
 }
 
-func TestEveryCheckHasAFault(t *testing.T) { ExpectAFaultForEach(t, properties.All(), faults()) }
+func TestEveryCheckHasAFault(t *testing.T) { ExpectABugForEach(t, properties.All(), bugs()) }
 
 type object = edit.Object
 
 // TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each fault.
 func TestEditsAreGenerated(t *testing.T) {
-	all := faults()
+	all := bugs()
 	for _, shape := range shapes() {
-		all = append(all, faultsFor(shape)...)
+		all = append(all, bugsFor(shape)...)
 	}
 	for _, f := range all {
 		if f.Edit != "" {
@@ -49,6 +49,6 @@ func TestFindingsOccurAgain(t *testing.T) {
 		"the check with its step runs again": "reads the object of a deletion",
 		"its edit is sent again":             "uses the name as a label",
 	} {
-		t.Run(way, func(t *testing.T) { Named(faults(), name).ExpectFoundAgain(t) })
+		t.Run(way, func(t *testing.T) { Named(bugs(), name).ExpectFoundAgain(t) })
 	}
 }

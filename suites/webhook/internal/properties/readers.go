@@ -22,7 +22,7 @@ func createReaders(p *check.Pass) check.Outcome {
 			Result: base, Level: reports.LevelNote, IsCertain: true,
 			Message: fmt.Sprintf("the webhook reads %s, but users cannot create it: %s", p.Sample, base.Failure()),
 			Effect:  "The rule tries only allowed variations, so it has tried few or none of this object.",
-			Change:  "Put an object into the setup that your validating webhooks allow.",
+			Fix:     "Put an object into the setup that your validating webhooks allow.",
 		})
 	}
 	plausible := p.Input
@@ -51,7 +51,7 @@ func createReader(p *check.Pass, reader check.Reader, in check.Input) check.Outc
 	if first.MayBeWrong() && isFirstRemoval(in) && p.DoUnobserved(afterRemoval(confirmation, in.Edits)).MayBeWrong() {
 		return check.NotApplicable("other rules evaluate this request, as they do for varySetup")
 	}
-	if first.Broken != nil || first.HasTraces() { // other checks observe that
+	if first.Broken != nil || first.HasStackTraces() { // other checks observe that
 		return readerOutcome(reader, v, p.Do(confirmation))
 	}
 	outcome := readerOutcome(reader, v, first)
@@ -78,7 +78,7 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 	failed := func(webhook *manifests.Webhook, cause, reason string) check.Outcome {
 		cause = fmt.Sprint(r.Body["kind"], " ", cause)
 		return check.Failed(check.Finding{
-			Result: r, Webhook: webhook, Cause: cause, Fault: cause,
+			Result: r, Webhook: webhook, KeyPart: cause, CausePart: cause,
 			Message: fmt.Sprintf("%s is allowed, but then the %s cannot be created: %s",
 				v.Input, r.Body["kind"], reason),
 		})
@@ -111,6 +111,6 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 func waived(v variation, r *check.Result, reason string) check.Outcome {
 	return check.NotChecked(reports.Gap{
 		Reason: fmt.Sprintf("%s %s: %.300s", reason, v.Input, withoutName(r)),
-		Remedy: "To test such a field, give it a valid value in a sample.",
+		Fix:    "To test such a field, give it a valid value in a sample.",
 	}).For(r.Deciding().Webhook.Title())
 }

@@ -19,7 +19,7 @@ func referenceChecks() []*check.Check {
 				"case) were deleted.",
 			Effect: "Some objects can never be removed, nor can their namespaces: Kubernetes deletes the " +
 				"objects of a namespace in any order.",
-			Change: allowRemovals,
+			Fix:    allowRemovals,
 			Source: "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
 		},
 		Run: withoutReferences,

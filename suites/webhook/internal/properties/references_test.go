@@ -11,9 +11,9 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func referenceFaults() []Fault {
+func referenceBugs() []Bug {
 	const palette = "{apiVersion: v1, kind: ConfigMap, metadata: {name: green}, data: {code: 0f0}}"
-	return []Fault{
+	return []Bug{
 		{Rule: "valid-result.references", Name: "makes a label of another object's field", Inputs: 10,
 			Key:     "mutate.example.com Pod metadata.labels FieldValueInvalid example.com/v1 Widget spec.lid",
 			Want:    `is allowed, but then the Pod cannot be created: metadata.labels: Invalid value: "has lid"`,
@@ -55,7 +55,7 @@ func referenceFaults() []Fault {
 // TestVariedSetupHasItsDefaults has a webhook that needs a field of another object.
 func TestVariedSetupHasItsDefaults(t *testing.T) {
 	t.Parallel()
-	f := Fault{
+	f := Bug{
 		Bare: "the setup must have only this object", Replace: []string{Widgets, Widgets + ", " + Pods},
 		Setup: strings.Replace(Widget, "size: 3, ", "", 1), Admitted: Pod,
 		Mutate: func(r *Review) {

@@ -21,7 +21,7 @@ func removableChecks() []*check.Check {
 			ID: "contract.removable", Level: reports.LevelFailure,
 			Statement: "An object that the webhook has allowed can be removed, also by the controllers of Kubernetes.",
 			Effect:    "Some objects can never be removed, nor can their namespaces.",
-			Change:    allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
+			Fix:       allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
 			Source:    source,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
@@ -32,7 +32,7 @@ func removableChecks() []*check.Check {
 				"removed. The finding is a warning if the webhook's own process adds finalizers to " +
 				"objects of this kind.",
 			Effect: "Objects that are older than a validation may be impossible to correct or to remove.",
-			Change: allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
+			Fix:    allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
 			Source: source,
 		},
 		Scope: check.Inputs, Run: removableIfOlder,
@@ -41,7 +41,7 @@ func removableChecks() []*check.Check {
 			ID: "contract.removable.protected", Level: reports.LevelWarning,
 			Statement: "The webhook does not deny the deletion of every object of a kind.",
 			Effect:    "Nobody can delete these objects, nor their namespaces.",
-			Change: "For DELETE, read request.oldObject, because request.object is null. Ignore this warning if the " +
+			Fix: "For DELETE, read request.oldObject, because request.object is null. Ignore this warning if the " +
 				"webhook protects all of these objects on purpose.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest.oldObject",
 		},
@@ -63,7 +63,7 @@ func deletingAll(old object) check.Step {
 func finalizing(p *check.Pass, old object) check.Step {
 	step := check.Step{
 		ID: "finalize", Title: "UPDATE that removes the last finalizers", Verb: check.Patch, IsDeleting: true,
-		Body: object{"metadata": object{"finalizers": nil}}, User: p.Surroundings().Controller,
+		Body: object{"metadata": object{"finalizers": nil}}, User: p.Environment().Controller,
 	}
 	if old != nil {
 		finalizers := edit.Path{"metadata", "finalizers"}
@@ -138,7 +138,7 @@ func deletable(p *check.Pass, old object) check.Outcome {
 	}
 	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user with few permissions")
 	byAnyone.User = &check.User{Username: check.PlainUser}
-	isChosen := cmp.Or(p.Sample.User, p.Surroundings().User).Username != format.DefaultUser
+	isChosen := cmp.Or(p.Sample.User, p.Environment().User).Username != format.DefaultUser
 	if isChosen && p.Do(byAnyone).Denied() {
 		return check.NotApplicable("only some users may delete the object")
 	}
@@ -190,7 +190,7 @@ func removableIfOlder(p *check.Pass) check.Outcome {
 // failedForKind returns a finding about a denied request that is the same for all objects of a kind.
 func failedForKind(p *check.Pass, r *check.Result, problem string) check.Outcome {
 	cause := p.ResourceOf(r.Old).Kind + " " + r.ID
-	return check.Failed(check.Finding{Result: r, Cause: cause, Message: problem + ": " + r.Reason()})
+	return check.Failed(check.Finding{Result: r, KeyPart: cause, Message: problem + ": " + r.Reason()})
 }
 
 func updatableIfOlder(p *check.Pass) check.Outcome {
@@ -215,7 +215,7 @@ func finalizableIfOlder(p *check.Pass, old object) check.Outcome {
 	if !r.Denied() {
 		return check.Passed(r)
 	}
-	f := check.Finding{Result: r, Cause: p.ResourceOf(old).Kind + " " + r.ID}
+	f := check.Finding{Result: r, KeyPart: p.ResourceOf(old).Kind + " " + r.ID}
 	condition := "if it has a finalizer or is deleted in the foreground, as Argo CD does"
 	if addsFinalizer(p) {
 		f.Level, condition = reports.LevelWarning, "with the finalizer that the operator puts on it"
@@ -234,7 +234,7 @@ func addsFinalizer(p *check.Pass) bool {
 		if r := p.DoUnobserved(s.Creation()); r.Allowed() {
 			path := edit.Path{"metadata", "finalizers"}
 			return !reflect.DeepEqual(path.Get(r.Sent), path.Get(r.Mutated)) ||
-				p.Surroundings().AddsFinalizer(p.Context(), s.Complete(check.Step{Old: r.Stored()}))
+				p.Environment().AddsFinalizer(p.Context(), s.Complete(check.Step{Old: r.Stored()}))
 		}
 	}
 	return false
@@ -281,7 +281,7 @@ func someAreDeletable(p *check.Pass) check.Outcome {
 		return check.Passed(r)
 	}
 	return check.Failed(check.Finding{
-		Result: r, Cause: resource.Kind, ShowsCase: cannotDecode(p, Deleting).HasFailed(),
+		Result: r, KeyPart: resource.Kind, ShowsCase: cannotDecode(p, Deleting).HasFailed(),
 		Message: "the webhook denies the deletion of this object and of all its variations: " + r.Reason(),
 	})
 }

@@ -8,8 +8,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func removableFaults() []Fault {
-	return []Fault{
+func removableBugs() []Bug {
+	return []Bug{
 		{Rule: "removable", Name: "does not let go of finalizers",
 			IsIdleIfFixed: true,
 			Key:           "validate.example.com finalize example.com/v1 Widget small", Want: "object is being deleted",

@@ -26,7 +26,7 @@ func roundTripChecks() []*check.Check {
 				"value is dropped. It is a warning if a value may have moved, if a zero value changes, or if the " +
 				"other version lacks a status field.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
-			Change: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
+			Fix: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
 			Source: Versioning,
 		},
@@ -36,7 +36,7 @@ func roundTripChecks() []*check.Check {
 			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
 			Statement: "The conversion webhook converts every object that admission allows.",
 			Effect:    "If one object cannot be converted, listing the resource in another version fails.",
-			Change: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
+			Fix: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
 				"converted, deny it in admission or in the schema.",
 			Source: Versioning,
 		},
@@ -79,7 +79,7 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 
 // converterOf returns the conversion webhook for the input, or nil.
 func converterOf(p *check.Pass) *manifests.Webhook {
-	all := p.Surroundings().Webhooks
+	all := p.Environment().Webhooks
 	if i := slices.IndexFunc(all, p.ResourceOf(p.Sample.Object).IsConvertedBy); i >= 0 {
 		return all[i]
 	}
@@ -95,7 +95,7 @@ func withoutConversion(r *check.Result) check.Outcome {
 }
 
 func notConverted() check.Outcome {
-	return check.NotChecked(reports.Gap{Key: "conversion", Reason: "a conversion fails", Remedy: "Correct that first."})
+	return check.NotChecked(reports.Gap{Key: "conversion", Reason: "a conversion fails", Fix: "Correct that first."})
 }
 
 func converts(p *check.Pass) check.Outcome {
@@ -111,7 +111,7 @@ func converts(p *check.Pass) check.Outcome {
 		}
 		kind, message := conversionProblem(r)
 		return check.Failed(check.Finding{
-			Result: r, Fault: converterOf(p).Name + " " + kind, Version: r.Version, Message: message,
+			Result: r, CausePart: converterOf(p).Name + " " + kind, Version: r.Version, Message: message,
 		})
 	})
 }
@@ -123,9 +123,9 @@ func conversionProblem(r *check.Result) (kind, message string) {
 			return "no answer", problem
 		}
 		var review apiextensionsv1.ConversionReview
-		_ = json.Unmarshal([]byte(c.Evidence().Answer), &review) // otherwise, the API server says what is wrong
-		if answer := review.Response; answer != nil && answer.Result.Status == metav1.StatusFailure {
-			return "failure", "the conversion fails: " + answer.Result.Message
+		_ = json.Unmarshal([]byte(c.Evidence().Response), &review) // otherwise, the API server says what is wrong
+		if response := review.Response; response != nil && response.Result.Status == metav1.StatusFailure {
+			return "failure", "the conversion fails: " + response.Result.Message
 		}
 	}
 	return "invalid answer", strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
@@ -173,7 +173,7 @@ func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcom
 	}
 	return check.NotChecked(reports.Gap{
 		Reason: "the API server rejects the object after its conversion to " + there.Version,
-		Remedy: "Add a sample that is valid in all versions.",
+		Fix:    "Add a sample that is valid in all versions.",
 	})
 }
 
@@ -195,8 +195,8 @@ func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.C
 	last.Step = last.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
 	return check.Each(lost, func(change edit.Change) check.Outcome {
 		f := lossFinding(&last, change, added.take(change, lost), p.SchemaOf(there.Object))
-		f.Webhook, f.Version, f.Fault = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
-		f.Cause = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.Cause)
+		f.Webhook, f.Version, f.CausePart = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
+		f.KeyPart = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.KeyPart)
 		return check.Failed(f)
 	})
 }
@@ -205,16 +205,16 @@ func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.C
 // nil. other is the schema of the other version.
 func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, other *edit.Schema) check.Finding {
 	field := change.Path.Field().String()
-	f := check.Finding{Result: back, Cause: field, Field: field}
+	f := check.Finding{Result: back, KeyPart: field, Field: field}
 	f.Message = fmt.Sprintf("in the %s, %s", back.Title, change)
 	switch {
 	case edit.IsZero(change.Old) && change.Path[0] != "metadata":
 		return ofZero(f, change)
 	case movedTo != nil:
-		f.Level, f.Cause = reports.LevelNote, field+" moved"
+		f.Level, f.KeyPart = reports.LevelNote, field+" moved"
 		f.Message = fmt.Sprintf("in the %s, %s moves to %s", back.Title, change.Path, movedTo)
 		f.Effect = "A client that has written the field does not find it again."
-		f.Change = "Nothing, if the webhook moves it on purpose."
+		f.Fix = "Nothing, if the webhook moves it on purpose."
 		if !isDistinctive(change.Old) {
 			f.Level = reports.LevelWarning
 			f.Message = fmt.Sprintf("in the %s, %s; it may have moved to %s", back.Title, change, movedTo)

@@ -8,8 +8,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func roundTripFaults() []Fault {
-	return []Fault{
+func roundTripBugs() []Bug {
+	return []Bug{
 		{Rule: "round-trip", Name: "loses a field of the spec",
 			IsIdleIfFixed: true,
 			Key:           "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",

@@ -21,7 +21,7 @@ func sampleChecks() []*check.Check {
 			ID: "contract.own-pods", Level: reports.LevelFailure,
 			Statement: "The webhook admits the pods of the workloads in its own manifests.",
 			Effect:    "The project itself cannot be installed or started again.",
-			Change:    "Allow these pods, or exclude their namespace with namespaceSelector.",
+			Fix:       "Allow these pods, or exclude their namespace with namespaceSelector.",
 			Source:    GoodPractices,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
@@ -31,7 +31,7 @@ func sampleChecks() []*check.Check {
 			ID: SamplesRule, Level: reports.LevelFailure,
 			Statement: "The samples, and the pods of their workloads, can be created.",
 			Effect:    "Users cannot create an object that the webhook must allow.",
-			Change:    correctSample,
+			Fix:       correctSample,
 			Source:    source,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
@@ -41,7 +41,7 @@ func sampleChecks() []*check.Check {
 			ID: "contract.registration.match-conditions", Level: reports.LevelFailure,
 			Statement: "The match conditions of a webhook that fails closed can be evaluated for each request.",
 			Effect:    "Users' requests fail, even if they do not concern the webhook.",
-			Change: "Test optional fields with has(), and map keys with in. For DELETE, object is null: read " +
+			Fix: "Test optional fields with has(), and map keys with in. For DELETE, object is null: read " +
 				"oldObject instead. For CREATE, oldObject is null.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.matchConditions",
 		},
@@ -56,7 +56,7 @@ func admits(sources ...check.Source) check.Func {
 			return check.NotApplicable("there is no such sample")
 		}
 		r := p.Created()
-		f := check.Finding{Result: r, Position: p.Sample.Position, Fault: p.Sample.String()}
+		f := check.Finding{Result: r, Position: p.Sample.Position, CausePart: p.Sample.String()}
 		switch h := failedCondition(p, r); {
 		case r.Allowed() && !r.HasReached():
 			return InOtherVersions(p, func(converted *check.Result) check.Outcome {
@@ -70,7 +70,7 @@ func admits(sources ...check.Source) check.Func {
 		case r.Denied():
 			f.Message = "the webhook denies the object: " + r.Reason()
 			if p.Sample.User == nil {
-				f.Change = correctSample + " If only some users may create it, set user in gatehouse.yaml."
+				f.Fix = correctSample + " If only some users may create it, set user in gatehouse.yaml."
 			}
 		case r.Broken != nil:
 			f.Message = "the request fails: " + r.Problem
@@ -85,7 +85,7 @@ func admits(sources ...check.Source) check.Func {
 		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
 			return check.NotChecked(reports.Gap{
 				Reason: "the API server rejects a pod: " + withoutName(r),
-				Remedy: "Add the objects that the pod needs to the samples.",
+				Fix:    "Add the objects that the pod needs to the samples.",
 			}).For(p.Sample.String())
 		default:
 			f.Message = "the API server rejects the object: " + r.Reason()
@@ -96,7 +96,7 @@ func admits(sources ...check.Source) check.Func {
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.
 func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
-	for _, h := range p.Surroundings().Webhooks {
+	for _, h := range p.Environment().Webhooks {
 		for _, condition := range h.MatchConditions {
 			if r.Rejected() && strings.Contains(r.RawMessage, "'"+condition.Expression+"'") {
 				return h
@@ -108,7 +108,7 @@ func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
 
 func conditionsEvaluate(p *check.Pass) check.Outcome {
 	hasConditions := func(h *manifests.Webhook) bool { return len(h.MatchConditions) > 0 }
-	if !slices.ContainsFunc(p.Surroundings().Webhooks, hasConditions) {
+	if !slices.ContainsFunc(p.Environment().Webhooks, hasConditions) {
 		return check.NotApplicable("no webhook has match conditions")
 	}
 	steps := []check.Step{check.Creation(p.Input.Object())}

@@ -6,8 +6,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func sampleFaults() []Fault {
-	return []Fault{
+func sampleBugs() []Bug {
+	return []Bug{
 		{Rule: "own-pods", Name: "denies its own pods",
 			Key: "validate.example.com create v1 Pod server-*", Want: "namespace has no tenant",
 			Replace: []string{Widgets, Pods, "namespace: webhook}]\n", "namespace: webhook}]\n---\n" +

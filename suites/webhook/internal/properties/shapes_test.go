@@ -65,8 +65,8 @@ func (s shape) Rule(operations string) string {
 // Latest returns the sample with the image app:latest.
 func (s shape) Latest() string { return strings.Replace(s.Sample, "app:v1", "app:latest", 1) }
 
-// faultsFor returns textbook faults for each property that applies to built-in kinds.
-func faultsFor(shape shape) []Fault {
+// bugsFor returns textbook faults for each property that applies to built-in kinds.
+func bugsFor(shape shape) []Bug {
 	spec := edit.Path(shape.Spec)
 	// inApp returns a webhook that visits the containers with the image of app.
 	inApp := func(visit func(r *Review, container edit.Path)) func(*Review) {
@@ -88,7 +88,7 @@ func faultsFor(shape shape) []Fault {
 	} else {
 		withLabel = `metadata.labels[example.com/team]: "web"`
 	}
-	faults := []Fault{
+	bugs := []Bug{
 		{Rule: "answers", Name: "needs an environment", Edit: "-" + app + ".env", IsIdleIfFixed: true,
 			Validate: inApp(func(r *Review, c edit.Path) { r.CrashIf(r.Get(c.Child("env")...) == nil) })},
 		{Rule: "valid-result", Name: "needs annotations", Edit: withoutAnnotations, Mutate: func(r *Review) {
@@ -133,15 +133,15 @@ func faultsFor(shape shape) []Fault {
 			r.DenyIf(hasLatest(others) || (hasLatest(r.Object) && r.IsFixed), "name a version")
 		}},
 	}
-	for i, f := range faults {
+	for i, f := range bugs {
 		rule := shape.Rule("CREATE, UPDATE")
 		if f.Mutate != nil {
 			rule = shape.Rule("CREATE")
 		}
-		faults[i].Admitted, faults[i].Replace = shape.Sample, append(f.Replace, Widgets, rule)
-		faults[i].Bare = "the project has none of these kinds"
+		bugs[i].Admitted, bugs[i].Replace = shape.Sample, append(f.Replace, Widgets, rule)
+		bugs[i].Bare = "the project has none of these kinds"
 	}
-	return faults
+	return bugs
 }
 
 // TestShapes checks that a fault is found with a sample of each shape, and that its correction passes.
@@ -150,8 +150,8 @@ func TestShapes(t *testing.T) {
 	t.Parallel()
 	for _, shape := range shapes() {
 		var idle []string // the rules whose corrections are the same webhook
-		faults := faultsFor(shape)
-		for _, f := range faults {
+		bugs := bugsFor(shape)
+		for _, f := range bugs {
 			if f.IsIdleIfFixed {
 				idle = append(idle, "contract."+f.Rule)
 			}
@@ -167,7 +167,7 @@ func TestShapes(t *testing.T) {
 		}
 		t.Run("allows all, "+shape.Name, func(t *testing.T) {
 			t.Parallel()
-			correct := Named(faults, "needs an environment")
+			correct := Named(bugs, "needs an environment")
 			correct.Inputs = webhook.DefaultInputs
 			correct.ExpectFixed(t, Options{IsWhole: true, Checks: func(id string) bool { return slices.Contains(idle, id) }})
 		})

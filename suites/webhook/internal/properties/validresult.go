@@ -23,7 +23,7 @@ func validResultChecks() []*check.Check {
 				"status or a denied object that Gatehouse has made up. It is a note if the object has no spec and " +
 				"an empty spec is also invalid.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
-			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
+			Fix: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
 				"such as the containers of a pod, in an UPDATE.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
@@ -35,7 +35,7 @@ func validResultChecks() []*check.Check {
 			ID: "contract.valid-result.defaults", Level: reports.LevelWarning,
 			Statement: "The validating webhooks allow the defaults of the mutating webhooks.",
 			Effect:    "Users who omit an optional field are denied for a value that they have not written.",
-			Change: "Use a default that the validation allows. If one default depends on another, set that one " +
+			Fix: "Use a default that the validation allows. If one default depends on another, set that one " +
 				"first. If users must set the field, make it required in the schema.",
 			Source: GoodPractices,
 		},
@@ -45,7 +45,7 @@ func validResultChecks() []*check.Check {
 			ID: "contract.valid-result.fields", Level: reports.LevelWarning,
 			Statement: "A patch sets only fields that the kind has.",
 			Effect:    "The change has no effect, because API servers drop unknown fields without an error.",
-			Change: "Correct the path or the name of the field: the spec of a pod in a workload is at " +
+			Fix: "Correct the path or the name of the field: the spec of a pod in a workload is at " +
 				"/spec/template/spec. If the field is new, add it to the schema in the CRD.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
@@ -55,7 +55,7 @@ func validResultChecks() []*check.Check {
 			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
 			Statement: "A mutating webhook does not copy metadata.name if the API server generates the name.",
 			Effect:    "Objects with a generated name, such as the pods of a Deployment, get an incomplete value.",
-			Change:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
+			Fix:       "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
 			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
 		Scope: check.Samples, Run: ifPatched(generatedName),
@@ -65,7 +65,7 @@ func validResultChecks() []*check.Check {
 			Statement: "If a mutating webhook reads another object, such as the custom resource that a pod names, it " +
 				"gives a valid result for each allowed variation of that object.",
 			Effect: "Users can store an object with which other objects, such as their pods, cannot be created.",
-			Change: "Correct the patch, or reject the object that it is made from: in its CRD or in a validating " +
+			Fix: "Correct the patch, or reject the object that it is made from: in its CRD or in a validating " +
 				"webhook. If the object asks for the denial, accept the warning in a baseline.",
 			Source: GoodPractices,
 		},
@@ -83,16 +83,16 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	f := madeInvalid(p, r)
 	switch {
 	case needsSpec(p, r):
-		f.Level, f.Cause = reports.LevelNote, r.ID+" no-spec"
-		f.Change = "Make spec required in the schema."
+		f.Level, f.KeyPart = reports.LevelNote, r.ID+" no-spec"
+		f.Fix = "Make spec required in the schema."
 	case hasOnlyInvalidZeros(p, r):
-		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" zeros"
-		f.Change = "Omit empty fields from the patch. If they must be set, make them required in the schema."
+		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" zeros"
+		f.Fix = "Omit empty fields from the patch. If they must be set, make them required in the schema."
 	case needsMadeUpStatus(p, r):
-		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" generated"
+		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" generated"
 		f.Effect = "If a controller writes such a status, its request fails."
 	case isMadeUpAndDenied(p, r):
-		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" denied"
+		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" denied"
 		f.Effect = "Users who omit these fields get an error about the patch, not that of the validating webhook."
 	}
 	return check.Failed(f)
@@ -151,7 +151,7 @@ func noUnknownFields(_ *check.Pass, r *check.Result) check.Outcome {
 		return check.Each(c.Dropped, func(path edit.Path) check.Outcome {
 			kind, field := c.Request.Kind.Kind, path.Field().String()
 			return check.Failed(check.Finding{
-				Result: r, Webhook: c.Webhook, Cause: kind + " " + field, Field: field, Fault: c.Webhook.String(),
+				Result: r, Webhook: c.Webhook, KeyPart: kind + " " + field, Field: field, CausePart: c.Webhook.String(),
 				Message: fmt.Sprintf("the patch sets %s, but the kind %s does not have this field", path, kind),
 			})
 		})
@@ -175,7 +175,7 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 		return check.Passed(r)
 	}
 	return check.Failed(check.Finding{
-		Result: r, Webhook: defaulterOf(p.Base(), r), Fault: p.Edits.Paths(),
+		Result: r, Webhook: defaulterOf(p.Base(), r), CausePart: p.Edits.Paths(),
 		Message: fmt.Sprintf("%s denies the object with its defaults: %s", r.Denial.Webhook, r.Reason()),
 	})
 }

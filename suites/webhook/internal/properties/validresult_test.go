@@ -8,8 +8,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func validResultFaults() []Fault {
-	return []Fault{
+func validResultBugs() []Bug {
+	return []Bug{
 		{Rule: "valid-result", Name: "adds a field to a missing parent",
 			IsIdleIfFixed: true,
 			Key:           "mutate.example.com create example.com/v1 Widget small",
@@ -78,7 +78,7 @@ func validResultFaults() []Fault {
 func TestObjectWithoutASpec(t *testing.T) {
 	t.Parallel()
 	for required, want := range map[string]reports.Level{"[size]": reports.LevelNote, "[]": ""} {
-		f := Fault{
+		f := Bug{
 			Rule: "valid-result", Bare: "the project requires a field", Edit: "-spec",
 			Replace: []string{"properties:\n              size:", "required: " + required + "\n            properties:\n              size:"},
 			Mutate: func(r *Review) {
@@ -96,7 +96,7 @@ func TestObjectWithoutASpec(t *testing.T) {
 func TestGeneratedStatusIsAWarning(t *testing.T) {
 	t.Parallel()
 	for want, needsConditions := range map[reports.Level]bool{reports.LevelWarning: true, "": false} {
-		f := Fault{
+		f := Bug{
 			Rule: "valid-result", Replace: []string{"resources: [widgets]", "resources: [widgets, widgets/status]"},
 			Mutate: func(r *Review) {
 				if r.SubResource == "status" && (r.Get("status", "conditions") != nil || !needsConditions) {
@@ -113,7 +113,7 @@ func TestGeneratedStatusIsAWarning(t *testing.T) {
 func TestGeneratedObjectThatIsDeniedIsAWarning(t *testing.T) {
 	t.Parallel()
 	for want, needsColor := range map[reports.Level]bool{reports.LevelWarning: true, "": false} {
-		f := Fault{
+		f := Bug{
 			Rule: "valid-result", Bare: "the validator of the project needs a default", Admitted: Widget,
 			Replace: []string{"served: false", "served: true"},
 			Mutate: func(r *Review) {

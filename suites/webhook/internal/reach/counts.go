@@ -26,8 +26,8 @@ type Object = edit.Object
 
 // Counts has the calls of the webhooks under test.
 type Counts struct {
-	calls, answers map[*manifests.Webhook]int
-	decisions      map[*manifests.Webhook]reports.Decisions
+	calls, responses map[*manifests.Webhook]int
+	decisions        map[*manifests.Webhook]reports.Decisions
 	// reactions has the denials and the changes.
 	reactions footprint.Responses
 	// requests is the number of steps that were made.
@@ -45,7 +45,7 @@ type Counts struct {
 // NewCounts returns counts of zero.
 func NewCounts() *Counts {
 	return &Counts{
-		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
+		calls: map[*manifests.Webhook]int{}, responses: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
 		reactions: footprint.Responses{},
@@ -57,7 +57,7 @@ func (n *Counts) countCalls(r *check.Result, origin footprint.Origin) {
 	for _, c := range r.Calls {
 		n.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
-			n.answers[c.Webhook]++
+			n.responses[c.Webhook]++
 			n.addDecision(c, r)
 			n.reactions.Add(c, origin)
 		}
@@ -89,7 +89,7 @@ func (n *Counts) addDecision(c *check.Call, r *check.Result) {
 }
 
 // HasAnswered reports whether a webhook has given a valid answer.
-func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
+func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.responses[h] > 0 }
 
 // addedWithoutToken returns the containers without a token mount that the webhooks have added to a
 // new pod.

@@ -235,8 +235,8 @@ func (m *Manager) adoptServices(ctx context.Context) {
 			continue
 		}
 		path := "/api/v1/namespaces/" + url.PathEscape(ref.Namespace) + "/services/" + url.PathEscape(ref.Name)
-		answer, service := m.api.Do(ctx, http.MethodGet, path, nil), &corev1.Service{}
-		if answer.Succeeded() && json.Unmarshal(answer.Body, service) == nil {
+		response, service := m.api.Do(ctx, http.MethodGet, path, nil), &corev1.Service{}
+		if response.Succeeded() && json.Unmarshal(response.Body, service) == nil {
 			m.project.Manifests.Services = append(m.project.Manifests.Services, service)
 		}
 	}
@@ -300,7 +300,7 @@ func (m *Manager) OnlyNotFound() reports.Gap {
 		Key: "containers",
 		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
 			strings.Join(others, ", "),
-		Remedy: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
+		Fix: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
 	}
 }
 

@@ -139,11 +139,11 @@ func (c *checkObjects) verify(ctx context.Context) error {
 	c.locked(func() { stored, changed = maps.Clone(c.byPath), c.changed })
 	maps.DeleteFunc(stored, func(_ string, object Object) bool { return object == nil })
 	for _, path := range slices.Sorted(maps.Keys(stored)) {
-		answer := c.api.Do(ctx, http.MethodGet, path, nil)
-		if answer.Code == 0 {
-			return answer.Err()
+		response := c.api.Do(ctx, http.MethodGet, path, nil)
+		if response.Code == 0 {
+			return response.Err()
 		}
-		if answer.Field("metadata", "resourceVersion") != edit.Get(stored[path], "metadata", "resourceVersion") {
+		if response.Field("metadata", "resourceVersion") != edit.Get(stored[path], "metadata", "resourceVersion") {
 			changed = path
 		}
 	}

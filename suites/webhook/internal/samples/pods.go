@@ -111,7 +111,7 @@ func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 			return nil
 		}
 		for _, child := range workloads.Children(ctx, typed) { // the pod or its next owner comes last
-			pod.Object, pod.User = child.Manifest(), workloads.Account(metav1.NamespaceSystem, child.Controller)
+			pod.Object, pod.User = child.Manifest(), workloads.ServiceAccount(metav1.NamespaceSystem, child.Controller)
 			if pod.Object["kind"] == "PersistentVolumeClaim" {
 				pod.Setup = append(pod.Setup, pod.Object)
 			}

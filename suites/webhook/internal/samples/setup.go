@@ -154,7 +154,7 @@ func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup []Object) 
 		switch {
 		case !s.isServedWith(ctx, setup, object):
 			s.unserved.Insert(fmt.Sprint(object["kind"], " ", edit.NameOf(object)))
-		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.Account())(s.place(ctx, set, object)):
+		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.ServiceAccount())(s.place(ctx, set, object)):
 			// Steps would remove it.
 		case object["kind"] == "Namespace":
 			_ = s.api.Install(ctx, object) // the case reports an error
@@ -190,8 +190,8 @@ func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup, setup []Object) (
 // labelNamespace adds the labels and the annotations of a Namespace to the stored one.
 func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
 	name := edit.NameOf(labeled)
-	answer := s.api.Do(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
-	if answer.Err() != nil { // the case reports the error
+	response := s.api.Do(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
+	if response.Err() != nil { // the case reports the error
 		return
 	}
 	for _, path := range edit.Leaves(labeled) {

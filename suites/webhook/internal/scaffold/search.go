@@ -98,7 +98,7 @@ func (s *searcher) run(o check.Options) error {
 		return err
 	}
 	for _, f := range summaries[len(o.Checks)].Findings {
-		if f.Result.IsExcused() {
+		if f.Result.IsWaived() {
 			continue
 		}
 		request := f.Result.Title

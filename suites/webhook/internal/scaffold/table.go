@@ -142,7 +142,7 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 		t.Remarks = append(t.Remarks, r.name+" "+text)
 	}
 	for i, r := range t.requests {
-		a, b := answerOf(first[i]), answerOf(second[i])
+		a, b := responseOf(first[i]), responseOf(second[i])
 		switch {
 		case cmp.Or(a.problem, b.problem, r.problem) != "":
 			remark(r, "is left out: "+cmp.Or(a.problem, b.problem, r.problem))
@@ -174,8 +174,8 @@ func (t *Table) HasAllSamples() bool {
 	})
 }
 
-// answer is the last result of a case, with check.Namespace instead of the namespace of the case.
-type answer struct {
+// response is the last result of a case, with check.Namespace instead of the namespace of the case.
+type response struct {
 	check.Result
 	// reason and warning are those of a webhook. They are empty if they have the value of a Secret.
 	reason, warning string
@@ -183,8 +183,8 @@ type answer struct {
 	problem string
 }
 
-func answerOf(c cases.Result) answer {
-	a := answer{Result: *c.Last()}
+func responseOf(c cases.Result) response {
+	a := response{Result: *c.Last()}
 	if (!a.Denied() && a.Code/100 != 2) || c.Outcome == reports.Error {
 		a.problem = cmp.Or(c.Finding().Message, c.Reason)
 		return a
@@ -209,7 +209,7 @@ func answerOf(c cases.Result) answer {
 }
 
 // expectation returns the field expect of a case, with what two answers agree on.
-func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b answer) any {
+func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b response) any {
 	switch {
 	case a.Denied() && a.reason == b.reason && a.reason != "" && !r.hasVaryingText:
 		return object{"denied": a.reason}

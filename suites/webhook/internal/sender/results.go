@@ -16,18 +16,18 @@ import (
 )
 
 // fill adds a request and its answer to a result.
-func (s *Sender) fill(r *check.Result, request string, answer *client.Response) {
-	r.Request, r.Code, r.Object = request, answer.Code, answer.Fields()
-	r.Warnings = s.project.Redactor().Texts(answer.Warnings)
-	isOwnTimeout := answer.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
-	if answer.Code == 0 || isOwnTimeout {
-		s.api.Fail(answer.Err())
+func (s *Sender) fill(r *check.Result, request string, response *client.Response) {
+	r.Request, r.Code, r.Object = request, response.Code, response.Fields()
+	r.Warnings = s.project.Redactor().Texts(response.Warnings)
+	isOwnTimeout := response.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
+	if response.Code == 0 || isOwnTimeout {
+		s.api.Fail(response.Err())
 	}
-	status := s.project.Redactor().Status(answer.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
+	status := s.project.Redactor().Status(response.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
 	if r.Patcher() != nil { // the API server may quote what a webhook has written
 		status.Message = s.project.Redactor().Text(status.Message)
 	}
-	r.RawMessage, r.Message = answer.Status().Message, status.Message
+	r.RawMessage, r.Message = response.Status().Message, status.Message
 	if status.Details != nil {
 		r.Causes = status.Details.Causes
 	}
@@ -75,9 +75,9 @@ func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	return r.Broken
 }
 
-// LateTraces waits for the output of the program. It returns and records a new result for each
+// LateStackTraces waits for the output of the program. It returns and records a new result for each
 // earlier step whose stack trace came too late for the first one.
-func (s *Sender) LateTraces(ctx context.Context) []*check.Result {
+func (s *Sender) LateStackTraces(ctx context.Context) []*check.Result {
 	results := s.detector.FindLate(ctx, func(step check.Step) { s.arrangeFor(ctx, step) })
 	for _, r := range results {
 		r.Defect = s.defectOf(r.Broken)

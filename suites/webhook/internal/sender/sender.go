@@ -218,19 +218,19 @@ func (s *Sender) roundTrip(
 ) *client.Response {
 	output, requests := s.program.Follow(), s.program.Proxy().Follow()
 	stop := s.forwarder.Collect(r, *request.User)
-	answer := s.api.Send(ctx, request)
+	response := s.api.Send(ctx, request)
 	stop()
 	r.APIRequests = requests()
 	sortValidating(r.Calls)
-	s.fill(r, request.Line(), answer)
+	s.fill(r, request.Line(), response)
 	s.detector.InspectStep(ctx, r, output, p)
 	r.Defect = s.defectOf(r.Broken)
 	s.findDropped(r)
-	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
+	hasNoResponse := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
 		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
 	}
-	if hasNoAnswer {
+	if hasNoResponse {
 		if ending := s.registration.Recover(ctx); ending != "" && r.Broken != nil {
 			r.Problem, r.Defect = ending, check.EndsProcess
 		}
@@ -240,7 +240,7 @@ func (s *Sender) roundTrip(
 		r.Broken = s.findCulprit(ctx, r)
 	}
 	s.program.Effects().Inspect(r)
-	return answer
+	return response
 }
 
 // convert stores the old object of a step, and reads it in another version.
@@ -288,10 +288,10 @@ func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	review, _ := json.Marshal(Object{"apiVersion": version, "kind": "ConversionReview", "request": request})
 	c := s.forwarder.Post(ctx, &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{}}, review)
 
-	var answer Object
-	_ = utiljson.Unmarshal(c.Body, &answer) // another answer has no object
+	var response Object
+	_ = utiljson.Unmarshal(c.Body, &response) // another answer has no object
 	r := &check.Result{Step: step, Calls: []*check.Call{c}}
-	r.Object, _ = edit.Get(answer, "response", "convertedObjects", edit.Index(0)).(Object)
+	r.Object, _ = edit.Get(response, "response", "convertedObjects", edit.Index(0)).(Object)
 	if c.Problem() == "" && r.Object != nil {
 		r.Code = http.StatusOK
 		return r
@@ -357,12 +357,12 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	if !isDryRun && step.Verb == check.Create {
 		s.registration.AddCandidate(check.Step{Old: object, Setup: step.Setup})
 	}
-	answer := s.exchange(ctx, r, apiclient.NewRequest(*user, method, path, s.storage.withRealUIDs(body)))
+	response := s.exchange(ctx, r, apiclient.NewRequest(*user, method, path, s.storage.withRealUIDs(body)))
 	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
 		*object = s.storage.withWrittenUIDs(*object)
 	}
 	s.storage.state.user = step.User
-	r.IsConflict = step.Verb == check.Create && answer.Status().Reason == metav1.StatusReasonAlreadyExists
+	r.IsConflict = step.Verb == check.Create && response.Status().Reason == metav1.StatusReasonAlreadyExists
 	if !isDryRun {
 		s.storage.state.isChanged = true
 		if step.Verb == check.Create && r.Code/100 == 2 {

@@ -90,26 +90,26 @@ func objectOf(step check.Step) Object {
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (s *storage) store(ctx context.Context, object Object, isDeleting bool) bool {
 	s.registration.AddCandidate(check.Step{Old: object, Setup: s.state.setup})
-	answer := s.api.Create(ctx, s.withRealUIDs(check.AsInCluster(object)))
-	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
+	response := s.api.Create(ctx, s.withRealUIDs(check.AsInCluster(object)))
+	if response.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		s.state.gap = reports.Gap{
 			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
-			Remedy: "Give the sample another name, or leave the other object out.",
+			Fix: "Give the sample another name, or leave the other object out.",
 		}
 		return false
 	}
-	if answer.Code >= http.StatusInternalServerError {
+	if response.Code >= http.StatusInternalServerError {
 		s.state.gap = reports.Gap{
 			Key: "store", Reason: "the API server fails to store an object that a request needs",
-			Remedy: "Check the conversions of its kind.",
+			Fix: "Check the conversions of its kind.",
 		}
 	}
-	s.state.stored = answer.Fields()
-	if answer.Err() == nil && isDeleting {
-		answer = s.api.Do(ctx, http.MethodDelete, s.api.PathOf(object), apiclient.DeleteNow())
+	s.state.stored = response.Fields()
+	if response.Err() == nil && isDeleting {
+		response = s.api.Do(ctx, http.MethodDelete, s.api.PathOf(object), apiclient.DeleteNow())
 	}
-	s.state.object, s.state.isDeleting, s.state.isChanged = object, isDeleting, answer.Err() != nil
-	return answer.Err() == nil
+	s.state.object, s.state.isDeleting, s.state.isChanged = object, isDeleting, response.Err() != nil
+	return response.Err() == nil
 }
 
 // removeObject removes the object that the last step has stored, and lets the webhook undo its side

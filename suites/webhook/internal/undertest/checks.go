@@ -27,9 +27,9 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, 
 		return summaries, statistics, err
 	}
 	for i, summary := range summaries {
-		if summary.Check.Needs < check.NeedServer && !summary.IsChecked() && summary.Lack.Reason == "" {
-			summaries[i].Lack = reports.Gap{
-				Key: "requests", Reason: "no request reaches a webhook", Remedy: check.CorrectFirst,
+		if summary.Check.Needs < check.NeedServer && !summary.IsChecked() && summary.SkipReason.Reason == "" {
+			summaries[i].SkipReason = reports.Gap{
+				Key: "requests", Reason: "no request reaches a webhook", Fix: check.CorrectFirst,
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func (w *Webhook) checkAsStored(
 	}
 	w.keepsChanging = isRewritten
 	if err == nil {
-		err = w.Cases.DoubtOutdated(ctx)
+		err = w.Cases.MarkOutdated(ctx)
 	}
 	if err == nil {
 		err = w.Registration.Verify(ctx)
@@ -94,11 +94,11 @@ func withLastingFailures(second, first []check.Summary) []check.Summary {
 
 // withoutNotFound replaces the findings about the answer 404 by a gap.
 func withoutNotFound(summaries []check.Summary, gap reports.Gap) []check.Summary {
-	isNotFound := func(f check.Finding) bool { return f.Result != nil && f.Result.HasAnswer(http.StatusNotFound) }
+	isNotFound := func(f check.Finding) bool { return f.Result != nil && f.Result.HasResponse(http.StatusNotFound) }
 	for i := range summaries {
 		s := &summaries[i]
 		if slices.ContainsFunc(s.Findings, isNotFound) || (s.Gap().Reason != "" && s.Check.Needs < check.NeedServer) {
-			s.Lack = gap
+			s.SkipReason = gap
 		}
 		s.Findings = slices.DeleteFunc(s.Findings, isNotFound)
 		s.Unconfirmed = slices.DeleteFunc(s.Unconfirmed, isNotFound)
@@ -113,9 +113,9 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 		if err != nil {
 			return nil, nil, err
 		}
-		o.Given = slices.Clone(o.Given)
-		for i, in := range o.Given { // the set has copies of the author's samples
-			o.Given[i].Sample = prepared.Written[slices.Index(w.Written, in.Sample)].Sample
+		o.ExtraInputs = slices.Clone(o.ExtraInputs)
+		for i, in := range o.ExtraInputs { // the set has copies of the author's samples
+			o.ExtraInputs[i].Sample = prepared.Written[slices.Index(w.Written, in.Sample)].Sample
 		}
 	}
 	if sendsInputs {
@@ -126,7 +126,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 	shown := map[*check.Result]*check.Result{} // many findings can have the same request
 	for _, summary := range summaries {
 		for i, f := range summary.Findings {
-			if f.Result == nil || err != nil || f.Result.Request == "" || f.Input.IsBatch || f.Result.IsExcused() {
+			if f.Result == nil || err != nil || f.Result.Request == "" || f.Input.IsBatch || f.Result.IsWaived() {
 				continue
 			}
 			if shown[f.Result] == nil {
@@ -146,19 +146,19 @@ func (w *Webhook) Samples() samples.Set {
 	return *w.samples
 }
 
-// Surroundings returns what checks know about the webhook.
-func (w *Webhook) Surroundings() check.Surroundings {
-	account := w.Manifests.WebhookAccount()
-	return check.Surroundings{
+// Environment returns what checks know about the webhook.
+func (w *Webhook) Environment() check.Environment {
+	serviceAccount := w.Manifests.WebhookServiceAccount()
+	return check.Environment{
 		Webhooks: w.Manifests.AllWebhooks(), Manifests: w.Manifests.All,
-		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.Sender.AddsFinalizer,
+		Controller: check.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name), AddsFinalizer: w.Sender.AddsFinalizer,
 		Managers: w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
 		User: w.API.User(),
 	}
 }
 
-// Lacks returns why a check cannot run. The gap has no reason if it can.
-func (w *Webhook) Lacks(need check.Need) reports.Gap {
+// SkipReason returns why a check cannot run. The gap has no reason if it can.
+func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	switch {
 	case need == check.NeedManifests, need == check.NeedServer:
 		return reports.Gap{}
@@ -168,12 +168,12 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 	all := w.Manifests.Webhooks
 	isReached := w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached)
 	if isReached && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
-		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Remedy: check.CorrectFirst}
+		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Fix: check.CorrectFirst}
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
 			Key: "process", Reason: "Gatehouse has not started the webhook's process",
-			Remedy: "Set run in gatehouse.yaml.",
+			Fix: "Set run in gatehouse.yaml.",
 		}
 	}
 	return reports.Gap{}
@@ -198,12 +198,12 @@ func (w *Webhook) TakeRecord() []*check.Result {
 	return w.Forwarder.TakeRecord()
 }
 
-// LateTraces implements check.UnderTest.
-func (w *Webhook) LateTraces(ctx context.Context) []*check.Result {
+// LateStackTraces implements check.UnderTest.
+func (w *Webhook) LateStackTraces(ctx context.Context) []*check.Result {
 	if w.Program.LacksServer().Reason != "" {
 		return nil
 	}
-	return w.Sender.LateTraces(ctx)
+	return w.Sender.LateStackTraces(ctx)
 }
 
 // Err implements check.UnderTest.
@@ -248,8 +248,8 @@ func (w *Webhook) Lint() (findings []lint.Finding) {
 	return findings
 }
 
-// BackgroundTrace returns the stack traces that the program has printed without a review, or "".
-func (w *Webhook) BackgroundTrace() string {
+// BackgroundStackTraces returns the stack traces that the program has printed without a review, or "".
+func (w *Webhook) BackgroundStackTraces() string {
 	if w.Forwarder == nil {
 		return ""
 	}

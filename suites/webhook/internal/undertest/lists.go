@@ -59,11 +59,11 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 		item := s.Item()
 		gap := reports.Gap{
 			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
-			Remedy: "Check the rules, selectors and match conditions, and the namespace and the labels of the " +
+			Fix: "Check the rules, selectors and match conditions, and the namespace and the labels of the " +
 				"sample. If its namespace needs labels, add the Namespace to the samples.",
 		}
-		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" {
-			gap.Reason, gap.Remedy = lack.Reason, lack.Remedy
+		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
+			gap.Reason, gap.Fix = skipReason.Reason, skipReason.Fix
 		}
 		list.Add(item, gap)
 		item.Requests = w.Counts.RequestsFor(s.Sample)
@@ -108,8 +108,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 	for _, h := range w.Manifests.AllWebhooks() {
 		item := check.WebhookItem(h)
 		list.Add(item, w.whyUnreached(h))
-		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" { // an earlier webhook may have ended all requests
-			list.Add(item, reports.Gap{Reason: lack.Reason, Remedy: lack.Remedy})
+		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" { // an earlier webhook may have ended all requests
+			list.Add(item, reports.Gap{Reason: skipReason.Reason, Fix: skipReason.Fix})
 		}
 		if !w.Serves(h) {
 			list.Add(item, w.NotServed(h))
@@ -126,7 +126,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 		if d := w.Counts.Decisions(h); d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.Counts.HasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
-				Remedy: "Add a case in which it does one of these (--tests). If it is only a stub, accept the " +
+				Fix: "Add a case in which it does one of these (--tests). If it is only a stub, accept the " +
 					"gap in a baseline.",
 			})
 		}
@@ -151,25 +151,25 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 	case len(h.AllRules()) == 0 && !h.IsConversion:
 		return reports.Gap{
 			Reason: "the webhook has no rules",
-			Remedy: "If the program writes them for an object, such as a policy, add a case with that object in its " +
+			Fix: "If the program writes them for an object, such as a policy, add a case with that object in its " +
 				"setup. If not, add them to the manifests.",
 		}
 	case h.IsConversion || slices.ContainsFunc(resources, w.API.Serves):
 		return reports.Gap{
 			Reason: "no request reaches the webhook",
-			Remedy: "Add a case that its rules, selectors and match conditions match.",
+			Fix:    "Add a case that its rules, selectors and match conditions match.",
 		}
 	case len(groups) > 0:
 		return reports.Gap{
 			Reason: "the manifests have no CRD for the resources of the webhook in " +
 				reports.Some(sets.List(groups), maxNames),
-			Remedy: "Add these CRDs to the manifests. Besides --include-crds, charts often need a value for their " +
+			Fix: "Add these CRDs to the manifests. Besides --include-crds, charts often need a value for their " +
 				"CRDs: look for it in helm show values.",
 		}
 	}
 	return reports.Gap{
 		Reason: "no request can match the rules of the webhook",
-		Remedy: "Name a resource that the API server serves, with one of its operations.",
+		Fix:    "Name a resource that the API server serves, with one of its operations.",
 	}
 }
 
@@ -196,13 +196,13 @@ func listMissed(list *reports.Checklist, history registration.History, causeOf c
 		}
 		list.Skip(check.WebhookItem(h), reports.Gap{
 			Reason: "the process has registered the webhook only for a while, or after the check",
-			Remedy: addToSetup + " If no object is the cause, add the configuration to the manifests.",
+			Fix:    addToSetup + " If no object is the cause, add the configuration to the manifests.",
 		})
 	}
 	for _, h := range history.MissedConversions {
 		list.Skip(check.WebhookItem(h), reports.Gap{
 			Reason: "the process has registered the conversion webhook, and Gatehouse does not connect to it",
-			Remedy: "Add the CRD with its conversion to the manifests.",
+			Fix:    "Add the CRD with its conversion to the manifests.",
 		})
 	}
 	return omitted
@@ -221,19 +221,19 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 	case h.Origin == manifests.Deleted:
 		return reports.Gap{
 			Key: key, Reason: "the program has deleted the webhook from the API server",
-			Remedy: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
+			Fix: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
 				"the manifests.",
 		}
 	case h.Origin == manifests.AwaitsSetup && w.hasVaried &&
 		!w.Registration.IsRegisteredForSamples(registration.AppearanceOf(h)):
 		return reports.Gap{
 			Key: key, Reason: "the program has stored the webhook only during a case, so no property has reached it",
-			Remedy: addToSetup,
+			Fix: addToSetup,
 		}
 	case w.keepsChanging && len(h.Rewritten) > 0:
 		return reports.Gap{
 			Key: key, Reason: "the program keeps changing the webhook while the checks run",
-			Remedy: "Turn that off with a flag of the program, or accept the gap in a baseline.",
+			Fix: "Turn that off with a flag of the program, or accept the gap in a baseline.",
 		}
 	}
 	return w.onlyNotFound()
@@ -249,7 +249,7 @@ func (w *Webhook) listResources(
 	rules := slices.Concat(h.AllRules(), earlier)
 	matchable := w.matchableResources(h, rules)
 	current, ofSetups := manifests.ResourcesIn(h.Rules...), manifests.ResourcesIn(h.SetupRules...)
-	shortLived := reports.Gap{Reason: "the program has stored the webhook rule only for a while", Remedy: addToSetup}
+	shortLived := reports.Gap{Reason: "the program has stored the webhook rule only for a while", Fix: addToSetup}
 	for _, named := range manifests.ResourcesIn(rules...) {
 		item := reports.Item{Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position}
 		item.Requests = w.Counts.CallsFor(h, named)
@@ -269,7 +269,7 @@ func (w *Webhook) listResources(
 		case isRegistered:
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
-				Remedy: "Add a case or a sample of this kind that the webhook selects. If that does not help, " +
+				Fix: "Add a case or a sample of this kind that the webhook selects. If that does not help, " +
 					"correct apiVersions or scope in the webhook rule.",
 			})
 		case isOnlyOfCase:

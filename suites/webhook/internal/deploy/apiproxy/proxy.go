@@ -210,36 +210,36 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 
 // markVersion adds a plus sign to the minor version of the API server, as the large cloud providers do. Programs must
 // not take it for a number.
-func markVersion(answer *http.Response) error {
-	if answer.Request.URL.Path != "/version" || answer.StatusCode != http.StatusOK {
+func markVersion(response *http.Response) error {
+	if response.Request.URL.Path != "/version" || response.StatusCode != http.StatusOK {
 		return nil
 	}
 	var info version.Info
-	err := json.NewDecoder(answer.Body).Decode(&info)
-	if err := errors.Join(err, answer.Body.Close()); err != nil {
+	err := json.NewDecoder(response.Body).Decode(&info)
+	if err := errors.Join(err, response.Body.Close()); err != nil {
 		return err
 	}
 	info.Minor = strings.TrimSuffix(info.Minor, "+") + "+"
-	return replaceBody(answer, info)
+	return replaceBody(response, info)
 }
 
-func replaceBody(answer *http.Response, value any) error {
+func replaceBody(response *http.Response, value any) error {
 	body, err := json.Marshal(value)
-	answer.Body, answer.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	answer.Header.Set("Content-Length", strconv.Itoa(len(body)))
+	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	response.Header.Set("Content-Length", strconv.Itoa(len(body)))
 	return err
 }
 
 // reportCreated calls OnCreated if an answer has a new object. Only the answer has a generated name.
-func (p *Proxy) reportCreated(answer *http.Response) error {
-	if p.OnCreated == nil || answer.StatusCode != http.StatusCreated {
+func (p *Proxy) reportCreated(response *http.Response) error {
+	if p.OnCreated == nil || response.StatusCode != http.StatusCreated {
 		return nil
 	}
-	sent := NewRequest(answer.Request)
+	sent := NewRequest(response.Request)
 	if !sent.IsWrite() || sent.Info().Name != "" {
 		return nil
 	}
-	body, err := peek(answer)
+	body, err := peek(response)
 	if name := nameIn(body); name != "" {
 		p.OnCreated(sent.Path + "/" + name)
 	}
@@ -252,23 +252,23 @@ func (p *Proxy) protects(r *http.Request) bool {
 }
 
 // reportProtected calls OnProtected if an answer is that to an update of a protected object.
-func (p *Proxy) reportProtected(answer *http.Response) error {
-	if answer.StatusCode != http.StatusOK || !p.protects(answer.Request) {
+func (p *Proxy) reportProtected(response *http.Response) error {
+	if response.StatusCode != http.StatusOK || !p.protects(response.Request) {
 		return nil
 	}
-	body, err := peek(answer)
+	body, err := peek(response)
 	var object map[string]any
 	if err == nil && utiljson.Unmarshal(body, &object) == nil {
-		p.OnProtected(answer.Request.URL.Path, object)
+		p.OnProtected(response.Request.URL.Path, object)
 	}
 	return err
 }
 
 // peek returns the body of an answer, and leaves it for the webhook.
-func peek(answer *http.Response) ([]byte, error) {
-	body, err := io.ReadAll(answer.Body)
-	err = errors.Join(err, answer.Body.Close())
-	answer.Body = io.NopCloser(bytes.NewReader(body))
+func peek(response *http.Response) ([]byte, error) {
+	body, err := io.ReadAll(response.Body)
+	err = errors.Join(err, response.Body.Close())
+	response.Body = io.NopCloser(bytes.NewReader(body))
 	return body, err
 }
 

@@ -149,8 +149,8 @@ func TestStreamThatIsNotHTTP(t *testing.T) {
 
 func TestHostileAnswers(t *testing.T) {
 	for name, test := range map[string]struct {
-		answer http.HandlerFunc
-		want   string
+		response http.HandlerFunc
+		want     string
 	}{
 		"no answer":        {hang, "deadline exceeded"},
 		"an endless error": {flood(http.StatusInternalServerError, "x"), strings.Repeat("x", maxMessage)},
@@ -158,7 +158,7 @@ func TestHostileAnswers(t *testing.T) {
 		"not JSON":         {flood(http.StatusOK, "x"), "invalid character"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c, _ := withAgent(t, map[string]http.HandlerFunc{wire.ReadEntries: test.answer})
+			c, _ := withAgent(t, map[string]http.HandlerFunc{wire.ReadEntries: test.response})
 			_, err := c.ReadEntries(t.Context(), "/data")
 			if err == nil || !strings.Contains(err.Error(), test.want) || len(err.Error()) > maxMessage {
 				t.Errorf("%s: got %.200v, want %.200s", name, err, test.want)

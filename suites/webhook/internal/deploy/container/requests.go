@@ -40,19 +40,19 @@ func (c *Container) open(ctx context.Context, path string, body io.Reader) (*htt
 	streamCtx, cancel := context.WithCancel(c.lifetime)
 	defer context.AfterFunc(ctx, cancel)()
 	request, _ := http.NewRequestWithContext(streamCtx, http.MethodPost, "http://agent"+path, body) // the URL is valid
-	answer, err := c.agent.RoundTrip(request)
+	response, err := c.agent.RoundTrip(request)
 	if err != nil {
 		cancel()
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	answer.Body = cancelingBody{answer.Body, cancel}
-	if answer.StatusCode != http.StatusOK {
-		defer answer.Body.Close()
-		defer context.AfterFunc(ctx, func() { _ = answer.Body.Close() })()
-		message, _ := io.ReadAll(io.LimitReader(answer.Body, maxMessage)) // it is an error anyway
+	response.Body = cancelingBody{response.Body, cancel}
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		defer context.AfterFunc(ctx, func() { _ = response.Body.Close() })()
+		message, _ := io.ReadAll(io.LimitReader(response.Body, maxMessage)) // it is an error anyway
 		return nil, errors.New(strings.TrimSpace(string(message)))
 	}
-	return answer, nil
+	return response, nil
 }
 
 // cancelingBody ends its request when it is closed.
@@ -76,9 +76,9 @@ func (c *Container) send(ctx context.Context, path string, value any) (*http.Res
 
 // call sends a request whose answer has no content.
 func (c *Container) call(ctx context.Context, path string, value any) error {
-	answer, err := c.send(ctx, path, value)
+	response, err := c.send(ctx, path, value)
 	if err == nil {
-		_ = answer.Body.Close() // the header has said all
+		_ = response.Body.Close() // the header has said all
 	}
 	return err
 }
@@ -106,12 +106,12 @@ func (c *Container) WriteEntries(ctx context.Context, entries []wire.Entry) erro
 func (c *Container) ReadEntries(ctx context.Context, path string) (entries []wire.Entry, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	answer, err := c.send(ctx, wire.ReadEntries, path)
+	response, err := c.send(ctx, wire.ReadEntries, path)
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(ctx, func() { _ = answer.Body.Close() })
-	decoder := json.NewDecoder(http.MaxBytesReader(nil, answer.Body, MaxEntryBytes))
+	context.AfterFunc(ctx, func() { _ = response.Body.Close() })
+	decoder := json.NewDecoder(http.MaxBytesReader(nil, response.Body, MaxEntryBytes))
 	for err == nil && len(entries) <= maxEntries {
 		var entry wire.Entry
 		if err = decoder.Decode(&entry); err == nil {
@@ -146,22 +146,22 @@ func (c *Container) Dial(ctx context.Context, network, address string) (net.Conn
 // tunnel returns the connection that a request carries.
 func (c *Container) tunnel(ctx context.Context, path string) (net.Conn, error) {
 	body, writer := io.Pipe()
-	answer, err := c.open(ctx, path, body)
+	response, err := c.open(ctx, path, body)
 	if err != nil {
 		return nil, errors.Join(err, writer.Close())
 	}
-	return wire.NewConn(answer.Body, tunnelWriter{writer, answer.Body}), nil
+	return wire.NewConn(response.Body, tunnelWriter{writer, response.Body}), nil
 }
 
 // tunnelWriter writes the body of a request.
 type tunnelWriter struct {
 	*io.PipeWriter
-	answer io.Closer
+	response io.Closer
 }
 
 // Close gives the agent a moment to pass on the last bytes, and then ends the request.
 func (w tunnelWriter) Close() error {
-	time.AfterFunc(5*time.Second, func() { _ = w.answer.Close() })
+	time.AfterFunc(5*time.Second, func() { _ = w.response.Close() })
 	return w.PipeWriter.Close()
 }
 
@@ -227,16 +227,16 @@ type Process struct {
 
 // Run starts a program. An earlier one must have ended.
 func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, error) {
-	answer, err := c.send(ctx, wire.Run, program)
+	response, err := c.send(ctx, wire.Run, program)
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{IsGo: answer.Header.Get(wire.HeaderGo) == "true", container: c, done: make(chan struct{})}
+	p := &Process{IsGo: response.Header.Get(wire.HeaderGo) == "true", container: c, done: make(chan struct{})}
 	c.streams.Go(func() {
 		defer close(p.done)
-		defer answer.Body.Close()
-		_, err := io.Copy(&p.output, answer.Body)
-		switch exit := answer.Trailer.Get(wire.TrailerExit); {
+		defer response.Body.Close()
+		_, err := io.Copy(&p.output, response.Body)
+		switch exit := response.Trailer.Get(wire.TrailerExit); {
 		case err != nil:
 			p.exit = c.lost(err)
 		case exit == wire.OutOfMemory && c.engine.LimitsMemory:

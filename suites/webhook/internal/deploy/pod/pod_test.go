@@ -59,7 +59,7 @@ func TestRead(t *testing.T) {
 		"the port of the probe": {c.Probes[0].HTTPGet.Port.IntValue(), 8081},
 		"files": {c.Mounts[1].Files(t.Context()),
 			pod.Files{"conf/mode": []byte("fast"), "token": []byte("secret"), "app": []byte("hook")}},
-		"the token": {c.Mounts[2].Path, pod.AccountDir},
+		"the token": {c.Mounts[2].Path, pod.ServiceAccountDir},
 		"omitted":   {len(c.Omitted), 3}, // TOKEN, the startup probe and the init container
 		"Secrets": {pod.Secrets(&p, &p.Spec.Containers[0]),
 			[]pod.MountedSecret{{Name: "certs", Keys: []string{"key.pem"}}}},

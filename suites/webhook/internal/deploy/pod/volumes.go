@@ -18,8 +18,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// AccountDir is the directory with the token of the service account.
-const AccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
+// ServiceAccountDir is the directory with the token of the service account.
+const ServiceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 // Files are the contents of files by their relative paths.
 type Files = map[string][]byte
@@ -56,9 +56,9 @@ func (r *reader) readMounts() {
 		}
 		r.out.Mounts = append(r.out.Mounts, added)
 	}
-	hasToken := slices.ContainsFunc(r.out.Mounts, func(m Mount) bool { return m.Path == AccountDir })
+	hasToken := slices.ContainsFunc(r.out.Mounts, func(m Mount) bool { return m.Path == ServiceAccountDir })
 	if wanted := r.pod.Spec.AutomountServiceAccountToken; !hasToken && (wanted == nil || *wanted) {
-		r.out.Mounts = append(r.out.Mounts, AccountMount(r.pod.Namespace, r.Source))
+		r.out.Mounts = append(r.out.Mounts, ServiceAccountMount(r.pod.Namespace, r.Source))
 	}
 }
 
@@ -95,9 +95,9 @@ func emptyVolumesOf(p *corev1.Pod, container *corev1.Container) sets.Set[string]
 	return names
 }
 
-// AccountMount returns the volume with the token of a service account in a namespace.
-func AccountMount(namespace string, source Source) Mount {
-	return Mount{Path: AccountDir, Files: func(context.Context) Files {
+// ServiceAccountMount returns the volume with the token of a service account in a namespace.
+func ServiceAccountMount(namespace string, source Source) Mount {
+	return Mount{Path: ServiceAccountDir, Files: func(context.Context) Files {
 		return Files{"token": source.Token, "ca.crt": source.CA, "namespace": []byte(namespace)}
 	}}
 }

@@ -11,8 +11,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func answerFaults() []Fault {
-	return []Fault{
+func responseBugs() []Bug {
+	return []Bug{
 		{Rule: "answers", Name: "crashes for a large number, unless the user is an administrator",
 			Edit: "spec.size: 100", IsIdleIfFixed: true,
 			Key: "validate.example.com create example.com/v1 Widget spec.size", Want: "without an answer",
@@ -56,11 +56,11 @@ func answerFaults() []Fault {
 			Key:           "validate.example.com create example.com/v1 Widget small",
 			Want:          "the API server rejects the answer",
 			Validate: func(r *Review) {
-				r.Answer = func(w http.ResponseWriter) {
+				r.Respond = func(w http.ResponseWriter) {
 					fmt.Fprintf(w, `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {"UID": %q, "Allowed": true}}`, r.UID)
 				}
 				if r.IsFixed {
-					r.Answer = nil
+					r.Respond = nil
 				}
 			}},
 		{Rule: "answers", Name: "takes a Scale for a widget",

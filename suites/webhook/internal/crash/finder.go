@@ -12,15 +12,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // This file finds the stack traces of a call. They can come long after its response, and between
 // those of controllers and of other calls. So a stack trace belongs to a call only if the program
 // prints it again for the same review alone, and does not print it while it gets no review.
 
-// tracer finds the stack traces of calls in the output of a process. It is safe for concurrent use.
-type tracer struct {
+// stackFinder finds the stack traces of calls in the output of a process. It is safe for concurrent use.
+type stackFinder struct {
 	waits project.Waits
 	// follow returns a function that returns the output after this call.
 	follow func() func() string
@@ -31,7 +31,7 @@ type tracer struct {
 
 	// listening is locked while no review may be sent again.
 	listening sync.RWMutex
-	known     knownTraces
+	known     knownStackTraces
 }
 
 // Patience says how long to wait for the stack trace of a response.
@@ -55,8 +55,8 @@ func isSuspicious(r *check.Result, c *check.Call) bool {
 func isCertainCrash(c *check.Call) bool { return c.Crash != "" || c.Problem() != "" }
 
 // findAll sets Traces in some calls of a step. p is the patience for suspicious responses.
-func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p Patience) {
-	var explained traces.List
+func (t *stackFinder) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p Patience) {
+	var explained stacktrace.List
 	var ordinary []*check.Call
 	for _, c := range calls {
 		if !isSuspicious(r, c) {
@@ -68,24 +68,24 @@ func (t *tracer) findAll(ctx context.Context, r *check.Result, calls []*check.Ca
 			pauses = 3
 		}
 		t.listen(ctx, seen, pauses)
-		c.Traces = t.attribute(ctx, c, seen, p)
-		explained = explained.With(c.Traces...)
+		c.StackTraces = t.attribute(ctx, c, seen, p)
+		explained = explained.With(c.StackTraces...)
 	}
 	for _, c := range slices.Backward(ordinary) { // a denial is among the last calls
 		if !c.Webhook.IsConversion {
 			seen := t.await(ctx, c, output, noPatience).Except(explained)
 			t.listen(ctx, seen, 1)
-			c.Traces = t.attribute(ctx, c, seen, noPatience)
-			explained = explained.With(c.Traces...)
+			c.StackTraces = t.attribute(ctx, c, seen, noPatience)
+			explained = explained.With(c.StackTraces...)
 		}
 	}
-	t.known.noticeUnexplained(traces.Find(output()))
+	t.known.noticeUnexplained(stacktrace.Find(output()))
 }
 
 // await returns the stack traces that the program has printed during a call or after it. They need
 // not belong to it.
-func (t *tracer) await(ctx context.Context, c *check.Call, output func() string, p Patience) traces.List {
-	limit := t.waits.Trace
+func (t *stackFinder) await(ctx context.Context, c *check.Call, output func() string, p Patience) stacktrace.List {
+	limit := t.waits.StackTrace
 	switch {
 	case p == FullPatience:
 	case c.Denies() && len(t.known.of(c)) > 0: // its stack trace must not fall into a later call
@@ -95,19 +95,19 @@ func (t *tracer) await(ctx context.Context, c *check.Call, output func() string,
 		limit = t.waits.Interval
 	}
 	seen := t.read(ctx, output, limit)
-	if len(seen) == 0 && limit == t.waits.Trace {
+	if len(seen) == 0 && limit == t.waits.StackTrace {
 		t.known.add(c, nil)
 	}
 	return seen
 }
 
 // read returns the stack traces in some output as soon as it has one, except those of the background.
-func (t *tracer) read(ctx context.Context, output func() string, limit time.Duration) traces.List {
+func (t *stackFinder) read(ctx context.Context, output func() string, limit time.Duration) stacktrace.List {
 	if !t.waits.Until(ctx, limit, func() bool { return len(t.foregroundIn(output())) > 0 }) {
 		return nil
 	}
-	var seen traces.List
-	t.waits.Until(ctx, 2*t.waits.Trace, func() (isWhole bool) { // a program can print them line by line
+	var seen stacktrace.List
+	t.waits.Until(ctx, 2*t.waits.StackTrace, func() (isWhole bool) { // a program can print them line by line
 		earlier := seen
 		seen = t.foregroundIn(output())
 		return slices.Equal(earlier, seen) && !seen.IsPartial()
@@ -115,20 +115,20 @@ func (t *tracer) read(ctx context.Context, output func() string, limit time.Dura
 	return seen
 }
 
-func (t *tracer) foregroundIn(output string) traces.List {
-	return traces.Find(output).Except(t.known.background())
+func (t *stackFinder) foregroundIn(output string) stacktrace.List {
+	return stacktrace.Find(output).Except(t.known.background())
 }
 
 // listen finds out whether the program also prints some stack traces while it gets no review, as
 // for the panic of a controller. It listens up to some times for each one. No step may be in progress.
-func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
+func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times int) {
 	if !t.known.takePause(seen, times) {
 		return
 	}
 	defer t.pause()()
 	t.listening.Lock()
 	defer t.listening.Unlock()
-	t.waits.Sleep(ctx, t.waits.Trace) // for the stack traces of earlier reviews
+	t.waits.Sleep(ctx, t.waits.StackTrace) // for the stack traces of earlier reviews
 	unprompted := t.awaitUnprompted(ctx)
 	if len(unprompted) > 0 && len(seen.Among(unprompted)) == 0 { // they may be very late ones of a review
 		seen, unprompted = unprompted, t.awaitUnprompted(ctx)
@@ -140,14 +140,14 @@ func (t *tracer) listen(ctx context.Context, seen traces.List, times int) {
 
 // awaitUnprompted returns the new stack traces that the program prints in some time. If one has a
 // longer period, it cannot fall into both repetitions of confirm.
-func (t *tracer) awaitUnprompted(ctx context.Context) traces.List {
+func (t *stackFinder) awaitUnprompted(ctx context.Context) stacktrace.List {
 	output := t.follow()
-	t.waits.Sleep(ctx, 3*t.waits.Trace)
+	t.waits.Sleep(ctx, 3*t.waits.StackTrace)
 	return t.foregroundIn(output())
 }
 
 // attribute returns the stack traces of a call, if await has seen any.
-func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List, p Patience) traces.List {
+func (t *stackFinder) attribute(ctx context.Context, c *check.Call, seen stacktrace.List, p Patience) stacktrace.List {
 	foreground := seen.Except(t.known.background())
 	// A known stack trace is enough, unless the same response often comes without one.
 	needsProof := c.HasServerError() || (c.Response.Allowed && !isCertainCrash(c))
@@ -169,18 +169,18 @@ func (t *tracer) attribute(ctx context.Context, c *check.Call, seen traces.List,
 }
 
 // printsSoon is a cheap test for whether the program prints a stack trace for the review of a call.
-func (t *tracer) printsSoon(ctx context.Context, c *check.Call) bool {
+func (t *stackFinder) printsSoon(ctx context.Context, c *check.Call) bool {
 	output, recurs := t.repeat(ctx, c)
 	return recurs && len(t.read(ctx, output, cmp.Or(t.usualDelay(), t.waits.Interval))) > 0
 }
 
 // confirm sends the review of a call twice, and returns the stack traces that follow both times.
 // recurs is false if the review gets another response.
-func (t *tracer) confirm(ctx context.Context, c *check.Call) (own traces.List, recurs bool) {
+func (t *stackFinder) confirm(ctx context.Context, c *check.Call) (own stacktrace.List, recurs bool) {
 	defer t.pause()()
 	first := t.observe(ctx, c)
 	last := first
-	own = check.Confirm(first.printed, 1, func() func(traces.Trace) bool {
+	own = check.Confirm(first.printed, 1, func() func(stacktrace.Trace) bool {
 		last = t.observe(ctx, c)
 		return last.printed.Has
 	})
@@ -195,34 +195,34 @@ func (t *tracer) confirm(ctx context.Context, c *check.Call) (own traces.List, r
 type repetition struct {
 	// isSame means that the response is equal to the first one. Otherwise, printed is empty.
 	isSame  bool
-	printed traces.List
+	printed stacktrace.List
 	// delay is the time between the response and the stack traces.
 	delay time.Duration
 }
 
 // observe sends the review of a call again, and waits fully for its stack traces.
-func (t *tracer) observe(ctx context.Context, c *check.Call) repetition {
-	t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.Trace)) // for the stack traces of earlier reviews
+func (t *stackFinder) observe(ctx context.Context, c *check.Call) repetition {
+	t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.StackTrace)) // for the stack traces of earlier reviews
 	output, isSame := t.repeat(ctx, c)
 	if !isSame {
 		return repetition{}
 	}
 	start := t.waits.Clock.Now()
-	printed := t.read(ctx, output, t.waits.Trace)
+	printed := t.read(ctx, output, t.waits.StackTrace)
 	delay := t.waits.Clock.Since(start)
 	if len(t.known.noticeUnexplained(printed)) > 0 { // that of the review may still come
-		t.waits.Sleep(ctx, t.waits.Trace-delay)
+		t.waits.Sleep(ctx, t.waits.StackTrace-delay)
 		printed = t.foregroundIn(output())
 	}
 	return repetition{isSame: true, printed: printed, delay: delay}
 }
 
 // usualDelay returns the time within which this program prints its stack traces, or 0 if that is not known yet.
-func (t *tracer) usualDelay() time.Duration { return min(t.known.delay()*3/2, t.waits.Trace) }
+func (t *stackFinder) usualDelay() time.Duration { return min(t.known.delay()*3/2, t.waits.StackTrace) }
 
 // repeat sends the review of a call again. It returns the output from then on, and reports whether
 // the response is equal.
-func (t *tracer) repeat(ctx context.Context, c *check.Call) (output func() string, isSame bool) {
+func (t *stackFinder) repeat(ctx context.Context, c *check.Call) (output func() string, isSame bool) {
 	t.listening.RLock()
 	defer t.listening.RUnlock()
 	output = t.follow()
@@ -246,22 +246,22 @@ func responseOf(c *check.Call) response {
 	return r
 }
 
-// knownTraces is what a run has learned about the stack traces of a program. It is safe for
+// knownStackTraces is what a run has learned about the stack traces of a program. It is safe for
 // concurrent use. The zero value knows nothing.
-type knownTraces struct {
+type knownStackTraces struct {
 	mu sync.Mutex
 	// byResponse has the stack traces of reviews. A list is empty if a full wait has shown none.
-	byResponse map[response]traces.List
+	byResponse map[response]stacktrace.List
 	// unprompted were printed while the program got no review.
-	unprompted traces.List
+	unprompted stacktrace.List
 	// pauses has the stack traces for which each pause was made.
-	pauses []traces.List
+	pauses []stacktrace.List
 	// longestDelay is the longest time between a response and its stack trace.
 	longestDelay time.Duration
 }
 
 // of returns the stack traces of the calls with the same response as c.
-func (k *knownTraces) of(c *check.Call) traces.List {
+func (k *knownStackTraces) of(c *check.Call) stacktrace.List {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.byResponse) == 0 { // responseOf decodes the object
@@ -271,7 +271,7 @@ func (k *knownTraces) of(c *check.Call) traces.List {
 }
 
 // isSilent reports whether a full wait has shown no stack trace for the response of a call.
-func (k *knownTraces) isSilent(c *check.Call) bool {
+func (k *knownStackTraces) isSilent(c *check.Call) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	own, isKnown := k.byResponse[responseOf(c)]
@@ -279,11 +279,11 @@ func (k *knownTraces) isSilent(c *check.Call) bool {
 }
 
 // add adds the stack traces that a full wait has shown for a call. There may be none.
-func (k *knownTraces) add(c *check.Call, own traces.List) {
+func (k *knownStackTraces) add(c *check.Call, own stacktrace.List) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.byResponse == nil {
-		k.byResponse = map[response]traces.List{}
+		k.byResponse = map[response]stacktrace.List{}
 	}
 	key := responseOf(c)
 	k.byResponse[key] = k.byResponse[key].With(own...)
@@ -291,7 +291,7 @@ func (k *knownTraces) add(c *check.Call, own traces.List) {
 
 // noticeUnexplained returns those of some stack traces that belong to no known response. If there
 // is one, no response counts as silent any longer.
-func (k *knownTraces) noticeUnexplained(seen traces.List) traces.List {
+func (k *knownStackTraces) noticeUnexplained(seen stacktrace.List) stacktrace.List {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	seen = seen.Except(k.unprompted)
@@ -299,49 +299,49 @@ func (k *knownTraces) noticeUnexplained(seen traces.List) traces.List {
 		seen = seen.Except(own)
 	}
 	if len(seen) > 0 {
-		maps.DeleteFunc(k.byResponse, func(_ response, own traces.List) bool { return len(own) == 0 })
+		maps.DeleteFunc(k.byResponse, func(_ response, own stacktrace.List) bool { return len(own) == 0 })
 	}
 	return seen
 }
 
-func (k *knownTraces) background() traces.List {
+func (k *knownStackTraces) background() stacktrace.List {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.unprompted
 }
 
-func (k *knownTraces) addBackground(unprompted traces.List) {
+func (k *knownStackTraces) addBackground(unprompted stacktrace.List) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.unprompted = k.unprompted.With(unprompted...)
 }
 
 // takePause counts a pause for some stack traces. It returns false if each has had some number of them.
-func (k *knownTraces) takePause(seen traces.List, limit int) bool {
+func (k *knownStackTraces) takePause(seen stacktrace.List, limit int) bool {
 	const maxPauses = 40
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.pauses) == maxPauses || !hasRareTrace(seen, k.pauses, limit) {
+	if len(k.pauses) == maxPauses || !hasRareStackTrace(seen, k.pauses, limit) {
 		return false
 	}
 	k.pauses = append(k.pauses, seen)
 	return true
 }
 
-// hasRareTrace reports whether one of some stack traces is in fewer than limit earlier lists.
-func hasRareTrace(seen traces.List, earlier []traces.List, limit int) bool {
-	return slices.ContainsFunc(seen, func(t traces.Trace) bool {
-		return len(slices.DeleteFunc(slices.Clone(earlier), func(l traces.List) bool { return !l.Has(t) })) < limit
+// hasRareStackTrace reports whether one of some stack traces is in fewer than limit earlier lists.
+func hasRareStackTrace(seen stacktrace.List, earlier []stacktrace.List, limit int) bool {
+	return slices.ContainsFunc(seen, func(t stacktrace.Trace) bool {
+		return len(slices.DeleteFunc(slices.Clone(earlier), func(l stacktrace.List) bool { return !l.Has(t) })) < limit
 	})
 }
 
-func (k *knownTraces) delay() time.Duration {
+func (k *knownStackTraces) delay() time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.longestDelay
 }
 
-func (k *knownTraces) addDelay(d time.Duration) {
+func (k *knownStackTraces) addDelay(d time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.longestDelay = max(k.longestDelay, d)

@@ -8,13 +8,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-func answerChecks() []*check.Check {
+func responseChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.endpoint.tls", Level: reports.LevelFailure,
 			Statement: "The webhook serves a certificate that is valid for its name and that caBundle verifies.",
 			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
-			Change: "Serve a certificate that caBundle verifies. Its subject alternative names must contain " +
+			Fix: "Serve a certificate that caBundle verifies. Its subject alternative names must contain " +
 				"SERVICE.NAMESPACE.svc, or the host of clientConfig.url. If Gatehouse starts the server, use the " +
 				"certificate in ${certDir}. If the server runs at a url, set ca or caBundle.",
 			Source: "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle",
@@ -25,7 +25,7 @@ func answerChecks() []*check.Check {
 			ID: "contract.endpoint.path", Level: reports.LevelFailure,
 			Statement: "The webhook's server serves the path in its configuration.",
 			Effect:    "All requests that the webhook matches {fail}, because its server does not serve the path.",
-			Change: "Register the path that the server serves, in clientConfig.service.path or in clientConfig.url. " +
+			Fix: "Register the path that the server serves, in clientConfig.service.path or in clientConfig.url. " +
 				"Ignore the query parameter timeout, which API servers add.",
 			Source: "k8s.io/api admissionregistration/v1 ServiceReference.path",
 		},
@@ -35,20 +35,20 @@ func answerChecks() []*check.Check {
 			ID: "contract.answers", Level: reports.LevelFailure,
 			Statement: "No valid request crashes the webhook or gets an answer that the API server rejects.",
 			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its answer.",
-			Change: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
+			Fix: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
 				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
 				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
 			Source: Reference + "#response",
 		},
 		InGo:  "Compare a pointer with nil before you read it.",
-		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: answers,
+		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: hasValidResponse,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.answers.exceptions", Level: reports.LevelWarning,
 			Statement: "The webhook prints no stack trace when it allows a request, or when it denies an object " +
 				"that lacks a field.",
 			Effect: "Objects pass without a check or a change, or users are denied for a mistake of the webhook.",
-			Change: "Fix the line that the stack trace names: optional fields may be absent. If the webhook uses " +
+			Fix: "Fix the line that the stack trace names: optional fields may be absent. If the webhook uses " +
 				"the exception to deny the request, add a case that expects the message.",
 			Source: Reference + "#response",
 		},
@@ -59,7 +59,7 @@ func answerChecks() []*check.Check {
 
 func isTrusted(_ *check.Pass, r *check.Result) check.Outcome {
 	if r.Defect == check.Untrusted {
-		return check.Failed(check.Finding{Result: r, Cause: "certificate", Fault: "certificate", Message: r.Problem})
+		return check.Failed(check.Finding{Result: r, KeyPart: "certificate", CausePart: "certificate", Message: r.Problem})
 	}
 	return check.Passed(r)
 }
@@ -70,12 +70,12 @@ func isServed(_ *check.Pass, r *check.Result) check.Outcome {
 		return check.Unanswered(r)
 	case check.NotServed:
 		message := "the server does not serve the path " + r.Broken.Webhook.Path() + ": status 404"
-		return check.Failed(check.Finding{Result: r, Cause: "path", Message: message})
+		return check.Failed(check.Finding{Result: r, KeyPart: "path", Message: message})
 	}
 	return check.Passed(r)
 }
 
-func answers(_ *check.Pass, r *check.Result) check.Outcome {
+func hasValidResponse(_ *check.Pass, r *check.Result) check.Outcome {
 	switch {
 	case r.Defect == check.Untrusted, r.Defect == check.NotServed:
 		return check.Unanswered(r)
@@ -91,11 +91,11 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 	}
 	return check.Join(check.Passed(r), check.Each(r.Calls, func(c *check.Call) check.Outcome {
 		isUnexpected := r.Allowed() || (c.Denies() && p.OnlyOmits() && p.Sample != nil && p.Sample.IsVaried())
-		if len(c.Traces) == 0 || !isUnexpected {
+		if len(c.StackTraces) == 0 || !isUnexpected {
 			return check.Join()
 		}
 		return check.Failed(check.Finding{
-			Result: r, Webhook: c.Webhook, Traces: c.Traces, Fault: c.Webhook.String(), IsCertain: true,
+			Result: r, Webhook: c.Webhook, StackTraces: c.StackTraces, CausePart: c.Webhook.String(), IsCertain: true,
 			Message: "the webhook answers, but prints the trace of an exception for the request",
 		})
 	}))

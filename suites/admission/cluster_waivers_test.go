@@ -17,8 +17,8 @@ import (
 
 // ignoringIgnore is a server that treats the failurePolicy Ignore as Fail, and then names the webhook in its own way.
 func ignoringIgnore() middleware {
-	return changingAnswers(func(_ *http.Request, answer *httptest.ResponseRecorder) {
-		replaceIn(answer, `webhook \"ignore.`, `webhook \"other-ignore.`)
+	return changingResponses(func(_ *http.Request, response *httptest.ResponseRecorder) {
+		replaceIn(response, `webhook \"ignore.`, `webhook \"other-ignore.`)
 	}, rewriting(`"failurePolicy":"Ignore"`, `"failurePolicy":"Fail"`))
 }
 
@@ -35,18 +35,18 @@ func TestUnknownNameIsNotOfOwner(t *testing.T) {
 func TestUnlistedRules(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for text, change := range map[string]func(*http.Request, *httptest.ResponseRecorder){
-			"denies a request even without": func(r *http.Request, answer *httptest.ResponseRecorder) {
+			"denies a request even without": func(r *http.Request, response *httptest.ResponseRecorder) {
 				if isCreateOfConfigMap(r) {
-					answer.Code = http.StatusForbidden
-					answer.Body = bytes.NewBufferString(`{"kind": "Status", "apiVersion": "v1", "code": 403,
+					response.Code = http.StatusForbidden
+					response.Body = bytes.NewBufferString(`{"kind": "Status", "apiVersion": "v1", "code": 403,
 					"message": "admission webhook \"static.example.org\" denied the request: no"}`)
 				}
 			},
-			"warns even without": func(_ *http.Request, answer *httptest.ResponseRecorder) {
-				answer.Header().Add("Warning", `299 - "please name the team"`)
+			"warns even without": func(_ *http.Request, response *httptest.ResponseRecorder) {
+				response.Header().Add("Warning", `299 - "please name the team"`)
 			},
 		} {
-			cluster := startCluster(t, fakeapi.Options{}, changingAnswers(change, nil))
+			cluster := startCluster(t, fakeapi.Options{}, changingResponses(change, nil))
 			cluster.expect(t, "--focus ^warnings/texts/empty$|"+validCase, reports.VerdictPartial, text)
 		}
 	})
@@ -196,7 +196,7 @@ cases: [{name: a}]`
 					replaceIn(a, `"labels":{`, fmt.Sprintf(`"labels":{%q:"x",`, test.label))
 				}
 			}
-			cluster := startCluster(t, fakeapi.Options{}, changingAnswers(add, nil))
+			cluster := startCluster(t, fakeapi.Options{}, changingResponses(add, nil))
 			loadRules(t, cluster.RESTConfig(), labelingPolicy()+cluster.warningWebhook(t, "please name the team"))
 			dir, want := writeTable(t, table), reports.VerdictNotConformant
 			if test.warning+test.label == "" {

@@ -13,9 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// answersTo describes the calls of a request.
-func (r *Runner) answersTo(result *check.Result, auditID string) runner.Answers {
-	answers := runner.Answers{IsCalled: map[string]bool{}}
+// responsesTo describes the calls of a request.
+func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Responses {
+	responses := runner.Responses{IsCalled: map[string]bool{}}
 	var lines []string
 	for _, h := range r.project.Manifests.AllWebhooks() {
 		var texts []string
@@ -25,29 +25,29 @@ func (r *Runner) answersTo(result *check.Result, auditID string) runner.Answers 
 			}
 		}
 		if !h.IsConversion {
-			answers.IsCalled[h.Name] = answers.IsCalled[h.Name] || result.Called(h)
+			responses.IsCalled[h.Name] = responses.IsCalled[h.Name] || result.Called(h)
 		}
 		skipped := strings.TrimSuffix("not called: "+r.registration.WhySkipped(h, auditID), ": ")
 		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), skipped)
 		lines = append(lines, titleOf(h)+": "+text)
 	}
-	answers.Explanation = strings.Join(lines, "\n")
+	responses.Explanation = strings.Join(lines, "\n")
 	for _, c := range result.Calls {
 		if result.Denied() && c.Denies() {
-			answers.Denials = append(answers.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
+			responses.Denials = append(responses.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
 		}
-		answers.Warnings = append(answers.Warnings, c.Response.Warnings...)
+		responses.Warnings = append(responses.Warnings, c.Response.Warnings...)
 		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // the check has registered a longer one
-			answers.Problem = fmt.Sprintf("the webhook %s does not answer within its timeout of %s", h, h.Timeout())
+			responses.Problem = fmt.Sprintf("the webhook %s does not answer within its timeout of %s", h, h.Timeout())
 		}
 	}
 	switch {
 	case result.Broken != nil:
-		answers.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", result.Broken.Webhook, result.Problem)
+		responses.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", result.Broken.Webhook, result.Problem)
 	case result.FailsInConversion():
-		answers.Problem = "a conversion fails: " + result.Reason()
+		responses.Problem = "a conversion fails: " + result.Reason()
 	}
-	return answers
+	return responses
 }
 
 func titleOf(h *manifests.Webhook) string {

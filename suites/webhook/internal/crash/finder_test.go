@@ -29,7 +29,7 @@ type slowLogger struct {
 	delay   time.Duration
 	output  process.Tail
 	webhook manifests.Webhook
-	late    lateTraces
+	late    lateStackTraces
 }
 
 // The reviews that a slowLogger knows. It denies the last two with the same message and the code 500.
@@ -37,7 +37,7 @@ const allowed, swallowed, deliberate, crashing = "allowed", "swallowed", "delibe
 
 func newSlowLogger(t *testing.T, delay time.Duration) *slowLogger {
 	p := &slowLogger{t: t, delay: delay}
-	p.late.tracer = &tracer{
+	p.late.stackFinder = &stackFinder{
 		waits: project.DefaultWaits(), follow: p.output.Follow, pause: func() func() { return func() {} },
 		resend: func(_ context.Context, c *check.Call) *check.Call { return p.respond(c.Request.Name) },
 	}
@@ -69,7 +69,7 @@ func (p *slowLogger) startController(after, period time.Duration) {
 func (p *slowLogger) send(review string, wait Patience) (*check.Call, time.Duration) {
 	start, output := time.Now(), p.output.Follow()
 	r := &check.Result{Code: http.StatusOK, Calls: []*check.Call{p.respond(review)}}
-	p.late.tracer.findAll(p.t.Context(), r, r.Calls, output, wait)
+	p.late.stackFinder.findAll(p.t.Context(), r, r.Calls, output, wait)
 	p.late.add(r, r.Calls, output)
 	return r.Calls[0], time.Since(start)
 }
@@ -97,7 +97,7 @@ func TestEachCallGetsItsOwnTrace(t *testing.T) {
 			p.late.find(t.Context(), func(check.Step) {})
 			for i, c := range calls {
 				want := map[string]string{crashing: stackTrace(crashing), swallowed: stackTrace(swallowed)}
-				if got := c.Traces.String(); got != want[c.Request.Name] {
+				if got := c.StackTraces.String(); got != want[c.Request.Name] {
 					t.Errorf("seed %d, delay %s: call %d is %s, and has %q", seed, p.delay, i, c.Request.Name, got)
 				}
 			}
@@ -110,7 +110,7 @@ func TestWaitForATrace(t *testing.T) {
 		p := newSlowLogger(t, 80*time.Millisecond)
 		isLong := func(review string, wait Patience) bool {
 			_, took := p.send(review, wait)
-			return took >= project.DefaultWaits().Trace
+			return took >= project.DefaultWaits().StackTrace
 		}
 		if isLong(allowed, FullPatience) || !isLong(deliberate, LearnedPatience) ||
 			isLong(deliberate, LearnedPatience) {
@@ -132,8 +132,8 @@ func TestTraceInALongLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, noise := newSlowLogger(t, time.Millisecond), strings.Repeat("reconciled\n", 2000)
 		go wait.Until(func() { fmt.Fprint(&p.output, noise) }, 15*time.Millisecond, t.Context().Done())
-		if c, _ := p.send(crashing, LearnedPatience); c.Traces.String() != stackTrace(crashing) {
-			t.Errorf("got %.200q", c.Traces)
+		if c, _ := p.send(crashing, LearnedPatience); c.StackTraces.String() != stackTrace(crashing) {
+			t.Errorf("got %.200q", c.StackTraces)
 		}
 	})
 }
@@ -145,7 +145,7 @@ func TestTraceIsPrintedLineByLine(t *testing.T) {
 		for i, line := range strings.Split(trace, "\n") {
 			time.AfterFunc(time.Duration(i+1)*50*time.Millisecond, func() { fmt.Fprintln(&p.output, line) })
 		}
-		if got := p.late.tracer.read(t.Context(), p.output.Follow(), time.Second); got.String() != trace {
+		if got := p.late.stackFinder.read(t.Context(), p.output.Follow(), time.Second); got.String() != trace {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -156,7 +156,7 @@ func TestOneVeryLateTraceIsNoBackground(t *testing.T) {
 		p := newSlowLogger(t, time.Millisecond)
 		time.AfterFunc(time.Second, func() { fmt.Fprintln(&p.output, stackTrace("earlier")) })
 		p.send(crashing, LearnedPatience)
-		if got := p.late.tracer.known.background(); len(got) > 0 {
+		if got := p.late.stackFinder.known.background(); len(got) > 0 {
 			t.Errorf("got the background %q", got)
 		}
 	})

@@ -13,15 +13,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// newLanes returns lanes for a probe that needs no server.
-func newLanes(t *testing.T, p probe) *lanes {
+// newWorkerPool returns lanes for a probe that needs no server.
+func newWorkerPool(t *testing.T, p probe) *workerPool {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	s := &Prober{ctx: ctx, cancel: cancel, lanes: map[string]*lanes{}, sentinels: &sentinels{}}
+	s := &Prober{ctx: ctx, cancel: cancel, pools: map[string]*workerPool{}, sentinels: &sentinels{}}
 	s.sentinels.hasNamespace.Store(true)
 	s.monitor = &cluster.Monitor{}
 	t.Cleanup(s.Close)
-	return s.lanesFor(p)
+	return s.poolFor(p)
 }
 
 // lateServer simulates a server with a cache that applies writes in order, one at a time and with a
@@ -64,14 +64,14 @@ func TestLanesNeverReturnEarly(t *testing.T) {
 	for _, count := range []int{0, 1, 3} {
 		t.Run(fmt.Sprintf("%d lanes", count), func(t *testing.T) {
 			server := &lateServer{}
-			l := newLanes(t, probe{
-				name: "test", lanes: count, writeTwice: count == 1,
-				write: func(_ context.Context, lane, token string) error {
-					server.write(lane + "/" + token)
+			l := newWorkerPool(t, probe{
+				name: "test", workers: count, writeTwice: count == 1,
+				write: func(_ context.Context, worker, token string) error {
+					server.write(worker + "/" + token)
 					return nil
 				},
-				check: func(_ context.Context, lane, token string) (bool, string) {
-					acts, _ := server.acts(lane + "/" + token)
+				check: func(_ context.Context, worker, token string) (bool, string) {
+					acts, _ := server.acts(worker + "/" + token)
 					return acts, ""
 				},
 			})
@@ -112,13 +112,13 @@ func TestLanesNeverReturnEarly(t *testing.T) {
 // TestLanesJoin checks that all callers that arrive during a round share the next round.
 func TestLanesJoin(t *testing.T) {
 	writes := make(chan string)
-	l := newLanes(t, probe{
+	l := newWorkerPool(t, probe{
 		name:  "test",
 		write: func(_ context.Context, _, token string) error { writes <- token; return nil },
 		check: func(context.Context, string, string) (bool, string) { return true, "" },
 	})
 	first := l.join()
-	waitForJoin(t, l, func(one *lane) bool {
+	waitForJoin(t, l, func(one *worker) bool {
 		return one.running &&
 			one.next == nil
 	}) // the first round is about to write
@@ -136,7 +136,7 @@ func TestLanesJoin(t *testing.T) {
 	}
 }
 
-func waitForJoin(t *testing.T, l *lanes, so func(*lane) bool) {
+func waitForJoin(t *testing.T, l *workerPool, so func(*worker) bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
 		l.mu.Lock()
@@ -156,7 +156,7 @@ func waitForJoin(t *testing.T, l *lanes, so func(*lane) bool) {
 func TestLanesErrors(t *testing.T) {
 	writeError, canceled := errors.New("write failed"), errors.New("canceled")
 	fail := true
-	l := newLanes(t, probe{
+	l := newWorkerPool(t, probe{
 		name: "test",
 		write: func(context.Context, string, string) error {
 			if fail {
@@ -182,13 +182,13 @@ func TestLanesErrors(t *testing.T) {
 }
 
 func TestOnlyOldAnswersBlameTheServer(t *testing.T) {
-	for answer, want := range map[string]bool{admitted: true, markOf("round-1"): true, "too many requests": false} {
+	for response, want := range map[string]bool{admitted: true, markOf("round-1"): true, "too many requests": false} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), effectTimeout)
 			defer cancel()
-			err := pollUntil(ctx, func() (bool, string) { return false, answer })
+			err := pollUntil(ctx, func() (bool, string) { return false, response })
 			if err == nil || errors.Is(err, cluster.ErrNoEffect) != want {
-				t.Errorf("%s: got %v", answer, err)
+				t.Errorf("%s: got %v", response, err)
 			}
 		})
 	}
@@ -207,7 +207,7 @@ func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			rounds := 0
-			l := newLanes(t, probe{
+			l := newWorkerPool(t, probe{
 				mechanism: test.mechanism,
 				write:     func(context.Context, string, string) error { rounds++; return nil },
 				check: func(context.Context, string, string) (bool, string) {
@@ -229,7 +229,7 @@ func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
 func TestStalledProbeWaitsLessUntilItWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		works := false
-		l := newLanes(t, probe{
+		l := newWorkerPool(t, probe{
 			mechanism: model.MutatingWebhooks,
 			write:     func(context.Context, string, string) error { return nil },
 			check:     func(context.Context, string, string) (bool, string) { return works, admitted },
@@ -258,7 +258,7 @@ func TestLostWriteIsRepeated(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			writes := map[string][]time.Time{} // by token
-			l := newLanes(t, probe{
+			l := newWorkerPool(t, probe{
 				mechanism: model.MutatingWebhooks,
 				canBeLost: true,
 				write: func(_ context.Context, _, token string) error {

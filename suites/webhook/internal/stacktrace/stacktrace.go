@@ -1,5 +1,5 @@
-// Package traces reads the stack traces in the output of a webhook.
-package traces
+// Package stacktrace reads the stack traces in the output of a webhook.
+package stacktrace
 
 import (
 	"cmp"

@@ -34,19 +34,19 @@ const (
 	unconfirmedPause = 2 * time.Second
 )
 
-// lanes run the rounds of one probe. Each lane has its own sentinel and runs one round at a time.
+// workerPool run the rounds of one probe. Each lane has its own sentinel and runs one round at a time.
 // For probes with long rounds there are several lanes, so that callers can start a round earlier
 // than the end of the current one.
-type lanes struct {
+type workerPool struct {
 	prober *Prober
 	probe  probe
 
 	mu  sync.Mutex // protects the fields running and next of each lane
-	all []*lane
+	all []*worker
 }
 
-// lane is a sequence of rounds with one sentinel.
-type lane struct {
+// worker is a sequence of rounds with one sentinel.
+type worker struct {
 	name string // unique within the prober; short, because it is the value of a label
 
 	running bool
@@ -62,7 +62,7 @@ type lane struct {
 }
 
 // timeout returns the maximum duration of the next round.
-func (l *lane) timeout() time.Duration {
+func (l *worker) timeout() time.Duration {
 	if l.stalled >= maxStalled {
 		return stalledTimeout
 	}
@@ -76,7 +76,7 @@ type round struct {
 }
 
 // wait waits until a round has ended that started after this call.
-func (l *lanes) wait(ctx context.Context) error {
+func (l *workerPool) wait(ctx context.Context) error {
 	mine := l.join()
 	select {
 	case <-mine.done:
@@ -88,7 +88,7 @@ func (l *lanes) wait(ctx context.Context) error {
 
 // join returns a round that has not started yet. It starts one in a free lane if there is any;
 // otherwise it returns the next round of a busy lane, which several callers can share.
-func (l *lanes) join() *round {
+func (l *workerPool) join() *round {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	chosen := l.all[0]
@@ -118,55 +118,55 @@ func (l *lanes) join() *round {
 }
 
 // run runs the lane's rounds until no caller waits for another one.
-func (l *lanes) run(lane *lane) {
+func (l *workerPool) run(worker *worker) {
 	defer utilruntime.HandleCrash()
 	for {
 		l.mu.Lock()
-		r := lane.next
-		lane.next = nil
+		r := worker.next
+		worker.next = nil
 		if r == nil {
-			lane.running = false
+			worker.running = false
 			l.mu.Unlock()
 			return
 		}
 		l.mu.Unlock()
-		r.err = l.runOrPause(lane)
+		r.err = l.runOrPause(worker)
 		close(r.done)
 	}
 }
 
 // runOrPause runs a round. The probes for namespaces, roles, params and CRDs need features that an unfinished
 // server may lack. If such a probe has never worked, a pause replaces it, and the cases show what is wrong.
-func (l *lanes) runOrPause(lane *lane) error {
-	if lane.unsupported == nil {
-		err := l.runRound(l.prober.ctx, lane, lane.timeout())
+func (l *workerPool) runOrPause(worker *worker) error {
+	if worker.unsupported == nil {
+		err := l.runRound(l.prober.ctx, worker, worker.timeout())
 		if err == nil {
-			lane.hasWorked, lane.stalled = true, 0
+			worker.hasWorked, worker.stalled = true, 0
 			return nil
 		}
-		hasTimedOut := errors.Is(err, cluster.ErrNoEffect) || errors.Is(err, errOtherAnswer)
+		hasTimedOut := errors.Is(err, cluster.ErrNoEffect) || errors.Is(err, errOtherResponse)
 		if hasTimedOut {
-			lane.stalled++
+			worker.stalled++
 		}
 		isUnsupported := hasTimedOut || isRejection(err)
-		if !isUnsupported || lane.hasWorked || l.probe.mechanism != "" {
+		if !isUnsupported || worker.hasWorked || l.probe.mechanism != "" {
 			return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
 		}
-		lane.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", l.probe.name, err,
+		worker.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", l.probe.name, err,
 			cluster.ErrUnconfirmed)
 	}
 	time.Sleep(unconfirmedPause)
-	return lane.unsupported
+	return worker.unsupported
 }
 
-// errOtherAnswer means that a probe has got neither the old nor the new answer until its deadline.
-var errOtherAnswer = errors.New("the probe has not got the expected answer")
+// errOtherResponse means that a probe has got neither the old nor the new answer until its deadline.
+var errOtherResponse = errors.New("the probe has not got the expected answer")
 
 // runRound runs one round. If that fails during an outage, it says nothing about the probe, and runs again.
-func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration) (err error) {
+func (l *workerPool) runRound(ctx context.Context, worker *worker, timeout time.Duration) (err error) {
 	for range 2 {
 		hasSeenOutage := l.prober.monitor.WatchOutages(ctx)
-		err = l.tryRound(ctx, lane, timeout)
+		err = l.tryRound(ctx, worker, timeout)
 		if err == nil || !hasSeenOutage() {
 			return cmp.Or(l.prober.monitor.Err(), err)
 		}
@@ -175,26 +175,26 @@ func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration)
 }
 
 // tryRound writes the sentinel and waits until it is in effect.
-func (l *lanes) tryRound(ctx context.Context, lane *lane, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherAnswer)
+func (l *workerPool) tryRound(ctx context.Context, worker *worker, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherResponse)
 	defer cancel()
-	names := []string{lane.name}
-	if lane.exists && l.probe.discard != nil && l.prober.monitor.IsExistingCluster() {
-		second := fmt.Sprint(lane.name, "-", lane.count)
+	names := []string{worker.name}
+	if worker.exists && l.probe.discard != nil && l.prober.monitor.IsExistingCluster() {
+		second := fmt.Sprint(worker.name, "-", worker.count)
 		names = append(names, second)
 		defer func() { _ = l.probe.discard(ctx, second) }() // the end of the run tries again, and reports the error
 	}
 	err := l.prober.sentinels.createNamespace(ctx)
-	if err == nil && l.probe.writeTwice && !lane.exists {
-		err = l.probeOnce(ctx, lane, names)
+	if err == nil && l.probe.writeTwice && !worker.exists {
+		err = l.probeOnce(ctx, worker, names)
 	}
 	if err == nil {
-		lane.exists = true
-		err = l.probeOnce(ctx, lane, names)
+		worker.exists = true
+		err = l.probeOnce(ctx, worker, names)
 	}
 	if err == nil && l.probe.remove != nil {
-		lane.exists = false
-		err = l.probe.remove(ctx, lane.name)
+		worker.exists = false
+		err = l.probe.remove(ctx, worker.name)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
 		return fmt.Errorf("after %v, %w", timeout.Round(time.Second), err)
@@ -203,54 +203,54 @@ func (l *lanes) tryRound(ctx context.Context, lane *lane, timeout time.Duration)
 }
 
 // probeOnce writes the sentinels of some lanes with a new token, and waits until all are in effect.
-func (l *lanes) probeOnce(ctx context.Context, lane *lane, names []string) error {
-	lane.count++
+func (l *workerPool) probeOnce(ctx context.Context, worker *worker, names []string) error {
+	worker.count++
 	// All tokens have the same length, so that no token is a prefix of another.
-	token := fmt.Sprintf("round-%06d", lane.count)
+	token := fmt.Sprintf("round-%06d", worker.count)
 	for _, name := range names {
 		if err := l.probe.write(ctx, name, token); err != nil {
 			return err
 		}
 	}
-	check := func() (isEffective bool, answer string) {
+	check := func() (isEffective bool, response string) {
 		for _, name := range names {
-			if isEffective, answer = l.probe.check(ctx, name, token); !isEffective {
+			if isEffective, response = l.probe.check(ctx, name, token); !isEffective {
 				break
 			}
 		}
-		return isEffective, answer
+		return isEffective, response
 	}
 	writtenAt := time.Now()
 	return pollUntil(ctx, func() (bool, string) {
-		isEffective, answer := check()
+		isEffective, response := check()
 		for i := 0; i < l.prober.confirmations && isEffective; i++ {
 			time.Sleep(confirmationPause)
-			isEffective, answer = check()
+			isEffective, response = check()
 		}
 		if l.prober.monitor.Err() != nil { // runRound returns it
-			return true, answer
+			return true, response
 		}
 		if !isEffective && l.probe.canBeLost && time.Since(writtenAt) > rewriteDelay {
 			l.prober.monitor.Report(reports.LostUpdate, l.probe.name)
 			// The token stays, so a slow server needs only the first write. If this one fails, the next one follows.
-			_ = l.probe.write(ctx, lane.name, token)
+			_ = l.probe.write(ctx, worker.name, token)
 			writtenAt = time.Now()
 		}
-		return isEffective, answer
+		return isEffective, response
 	})
 }
 
 // pollUntil calls check until it returns true.
-func pollUntil(ctx context.Context, check func() (done bool, answer string)) error {
+func pollUntil(ctx context.Context, check func() (done bool, response string)) error {
 	var last string
 	for pause := probePause; ; pause = min(2*pause, probePauseMax) {
 		start := time.Now()
-		done, answer := check()
+		done, response := check()
 		switch {
 		case done:
 			return nil
 		case ctx.Err() == nil || time.Since(start) > effectTimeout/2: // not if the deadline has cut a prompt answer
-			last = answer
+			last = response
 		}
 		select {
 		case <-time.After(pause):
@@ -264,17 +264,17 @@ func pollUntil(ctx context.Context, check func() (done bool, answer string)) err
 	}
 }
 
-// lanesFor returns the lanes of the probe, and creates them on the first call.
-func (p *Prober) lanesFor(probe probe) *lanes {
+// poolFor returns the lanes of the probe, and creates them on the first call.
+func (p *Prober) poolFor(probe probe) *workerPool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l, found := p.lanes[probe.name]
+	l, found := p.pools[probe.name]
 	if !found {
-		l = &lanes{prober: p, probe: probe}
-		for n := range max(1, probe.lanes) {
-			l.all = append(l.all, &lane{name: fmt.Sprintf("%d-%d", len(p.lanes), n)})
+		l = &workerPool{prober: p, probe: probe}
+		for n := range max(1, probe.workers) {
+			l.all = append(l.all, &worker{name: fmt.Sprintf("%d-%d", len(p.pools), n)})
 		}
-		p.lanes[probe.name] = l
+		p.pools[probe.name] = l
 	}
 	return l
 }
