@@ -123,7 +123,7 @@ bench: build ## Compare the speed of gatehouse and a real kube-apiserver. FOCUS=
 	$(GO) run ./hack/bench $(call flag,focus,$(FOCUS)) $(FLAGS) $(GATEHOUSE)
 
 .PHONY: generate
-generate: ## Update generated files: JSON Schemas, references, the picture in README.md, and responses of a real kube-apiserver.
+generate: ## Update generated files: JSON Schemas, references, run.svg, and responses of a real kube-apiserver.
 	$(GO) generate ./...
 
 .PHONY: envtest-assets

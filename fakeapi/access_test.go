@@ -96,7 +96,7 @@ func TestAccess(t *testing.T) {
 			`configmaps is forbidden: User "ann" cannot list resource "configmaps" in API group "" in the namespace "kube-system"`},
 		"all namespaces": {withToken(server.RESTConfig(), "ann-token"), "", 403,
 			`configmaps is forbidden: User "ann" cannot list resource "configmaps" in API group "" at the cluster scope`},
-		"user without rights": {withToken(server.RESTConfig(), "bob-token"), "default", 403,
+		"user without permissions": {withToken(server.RESTConfig(), "bob-token"), "default", 403,
 			`configmaps is forbidden: User "bob" cannot list resource "configmaps" in API group "" in the namespace "default"`},
 		"unknown token": {withToken(server.RESTConfig(), "unknown"), "default", 401, "Unauthorized"},
 		"no credentials": {withoutCredentials(server.RESTConfig()), "default", 403,
@@ -235,7 +235,7 @@ func TestAccessReviews(t *testing.T) {
 	}
 	if _, err := asAnn.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), subject,
 		metav1.CreateOptions{}); !apierrors.IsForbidden(err) {
-		t.Errorf("SubjectAccessReview by a user without rights: %v", err)
+		t.Errorf("SubjectAccessReview by a user without permissions: %v", err)
 	}
 	local := &authorizationv1.LocalSubjectAccessReview{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default"},
@@ -255,7 +255,8 @@ func TestAccessReviews(t *testing.T) {
 	rules := &authorizationv1.SelfSubjectRulesReview{
 		Spec: authorizationv1.SelfSubjectRulesReviewSpec{Namespace: "default"},
 	}
-	response, err := asAnn.AuthorizationV1().SelfSubjectRulesReviews().Create(t.Context(), rules, metav1.CreateOptions{})
+	response, err := asAnn.AuthorizationV1().SelfSubjectRulesReviews().Create(t.Context(), rules,
+		metav1.CreateOptions{})
 	if err != nil || len(response.Status.ResourceRules) == 0 || len(response.Status.NonResourceRules) == 0 {
 		t.Errorf("SelfSubjectRulesReview: %+v, %v", response, err)
 	}

@@ -189,7 +189,7 @@ func lock(t *testing.T, config *rest.Config, name string) resourcelock.Interface
 	}
 }
 
-// A client can update a policy that it got as the answer to its last write, although the server has
+// A client can update a policy that it got as the response to its last write, although the server has
 // written the status since then.
 func TestPolicyUpdateAfterStatusWrite(t *testing.T) {
 	server := start(t, fakeapi.Options{})

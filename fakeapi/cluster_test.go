@@ -40,7 +40,8 @@ func TestTokens(t *testing.T) {
 		if err != nil {
 			s.Fatal(err)
 		}
-		public, private := serviceaccount.LegacyClaims(*serviceAccount, corev1.Secret{ObjectMeta: serviceAccount.ObjectMeta})
+		public, private := serviceaccount.LegacyClaims(*serviceAccount,
+			corev1.Secret{ObjectMeta: serviceAccount.ObjectMeta})
 		token, err := signer.GenerateToken(s.Context(), public, private)
 		if err != nil {
 			s.Fatal(err)

@@ -131,7 +131,7 @@ func TestConversionsOfList(t *testing.T) {
 	}
 }
 
-func TestEndlessAnswerOfConversion(t *testing.T) {
+func TestEndlessResponseOfConversion(t *testing.T) {
 	webhookServer := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		spaces := []byte(strings.Repeat(" ", 1<<20))
 		for range 200 {
@@ -149,7 +149,7 @@ func TestEndlessAnswerOfConversion(t *testing.T) {
 	mustDo(t, server, "POST", "/apis/example.com/v1/things",
 		`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/json")
 	response := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
-	if want := "the answer has more than 67108864 bytes"; !strings.Contains(string(response.body), want) {
+	if want := "the response has more than 67108864 bytes"; !strings.Contains(string(response.body), want) {
 		t.Errorf("got %d %.300s, want %q", response.code, response.body, want)
 	}
 }
@@ -173,7 +173,8 @@ func thingCRD(client string) string {
 // mustDo sends a request that must succeed.
 func mustDo(t testing.TB, server *fakeapi.Server, method, path, body, contentType string) {
 	t.Helper()
-	if response := do(t, server, method, path, body, "Content-Type", contentType); response.code >= http.StatusBadRequest {
+	response := do(t, server, method, path, body, "Content-Type", contentType)
+	if response.code >= http.StatusBadRequest {
 		t.Fatalf("%s %s: %d %s", method, path, response.code, response.body)
 	}
 }

@@ -179,7 +179,8 @@ func TestSizeOfObjects(t *testing.T) {
 	s.expect("PATCH /apis/example.com/v1/as/a1400", "b: "+strings.Repeat("x", 200<<10), "request is too large")
 }
 
-// TestPolicyOnCustomScale expects the answer of a kube-apiserver, which cannot apply a mutating policy here.
+// TestPolicyOnCustomScale expects the response of a kube-apiserver, which cannot apply a mutating
+// policy here.
 func TestPolicyOnCustomScale(t *testing.T) {
 	t.Parallel()
 	api, err := fakeapi.Start(t.Context(), fakeapi.Options{Load: []string{"testdata/custom-scale.yaml"}})

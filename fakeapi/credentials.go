@@ -11,7 +11,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
-// credentials are what a kubeconfig depends on. They stay the same in a data directory.
+// credentials are the keys, the token and the port that a kubeconfig of the server depends on. They
+// are saved in Options.Storage.Dir, so that old kubeconfigs work with a later server.
 type credentials struct {
 	Authority privateKey // signs certificates
 	Accounts  privateKey // signs tokens of service accounts
@@ -58,7 +59,7 @@ func newCredentials() (credentials, error) {
 	return c, nil
 }
 
-// privateKey is a key on the curve P-256. JSON has its bytes.
+// privateKey is a key on the curve P-256. It is encoded in JSON as its raw bytes.
 type privateKey struct{ *ecdsa.PrivateKey }
 
 // MarshalJSON implements json.Marshaler.

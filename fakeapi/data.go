@@ -17,9 +17,9 @@ import (
 // another process uses it or the disk is full.
 var ErrDataDir = datafile.ErrUnavailable
 
-// ServeData gives servers in other processes access to a data directory until ctx is done. They have
-// the address of the listener in Options.Storage.URL. ServeData takes the place of etcd for programs that
-// start an etcd and a kube-apiserver, such as envtest.
+// ServeData gives servers in other processes access to a data directory until ctx is done. These
+// servers set Options.Storage.URL to the address of the listener. ServeData takes the place of etcd
+// for programs that start an etcd and a kube-apiserver, such as envtest.
 func ServeData(ctx context.Context, listener net.Listener, directory string) error {
 	file, err := datafile.Open(directory)
 	if err != nil {
@@ -28,16 +28,16 @@ func ServeData(ctx context.Context, listener net.Listener, directory string) err
 	return errors.Join(datafile.Serve(ctx, listener, file), file.Close())
 }
 
-// data is where a server keeps what it needs when it starts again. It is empty without
-// Options.Storage.Dir and Options.Storage.URL.
+// data is the persistent storage of a server, from which a later server can load the objects and
+// the credentials. Both backends are nil unless Options.Storage.Dir or Options.Storage.URL is set.
 type data struct {
 	objects     store.Backend
 	credentials store.Backend
 	io.Closer
 }
 
-// registrySection has the objects of a server in a data file. Its name is the default prefix of keys
-// in etcd.
+// registrySection is the section of a data file that holds the API objects. It is named after the
+// default key prefix of a kube-apiserver in etcd.
 const registrySection = "/registry"
 
 func openData(options Options) (data, error) {

@@ -26,18 +26,18 @@
 // test that needs the result of a controller writes it itself, for example the status of a Job.
 // Objects are deleted with their owners only if [Options.GarbageCollector] is set.
 //
-// The server always does five things itself, because the API depends on them:
+// The server itself does five tasks of controllers, because the API depends on them:
 //   - The objects in a deleted namespace are deleted, and then the namespace.
 //   - The custom resources of a deleted CustomResourceDefinition are deleted, and then the CRD.
 //   - A deleted PersistentVolume, PersistentVolumeClaim or VolumeAttributesClass goes away when nothing uses it.
 //   - A ClusterRole with an aggregationRule gets the rules of the roles that it selects.
 //   - A ValidatingAdmissionPolicy gets the result of its type check in its status.
 //
-// [API.WithoutControllerManager] turns off all of these but the second.
+// [API.WithoutControllerManager] turns off all of these except the deletion of custom resources.
 //
 // As in a cluster, admission sees these writes, and those for the status of CRDs and the
 // IPAddresses of Services. A policy or webhook that matches too much can deny them. The last three
-// tasks in the list finish before the client gets its answer, unless they call a webhook.
+// tasks in the list finish before the client gets its response, unless they call a webhook.
 //
 // DEVIATIONS.md, in the directory of this package, lists all differences from a kube-apiserver.
 //

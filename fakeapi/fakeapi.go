@@ -49,8 +49,9 @@ type Server struct {
 	running *instance // nil when stopped
 }
 
-// lock is a mutex for testing/synctest: the clock of a bubble stands still while a goroutine waits for
-// a sync.Mutex, but the holder of this lock can wait for timers.
+// lock is a mutex that works with testing/synctest. The holder of this lock may wait for a timer.
+// With a sync.Mutex that could deadlock, because the fake clock does not advance while another
+// goroutine waits for the mutex.
 type lock chan struct{}
 
 func (l lock) Lock()   { l <- struct{}{} }
@@ -92,7 +93,8 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 	return s, nil
 }
 
-// newServer returns a server with the parts that all its instances share.
+// newServer returns a server that is not running yet. It creates the parts that survive a Restart,
+// such as the store and the credentials.
 func newServer(options Options, data data) (*Server, error) {
 	host, _, err := net.SplitHostPort(options.Serving.Address)
 	if err != nil {
@@ -159,7 +161,8 @@ func (s *Server) listen(ctx context.Context) (err error) {
 	}
 	host, port, _ := net.SplitHostPort(s.options.Serving.Address) // newServer has checked it
 	if port == "0" && s.credentials.Port != "" {
-		// Earlier kubeconfigs have this port. Another process may use it now.
+		// Try the port of the earlier server first, because old kubeconfigs contain it. This fails
+		// if another process uses the port now.
 		s.listener, _ = server.Listen(ctx, net.JoinHostPort(host, s.credentials.Port))
 	}
 	if s.listener == nil {
@@ -202,10 +205,10 @@ func (s *Server) Stop() {
 	}
 	s.running.stop()
 	s.running = nil
-	_ = s.close() // the server has already stopped using them
+	_ = s.close() // the server has already stopped using the listener and the storage
 }
 
-// close closes what the instances share.
+// close closes the listener and the persistent storage, which stay open during a Restart.
 func (s *Server) close() error { return errors.Join(s.listener.Close(), s.data.Close()) }
 
 // start starts the first instance and creates the objects that every server starts with.
@@ -274,13 +277,14 @@ func (s *Server) anonymousConfig() *rest.Config {
 // that Options.History keeps.
 func (s *Server) Decisions(auditID string) []decision.Record { return s.decisions.Records(auditID) }
 
-// DecisionsOn returns the admission decisions on the requests for an object, the oldest first, as far as
-// Options.History keeps them. kind is a kind without its group, such as "Pod". namespace is "" for a
-// cluster-scoped object. With generateName, name is the generated one, or "" if the request was rejected before it
-// had one. Package matchers has Gomega matchers for the result.
+// DecisionsOn returns the admission decisions on the requests for an object, the oldest first, as
+// far as Options.History keeps them. kind is a kind without its group, such as "Pod". namespace is
+// "" for a cluster-scoped object. With generateName, name is the generated one, or "" if the
+// request was rejected before it had one. Package matchers has Gomega matchers for the result.
 func (s *Server) DecisionsOn(kind, namespace, name string) []decision.Record {
 	return slices.DeleteFunc(s.decisions.All(), func(r decision.Record) bool {
-		hasNamespace := r.Request.Namespace == namespace || kind == "Namespace" // its requests have its own name
+		// In a request for a Namespace, the namespace field holds the name of the object itself.
+		hasNamespace := r.Request.Namespace == namespace || kind == "Namespace"
 		return r.Request.Kind.Kind != kind || r.Request.Name != name || !hasNamespace
 	})
 }

@@ -158,7 +158,8 @@ func FuzzConversion(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		body.Store(&text)
 		response := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
-		isConverted := response.code == http.StatusOK && strings.Contains(response.body, `"apiVersion":"example.com/v2"`)
+		isConverted := response.code == http.StatusOK &&
+			strings.Contains(response.body, `"apiVersion":"example.com/v2"`)
 		if !isConverted && !strings.Contains(response.body, "conversion webhook for example.com/v1") &&
 			!strings.Contains(response.body, "Object 'Kind' is missing") {
 			t.Errorf("%d %s", response.code, response.body)

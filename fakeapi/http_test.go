@@ -30,7 +30,7 @@ func (r response) status(t testing.TB) metav1.Status {
 	t.Helper()
 	var status metav1.Status
 	if err := json.Unmarshal([]byte(r.body), &status); err != nil || status.Kind != "Status" {
-		t.Fatalf("the answer is not a Status: %v\n%s", err, r.body)
+		t.Fatalf("the response is not a Status: %v\n%s", err, r.body)
 	}
 	return status
 }

@@ -34,7 +34,8 @@ type instance struct {
 	configurations *plugins.Configurations
 	// builtin are the controllers that always run.
 	builtin *controllers.Builtin
-	// cancel stops what runs in background: the watches of directories with configurations.
+	// cancel stops the goroutines in background, which watch the staticManifestsDir of admission
+	// plugins.
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 	// stopCollector stops the garbage collector, if it runs.
@@ -197,7 +198,8 @@ func (s *Server) authorizer(reg *registry.Registry) registry.Authorizer {
 	}
 }
 
-// withoutRules is an authorizer that cannot list rules.
+// withoutRules adapts an authorizer that cannot list a user's permissions for a
+// SelfSubjectRulesReview.
 type withoutRules struct{ authorizer.Authorizer }
 
 // RulesFor implements authorizer.RuleResolver. It reports that the list of rules is incomplete.

@@ -120,8 +120,8 @@ func readPath(path string) ([]manifest.Object, error) {
 	return readFiles(inside)
 }
 
-// NotLoaded describes the objects of Options.Load that do not exist, because their kind has no
-// CustomResourceDefinition, such as "Certificate web (config.yaml:12)".
+// NotLoaded lists the objects of Options.Load that were skipped because their kind has no
+// CustomResourceDefinition. An entry looks like "Certificate web (config.yaml:12)".
 func (s *Server) NotLoaded() []string { return slices.Clone(s.notLoaded) }
 
 // LoadWarnings returns the warnings of the server about the objects of Options.Objects and

@@ -23,7 +23,7 @@ import (
 const protobuf = "application/vnd.kubernetes.protobuf"
 
 // The server compresses large responses if the client supports it.
-func TestLargeAnswersAreCompressed(t *testing.T) {
+func TestLargeResponsesAreCompressed(t *testing.T) {
 	server := start(t, fakeapi.Options{})
 	const path = "/api/v1/namespaces/default/configmaps"
 	for _, object := range []struct {
@@ -125,7 +125,7 @@ func TestProtobuf(t *testing.T) {
 			}
 		case *metav1.Status:
 			if response.Reason != metav1.StatusReasonAlreadyExists {
-				t.Errorf("answer %+v", response)
+				t.Errorf("response %+v", response)
 			}
 		}
 	}

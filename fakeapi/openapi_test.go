@@ -9,7 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-// When a client gets the answer to a write of a CustomResourceDefinition, the OpenAPI documents
+// When a client gets the response to a write of a CustomResourceDefinition, the OpenAPI documents
 // already describe the change.
 func TestOpenAPIFollowsCRDs(t *testing.T) {
 	const (

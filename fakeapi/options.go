@@ -18,12 +18,12 @@ import (
 // interface, with only the objects that every API server creates when it starts.
 type Options struct {
 	// Objects are created through the API, in order, before Start returns. A custom resource can
-	// follow the CustomResourceDefinition of its kind. An object without a namespace is created in the
-	// namespace default, if its kind is namespaced. An object that every server starts with, such as
-	// the namespace default, is patched. But if Storage.Dir or Storage.URL has the objects of an earlier server,
-	// these stay as they are. Start returns an error if the server rejects an object, or if an object has
-	// unknown fields. As with kubectl, each object gets a new uid, so the garbage collector deletes one whose
-	// ownerReferences have an old uid.
+	// follow the CustomResourceDefinition of its kind. An object without a namespace is created in
+	// the namespace default, if its kind is namespaced. An object that every server starts with,
+	// such as the namespace default, is patched. But if Storage.Dir or Storage.URL has the objects
+	// of an earlier server, these stay as they are. Start returns an error if the server rejects an
+	// object, or if an object has unknown fields. As with kubectl, each object gets a new uid, so
+	// the garbage collector deletes one whose ownerReferences have an old uid.
 	Objects []runtime.Object
 
 	// Load names files and directories in YAML or JSON. Their objects are created in the same way as
@@ -32,25 +32,27 @@ type Options struct {
 	// Server.NotLoaded returns the objects of kinds without a CRD, such as cert-manager's Certificate.
 	Load []string
 
-	// Manifests are loaded like the objects in Load. Package suites/source reads them from kustomizations, from
-	// the output of Helm, and from the files of strangers.
+	// Manifests are loaded like the objects in Load. Package suites/source reads them from
+	// kustomizations, from the output of Helm, and from untrusted files.
 	Manifests []manifest.Object
 
 	// ServiceAddresses maps services to the addresses where the server can reach them. It is used
-	// for admission webhooks and conversion webhooks that have a clientConfig.service. Keys have the
-	// form "namespace/name:port", or "namespace/name" for all other ports of the service. Values have
-	// the form "host:port". A key of that form redirects the webhooks whose url has this host and port.
+	// for admission webhooks and conversion webhooks that have a clientConfig.service. Keys have
+	// the form "namespace/name:port", or "namespace/name" for all other ports of the service.
+	// Values have the form "host:port". A key of the form "host:port" redirects the webhooks whose
+	// url has this host and port.
 	//
 	// If a service has no entry, the server connects to the external name of the stored Service, or to
 	// a loopback address in its EndpointSlices. Without either, the call fails. The server never connects
 	// to a cluster IP, which can belong to any machine in your network.
 	ServiceAddresses map[string]string
 
-	// GarbageCollector runs the garbage collector of kube-controller-manager, which deletes an object when
-	// its owners are gone, and completes deletions in the foreground.
+	// GarbageCollector runs the garbage collector of kube-controller-manager, which deletes an
+	// object when its owners are gone, and completes deletions in the foreground.
 	//
-	// In a testing/synctest bubble, remove the second of the ErrorHandlers in
-	// k8s.io/apimachinery/pkg/util/runtime: it sleeps until the clock of the bubble reaches today's date.
+	// To use it in a testing/synctest bubble, remove the second element of ErrorHandlers in
+	// k8s.io/apimachinery/pkg/util/runtime. That handler limits the rate of errors, and would sleep
+	// until the fake clock of the bubble reaches today's date.
 	GarbageCollector bool
 
 	// Explain receives a text about each admission decision when its request ends: which webhooks and
@@ -73,8 +75,9 @@ type Options struct {
 	DialWebhook func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// Logger receives messages about errors inside the server. The zero Logger discards them. The
-	// Kubernetes libraries that the server uses also write a few messages to klog, which has settings
-	// for the whole process. This package leaves them alone: to drop the messages, call klog.SetLogger in TestMain.
+	// Kubernetes libraries that the server uses also write a few messages to klog, which has
+	// settings for the whole process. This package leaves them alone: to drop the messages, call
+	// klog.SetLogger in TestMain.
 	Logger logr.Logger
 
 	// The other options are needed less often. Their types describe them.

@@ -64,13 +64,14 @@ type Admission struct {
 	// connects to no other address, so calls of other conversion webhooks fail, and so do redirects.
 	OnlyServiceAddresses bool
 
-	// RecordAllDenials makes the validating phase continue after a denial, so that Server.Decisions has all
-	// of them. The client still gets the first one, but webhooks and quotas see requests that they would
-	// not see in a cluster.
+	// RecordAllDenials makes the validating phase continue after a denial, so that Server.Decisions
+	// lists all denials. The client still gets the first one, but webhooks and quotas see requests
+	// that they would not see in a cluster.
 	RecordAllDenials bool
 
-	// BriefDecisions makes requests faster: Server.Decisions can omit changes, the webhooks and policies
-	// that do not match, and all evaluations but those of validations that are false.
+	// BriefDecisions makes requests faster by recording less. Server.Decisions may then omit
+	// changes to the object, webhooks and policies that do not match, and all CEL evaluations
+	// except validations that are false.
 	BriefDecisions bool
 
 	// EnablePlugins names built-in admission plugins to run in addition to the default ones, as
@@ -81,8 +82,8 @@ type Admission struct {
 	// disables it for the same reason.
 	EnablePlugins []string
 
-	// AssumeServiceAccounts enables the plugin ServiceAccount, and makes it treat an account that does
-	// not exist as one without settings. Pods then get their tokens as in a cluster.
+	// AssumeServiceAccounts enables the plugin ServiceAccount, and makes it treat a missing service
+	// account as if it existed with default settings. Pods then get their tokens as in a cluster.
 	AssumeServiceAccounts bool
 
 	// DisablePlugins names default admission plugins that should not run, as the flag
@@ -94,8 +95,9 @@ type Admission struct {
 	// and ResourceQuota.
 	ConfigFile string
 
-	// ReverseMutatingPolicies runs the mutating policies, their bindings and their params in descending order of their
-	// names. A kube-apiserver has no fixed order, so a test should pass with both.
+	// ReverseMutatingPolicies runs the mutating policies and their bindings in descending instead
+	// of ascending order of their names. A kube-apiserver has no fixed order, so a test should pass
+	// with both orders.
 	ReverseMutatingPolicies bool
 
 	// TraceExpressions records the values of all parts of policy expressions in Server.Decisions.
@@ -129,9 +131,10 @@ type API struct {
 	// and one for IPv6. If it is empty, the range is 10.0.0.0/24.
 	ServiceClusterIPRanges []net.IPNet
 
-	// WithoutControllerManager turns off what the server does in place of kube-controller-manager. Then a
-	// deleted namespace stays and keeps its objects, ClusterRoles are not aggregated, and policies have no
-	// results of type checks. A kube-apiserver that envtest starts behaves like this.
+	// WithoutControllerManager turns off what the server does in place of kube-controller-manager.
+	// Then a deleted namespace stays and keeps its objects, ClusterRoles are not aggregated, and
+	// policies have no results of type checks. A kube-apiserver that envtest starts behaves like
+	// this.
 	WithoutControllerManager bool
 
 	// V1beta1Configurations also serves webhook configurations in admissionregistration.k8s.io/v1beta1,
@@ -150,13 +153,12 @@ type Storage struct {
 	// Dir is the directory of a file in which the server keeps its objects and its credentials. It
 	// is created if it does not exist. A later server with the same directory has the same objects,
 	// with their uids and resource versions, and accepts the same kubeconfigs and tokens. If
-	// Serving.Address does
-	// not select a port, it also has the same port, unless another process uses it. Clients cannot list or
-	// watch from a resource version before the restart.
+	// Serving.Address does not select a port, it also has the same port, unless another process
+	// uses it. Clients cannot list or watch from a resource version before the restart.
 	//
-	// The file has each write before the client gets the answer, so that a killed process loses nothing.
-	// But the file can be damaged if the machine itself crashes. If Dir is empty, the server keeps
-	// everything in memory.
+	// Each write reaches the file before the client gets the response, so that a killed process
+	// loses nothing. But the file can be damaged if the machine itself crashes. If Dir is empty,
+	// the server keeps everything in memory.
 	Dir string
 
 	// URL is the address of ServeData in another process, in the form "http://HOST:PORT/PREFIX". The

@@ -59,10 +59,10 @@ plugins:
 		options        fakeapi.Options
 		serviceAccount string // of the pod
 		denied         string // the message; empty if the pod is created
-		want           string // the account, the priority, the requested CPU and the number of tolerations
+		want           string // the service account, the priority, the requested CPU and the number of tolerations
 	}{
-		"default":     {want: "- 0 100m 2"},
-		"any account": {serviceAccount: "missing", want: "missing 0 100m 2"},
+		"default":             {want: "- 0 100m 2"},
+		"any service account": {serviceAccount: "missing", want: "missing 0 100m 2"},
 		"disabled": {
 			options: fakeapi.Options{Admission: fakeapi.Admission{DisablePlugins: []string{
 				"LimitRanger", "Priority", "DefaultTolerationSeconds"}}},
@@ -73,7 +73,7 @@ plugins:
 				Admission: fakeapi.Admission{EnablePlugins: []string{"ServiceAccount"}},
 			}, want: "default 0 100m 2",
 		},
-		"enabled, and the account is missing": {
+		"enabled, and the service account is missing": {
 			options: fakeapi.Options{
 				Admission: fakeapi.Admission{EnablePlugins: []string{"ServiceAccount"}},
 			}, serviceAccount: "missing",

@@ -47,7 +47,9 @@ func inBubble(t *testing.T, options fakeapi.Options, run func(script)) {
 }
 
 // withWebhook is like inBubble, with a webhook server in the bubble. The script registers it.
-func withWebhook(t *testing.T, response func() *admissionv1.AdmissionResponse, run func(s script, clientConfig string)) {
+func withWebhook(
+	t *testing.T, response func() *admissionv1.AdmissionResponse, run func(s script, clientConfig string),
+) {
 	t.Helper()
 	handle := func(w http.ResponseWriter, r *http.Request) {
 		var review admissionv1.AdmissionReview
@@ -70,7 +72,7 @@ func withWebhook(t *testing.T, response func() *admissionv1.AdmissionResponse, r
 	})
 }
 
-// send returns the code and the body of the answer.
+// send returns the code and the body of the response.
 func (s script) send(request, body string) string {
 	s.Helper()
 	method, path, _ := strings.Cut(request, " ")
@@ -89,7 +91,7 @@ func (s script) send(request, body string) string {
 	return fmt.Sprint(response.code, " ", response.body)
 }
 
-// expect checks that the code and the body of the answer match regular expressions, except those
+// expect checks that the code and the body of the response match regular expressions, except those
 // that begin with an exclamation mark.
 func (s script) expect(request, body string, patterns ...string) {
 	s.Helper()

@@ -26,9 +26,9 @@ type ownWrite struct {
 	setup, cause func(script)
 	// user and resource are those of the write.
 	user, resource string
-	// The answer for path matches done after the write.
+	// The response for path matches done after the write.
 	path, done string
-	// inBackground is true if the client gets its answer before the write.
+	// inBackground is true if the client gets its response before the write.
 	inBackground bool
 }
 
@@ -108,7 +108,7 @@ func (w ownWrite) rule() (rule, condition string) {
 		`[{name: user, expression: "request.userInfo.username == '` + w.user + `'"}]`
 }
 
-// The writes of the server are done when the client gets its answer. The audit log has them.
+// The writes of the server are done when the client gets its response. The audit log has them.
 func TestOwnWritesAreAudited(t *testing.T) {
 	t.Parallel()
 	for name, write := range ownWrites() {
@@ -220,7 +220,7 @@ func TestOwnWritesAfterOtherCodes(t *testing.T) {
 					synctest.Wait()
 					s.get(write.path, write.done)
 					if calls.Load() > 100 {
-						s.Errorf("the webhook has got %d calls in a minute", calls.Load())
+						s.Errorf("the webhook got %d calls in a minute", calls.Load())
 					}
 				})
 			})

@@ -19,11 +19,14 @@ const (
 	Pass Outcome = "pass"
 	// Fail: the case ran and something was not as expected.
 	Fail Outcome = "fail"
-	// KnownFault: the case has failed, because the release has a known fault. The server is still conformant.
+	// KnownFault: the case failed because the server's Kubernetes release has a known fault. The
+	// server is still conformant.
 	KnownFault Outcome = "known-fault"
-	// Optional: the case has failed, but a server need not have its behaviors.
+	// Optional: the case failed, but it covers only behaviors that a server is not required to
+	// have.
 	Optional Outcome = "optional"
-	// NotRun: the case was not run, or its runs say nothing certain; Cause and Reason say why.
+	// NotRun: the case was not run, or its result is inconclusive. Case.Cause and Case.Reason say
+	// why.
 	NotRun Outcome = "not-run"
 	// Error: the suite or the environment failed, so the case says nothing about the behavior.
 	Error Outcome = "error"
@@ -34,10 +37,11 @@ func (Outcome) Values() []string {
 	return []string{string(Pass), string(Fail), string(KnownFault), string(Optional), string(NotRun), string(Error)}
 }
 
-// IsExecuted reports whether the case says something about the server.
+// IsExecuted reports whether the case ran to a conclusive result, that is, whether it passed or
+// failed. It is false for NotRun and Error.
 func (o Outcome) IsExecuted() bool { return o == Pass || o == Fail || o == KnownFault || o == Optional }
 
-// NotRunCause is the kind of reason why a case was not run.
+// NotRunCause classifies the reasons why a case was not run, or why its result is inconclusive.
 type NotRunCause string
 
 const (
@@ -47,24 +51,28 @@ const (
 	CauseVersion NotRunCause = "version"
 	// CauseTarget: the target lacks a capability that the case needs.
 	CauseTarget NotRunCause = "target"
-	// CauseClusterRule: a rule of the cluster's owner has denied a request of the case or warned about it, or
-	// would do that. Reason names it.
+	// CauseClusterRule: something that was already installed in the cluster, such as one of its own
+	// webhooks or policies, interfered with a request of the case or would do so, for example by
+	// denying it. Case.Reason names it.
 	CauseClusterRule NotRunCause = "cluster-rule"
-	// CauseFlaky: the server has given a wrong answer, and then passed the case. Reason, Failures and
-	// Transcript have the wrong answer.
+	// CauseFlaky: the server returned a wrong response, but passed the case when it was repeated.
+	// The fields Reason, Failures and Transcript of the case describe the wrong response.
 	CauseFlaky NotRunCause = "unstable"
-	// CauseShortWaits is like CauseUnstable, but only the later runs had long waits.
+	// CauseShortWaits is like CauseFlaky, but the repetitions that passed waited longer for
+	// configurations to take effect, as with --long-waits. So the server may only be slow.
 	CauseShortWaits NotRunCause = "short-waits"
-	// CauseUnconfirmed is like CauseUnstable, but the run lost the cluster or was interrupted before
-	// it could repeat the case.
+	// CauseUnconfirmed: the server returned a wrong response, but the run lost access to the
+	// cluster or was interrupted before it could repeat the case.
 	CauseUnconfirmed NotRunCause = "unconfirmed"
 	// CauseKind: the target does not serve a built-in kind that the case needs.
 	CauseKind NotRunCause = "kind"
-	// CauseUsers: the case has a user, and the server does not let such users in.
+	// CauseUsers: the case impersonates a user, and the server rejects such users even though RBAC
+	// grants them permission.
 	CauseUsers NotRunCause = "users"
-	// CauseRoute: the case is about a URL or a Service, and the cluster cannot call the suite in this way.
+	// CauseRoute: the case requires its webhook to be registered in a particular way, by URL or
+	// through a Service, and the cluster cannot reach the suite's test webhooks that way.
 	CauseRoute NotRunCause = "route"
-	// CauseDeselected: the selection excludes the case.
+	// CauseDeselected: the user excluded the case, for example with --skip or --shard.
 	CauseDeselected NotRunCause = "deselected"
 	// CauseManifest: the API server rejected a manifest that the case needs. A finding reports it.
 	CauseManifest NotRunCause = "manifest"
@@ -89,13 +97,15 @@ type Case struct {
 	Area string `json:"area"`
 	// Behaviors are the ids of the behaviors that the case covers.
 	Behaviors []string `json:"behaviors,omitempty"`
-	// Mechanisms are the parts of admission that the case needs.
+	// Mechanisms are the parts of admission that the case needs, such as validating-webhooks.
 	Mechanisms []model.Mechanism `json:"mechanisms,omitempty"`
-	// Missing are those of them that the server lacks. If there is one, the case has failed without a request.
+	// Missing lists the mechanisms that the case needs but the server lacks. If it is not empty,
+	// the case counts as failed, and none of its requests were sent.
 	Missing []model.Mechanism `json:"missing,omitempty"`
-	// Fault is the id of the known fault that the case shows, if the server has it.
+	// Fault is the id of the known fault of Kubernetes that the case tests for, if any.
 	Fault string `json:"fault,omitempty"`
-	// File is the fixture's path, relative to the repository or to the directory given with --fixtures.
+	// File is the fixture's path, relative to the repository or to the directory given with
+	// --fixtures.
 	File string `json:"file"`
 	// Line is the line of the case in File.
 	Line int `json:"line"`
@@ -111,11 +121,13 @@ type Case struct {
 	// Fixture holds the lines of the fixture that contain the case and its failures. It is set for
 	// cases that did not pass.
 	Fixture []model.Excerpt `json:"fixture,omitempty"`
-	// Retries are the requests without an answer, after which the case or the request
-	// was run again. The other fields describe the last attempt.
+	// Retries lists the requests that got no response, for example because the connection was
+	// closed, and after which the request or the whole case was repeated. The other fields describe
+	// the last attempt.
 	Retries []Failure `json:"retries,omitempty"`
-	// Wording lists where the server's texts differ from the fixture only in wording, which
-	// Kubernetes does not promise. They do not affect the outcome. In an exact run they are Failures.
+	// Wording lists the server's messages that differ from the fixture only in wording, which
+	// Kubernetes does not guarantee. They do not affect the outcome. With --exact, they are listed
+	// as failures instead.
 	Wording []Failure `json:"wording,omitempty"`
 	// LeftOut lists the steps that were skipped because the target cannot run them, each with the
 	// reason.
@@ -149,7 +161,8 @@ type Failure struct {
 	Actual string `json:"actual,omitempty"`
 	// Fix says how to fix the failure, if that is known.
 	Fix string `json:"advice,omitempty"`
-	// Cause is the same in the failures of different cases that show the same mistake. It may be empty.
+	// Cause groups failures in reports: it is equal in the failures of different cases that show
+	// the same bug. It may be empty.
 	Cause string `json:"cause,omitempty"`
 }
 
@@ -199,17 +212,19 @@ type Call struct {
 // NotRunReason returns the reason why the case was not run, or the cause if there is no reason.
 func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
-// IsFlaky reports whether the case got a wrong answer that no later run has confirmed.
+// IsFlaky reports whether the case got a wrong response that was not reproduced, either because the
+// case passed when it was repeated or because it could not be repeated.
 func (c Case) IsFlaky() bool {
 	return c.Cause == CauseFlaky || c.Cause == CauseShortWaits || c.Cause == CauseUnconfirmed
 }
 
-// isWaived reports whether the case is a gap of its own: it might have failed.
+// isWaived reports whether a waiver applies to the case. Such a case might have failed if it had
+// run normally, so it is reported as a gap even if other cases cover its behaviors.
 func (c Case) isWaived() bool {
 	return slices.ContainsFunc(waivers(), func(e waiver) bool { return e.cause == c.Cause })
 }
 
-// Item returns the case as an item.
+// Item returns the Item that represents the case in checklists, findings and gaps.
 func (c Case) Item() Item {
 	return Item{Kind: KindCase, Name: c.ID, Position: model.Position{File: c.File, Line: c.Line}}
 }
@@ -244,7 +259,8 @@ func (c Case) Finding() Finding {
 	return f
 }
 
-// AddCases adds cases, with a failure for each one that has failed, and notes on the others.
+// AddCases adds the results of cases. It adds a finding for each failed case, and notes for
+// problems that do not fail a case, such as retries or differences in wording.
 func (r *Result) AddCases(cases []Case) {
 	for _, c := range cases {
 		c.Start = c.Start.UTC().Round(0)
@@ -266,7 +282,7 @@ func (r *Result) AddCases(cases []Case) {
 			note(wordingRule(), f.Line, fmt.Sprintf("got %s, want %s", f.Actual, f.Expected))
 		}
 		for _, f := range c.Retries {
-			note(retryRule(), f.Line, "it was retried after a request without an answer: "+f.Message)
+			note(retryRule(), f.Line, "it was retried after a request without a response: "+f.Message)
 		}
 		if len(c.LeftOut) > 0 {
 			note(stepsRule(), 0, "left out: "+strings.Join(c.LeftOut, "; "))

@@ -10,10 +10,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
-// ItemKind is a noun in the singular, such as "webhook".
+// ItemKind says what an Item is. It is a singular noun, such as "webhook".
 type ItemKind string
 
-// The kinds of items that several commands have, or that have a section in a result.
+// The kinds of items that several commands use, or that reports list separately. A command may
+// define further kinds.
 const (
 	KindBehavior   ItemKind = "behavior"
 	KindCase       ItemKind = "case"
@@ -25,13 +26,14 @@ const (
 	KindWebhook    ItemKind = "webhook"
 )
 
-// Item is something that the user has given to a command, or that follows from it.
+// Item is one thing that a command is expected to check, such as a file, a case, a webhook or a
+// behavior.
 type Item struct {
 	// Kind says what the item is.
 	Kind ItemKind `json:"kind"`
-	// Name is made of ids and paths.
+	// Name identifies the item. It consists of ids and paths, so it is the same in every run.
 	Name string `json:"name"`
-	// Position is where the user has written it.
+	// Position is where the item is defined in the user's files.
 	Position model.Position `json:"position,omitzero"`
 	// Requests is the number of requests for the item, if they were counted.
 	Requests int `json:"requests,omitempty"`
@@ -40,28 +42,31 @@ type Item struct {
 // String returns the kind and the name.
 func (i Item) String() string { return strings.TrimSpace(string(i.Kind) + " " + i.Name) }
 
-// WithoutCount returns the item as it was before it was checked.
+// WithoutCount returns the item with Requests set to 0, so that it can be compared or used as a map
+// key.
 func (i Item) WithoutCount() Item {
 	i.Requests = 0
 	return i
 }
 
-// Gap is a reason for which items were not checked.
+// Gap lists items that were not checked, and says why.
 type Gap struct {
-	// Key identifies the gap in a baseline. It begins with the word gap, and is made of ids and paths.
+	// Key identifies the gap in a baseline. It begins with the word gap, and is made of ids and
+	// paths.
 	Key string `json:"key"`
-	// Items were not checked.
+	// Items are the items that were not checked.
 	Items []Item `json:"items"`
-	// Reason says why.
+	// Reason says why the items were not checked.
 	Reason string `json:"reason"`
-	// Fix says how to get them checked.
+	// Fix says what the user can do to get the items checked.
 	Fix string `json:"remedy,omitempty"`
-	// Accepted says why the baseline accepts the gap. It is empty if the gap counts.
+	// Accepted says why the baseline accepts the gap. It is empty if no baseline accepts it.
 	Accepted string `json:"accepted,omitempty"`
 }
 
-// Checklist has the items of a run. An item is not checked until Check is called for it, so code that
-// skips an item cannot make a run pass. The zero value is an empty list.
+// Checklist tracks which items of a run were checked. An item counts as not checked until Check is
+// called for it, so code that skips an item cannot make a run pass. The zero value is an empty
+// list.
 type Checklist struct {
 	order   []Item
 	entries map[Item]*entry
@@ -85,21 +90,25 @@ func (l *Checklist) entryOf(item Item) *entry {
 	return l.entries[item]
 }
 
-// Add puts an item on the list, with the gap that it has unless it is checked. The gap needs no items.
-// Its key has only ids; by default, those of the item. Items whose gaps have the same key share one.
+// Add puts an item on the list. If Check is never called for the item, it is reported in the gap
+// unlessChecked. Leave Gap.Items empty, and omit the prefix "gap" from Gap.Key: AddChecklist adds
+// both. The key defaults to the item's kind and name. Items whose gaps have the same key are
+// reported in one gap.
 func (l *Checklist) Add(item Item, unlessChecked Gap) {
 	if e := l.entryOf(item); !e.isSkipped {
 		e.gap = unlessChecked
 	}
 }
 
-// Skip is like Add for an item that is not checked completely, even if Check is called for it.
+// Skip is like Add, but the gap is reported even if Check is called for the item. Use it for an
+// item that cannot be checked completely.
 func (l *Checklist) Skip(item Item, gap Gap) {
 	l.Add(item, gap)
 	l.entryOf(item).isSkipped = true
 }
 
-// Check records that an item was evaluated, and adds up its requests. The item may be new.
+// Check records that an item was evaluated, and adds item.Requests to its total. It puts the item
+// on the list if necessary.
 func (l *Checklist) Check(item Item) {
 	e := l.entryOf(item)
 	e.isChecked = true
@@ -149,7 +158,8 @@ type Tally struct {
 	Checked, All int
 }
 
-// Tallies counts the items by kind. The first kind is the unit of the result.
+// Tallies counts the checked items and all items, by kind. The first tally is always for r.Unit,
+// the main kind of item that the command checks.
 func (r Result) Tallies() []Tally {
 	tallies := []Tally{{Kind: r.Unit}}
 	count := func(item Item) *Tally {
@@ -190,7 +200,8 @@ func Count[Noun ~string](n int, noun Noun) string {
 	return strconv.Itoa(n) + " " + word
 }
 
-// Some joins at most limit names, and counts the others.
+// Some joins the first limit names and counts the rest, as in "a, b and 3 more". If only one name
+// would be left out, it lists them all.
 func Some(names []string, limit int) string {
 	if len(names) <= limit+1 {
 		return strings.Join(names, ", ")

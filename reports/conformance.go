@@ -13,15 +13,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
-// Conformance has the verdicts on the behaviors of an API server. They follow from the cases.
+// Conformance holds the verdicts on the behaviors of an API server. They are computed from the
+// results of the cases.
 type Conformance struct {
-	// Profile is the set of behaviors that the run is about.
+	// Profile is the set of behaviors that the run checks.
 	Profile model.Profile `json:"profile"`
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`
 	// Areas are the areas, in the order of behaviors.yaml, with their counts.
 	Areas []Area `json:"areas"`
-	// Mechanisms are those of the selected cases, with their counts. A case can need several, or none.
+	// Mechanisms holds the counts for each part of admission that the selected cases need, such as
+	// validating-webhooks. A case can need several mechanisms, or none.
 	Mechanisms []MechanismCounts `json:"mechanisms,omitempty"`
 	// Levels counts the behaviors by kind and level.
 	Levels []LevelCounts `json:"levels"`
@@ -29,7 +31,8 @@ type Conformance struct {
 	Behaviors []Behavior `json:"behaviors"`
 	// Faults are the known faults of Kubernetes, with their states on this server.
 	Faults []Fault `json:"faults,omitempty"`
-	// Reasons have the statements of the documents that no case requires.
+	// Reasons lists the statements of the Kubernetes documentation that no case checks, grouped by
+	// the reason why they are left out.
 	Reasons []model.Reason `json:"reasons,omitempty"`
 }
 
@@ -51,7 +54,8 @@ type Behavior struct {
 	Cases []string `json:"cases"`
 }
 
-// Counts are the numbers of the selected cases and their behaviors in a report or in one of its areas.
+// Counts are the numbers of the selected cases and their behaviors in a report or in one of its
+// areas.
 type Counts struct {
 	// CaseCounts count the cases by outcome.
 	CaseCounts CaseCounts `json:"caseCounts"`
@@ -75,7 +79,7 @@ type CaseCounts struct {
 	Error int `json:"error"`
 }
 
-// Executed returns the number of cases that say something about the server.
+// Executed returns the number of cases that ran to a conclusive result: see Outcome.IsExecuted.
 func (c CaseCounts) Executed() int { return c.Pass + c.Fail + c.KnownFault + c.Optional }
 
 // All returns the number of cases.
@@ -109,7 +113,7 @@ type BehaviorCounts struct {
 	KnownFault int `json:"knownFault"`
 	// Optional counts the optional behaviors that the server does not have.
 	Optional int `json:"optional"`
-	// NotChecked counts the behaviors for which no case has run.
+	// NotChecked counts the behaviors whose cases did not run or were inconclusive.
 	NotChecked int `json:"notChecked"`
 	// NotApplicable counts the behaviors that the target is not expected to have.
 	NotApplicable int `json:"notApplicable"`
@@ -161,9 +165,11 @@ const (
 	HasKnownFault BehaviorVerdict = "known-fault"
 	// IsOptional: a case failed, but a server need not have the behavior.
 	IsOptional BehaviorVerdict = "optional"
-	// NotChecked: no case passed or failed, or one is unstable or was prevented by the cluster.
+	// NotChecked: no case of the behavior passed or failed, or one of its cases was flaky or was
+	// prevented from running by the cluster.
 	NotChecked BehaviorVerdict = "not-checked"
-	// NotApplicable: the target is not expected to have the behavior, because of its version or its profile.
+	// NotApplicable: the target is not expected to have the behavior, because of its version or its
+	// profile.
 	NotApplicable BehaviorVerdict = "not-applicable"
 )
 
@@ -175,8 +181,9 @@ func (BehaviorVerdict) Values() []string {
 	}
 }
 
-// AddConformance adds the verdicts on the behaviors that the cases of the result cover, and the known faults of
-// the server. A behavior of the profile is checked if one of its cases has run. Otherwise, it is a gap.
+// AddConformance adds the verdicts on the behaviors that the cases of the result cover, and the
+// known faults of the server. A behavior of the profile is checked if one of its cases has run.
+// Otherwise, it is a gap.
 func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(r.inFocus(listed), r.Target, r.Cases)
@@ -202,7 +209,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		switch {
 		case b.Verdict != NotChecked && b.Verdict != NotApplicable:
 			list.Check(item)
-		case waived.HasAny(b.Cases...): // see addExcusedCases
+		case waived.HasAny(b.Cases...): // see addWaivedCases
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
 			list.Add(item, Gap{Reason: b.Reason})
@@ -215,7 +222,8 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.noteNewerServer(listed)
 }
 
-// inFocus returns a list without the behaviors that no case in the focus of the run covers.
+// inFocus returns the list with only the behaviors that the cases selected by --focus cover.
+// Without --focus, it returns the whole list.
 func (r *Result) inFocus(listed *model.BehaviorList) *model.BehaviorList {
 	if r.Selection.Focus == "" {
 		return listed
@@ -230,7 +238,9 @@ func (r *Result) inFocus(listed *model.BehaviorList) *model.BehaviorList {
 	return &part
 }
 
-// waiver is a cause for which a case is a gap, even if other cases cover its behaviors.
+// waiver describes a NotRunCause for which a case is reported as a gap instead of as a failure,
+// such as a denial by one of the cluster's own policies. The gap is reported even if other cases
+// cover the same behaviors. reason and fix are texts for that gap.
 type waiver struct {
 	cause       NotRunCause
 	reason, fix string
@@ -240,34 +250,36 @@ func waivers() []waiver {
 	return []waiver{
 		{cause: CauseKind, fix: "If the server should have these APIs, enable them. If not, accept the gap in a " +
 			"baseline."},
-		{cause: CauseUsers, fix: "Give the group system:authenticated the right to reach this server. The cases " +
-			"impersonate users in this group, and give them all other rights with ClusterRoles."},
+		{cause: CauseUsers, fix: "Give the group system:authenticated permission to reach this server. The cases " +
+			"impersonate users in this group, and give them all other permissions with ClusterRoles."},
 		{cause: CauseRoute, fix: "With --enable-aggregator-routing, Services need a --webhook-address that is " +
 			"not loopback. If the cluster reaches webhooks only by URL or only through Services, accept the " +
 			"gap in a baseline."},
 		{cause: CauseClusterRule, fix: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
-			"from these rules, or add the labels that they need with --namespace-label."},
+			"from the cluster's own webhooks and policies, or add the labels they need with --namespace-label."},
 		{
-			cause: CauseFlaky, reason: "the server is unstable: it gave a wrong answer, and then passed: ",
+			cause: CauseFlaky, reason: "the server is flaky: it gave a wrong response, and then passed: ",
 			fix: "Look for the cause in the log of the API server. With --out, failures/ has the requests.",
 		},
 		{
-			cause: CauseShortWaits, reason: "the server is unstable: it passed only with long waits, after: ",
+			cause: CauseShortWaits, reason: "the server is flaky: it passed only with long waits, after: ",
 			fix: "Add --long-waits if the cluster has several API servers, or applies changes late. Fewer --procs " +
 				"help a busy server. If neither helps, the server is sometimes wrong.",
 		},
 		{
-			cause: CauseUnconfirmed, reason: "the run ended before it could confirm a wrong answer: ",
+			cause: CauseUnconfirmed, reason: "the run ended before it could confirm a wrong response: ",
 			fix: "Run these cases again.",
 		},
 	}
 }
 
-// keyOf returns the key of a case's gap. Each case has its own, so that a baseline accepts no later excuse.
+// keyOf returns the baseline key of the gap for a waived case. The key contains the case's id, so
+// that a baseline entry does not also accept other cases that are waived in later runs.
 func (e waiver) keyOf(c Case) string { return newKey(GapRule(), string(e.cause)+" "+c.ID) }
 
-// addWaivedCases adds a gap for each excused case. Those with the same cause have the same reason, so that people
-// see one gap. It begins with what costs the most cases.
+// addWaivedCases adds a gap for each waived case. All gaps with the same cause get the same Reason
+// text, so that reports show them as one. That text lists the most frequent reasons of the cases
+// first.
 func (r *Result) addWaivedCases() {
 	const maxReasons = 3
 	notChecked := sets.New[string]()
@@ -297,7 +309,7 @@ func (r *Result) addWaivedCases() {
 					gap.Items = append(gap.Items, Item{Kind: KindBehavior, Name: id})
 				}
 			}
-			if len(gap.Items) == 0 { // other cases have decided
+			if len(gap.Items) == 0 { // its behaviors got their verdicts from other cases
 				gap.Items = []Item{c.Item()}
 			}
 			r.Gaps = append(r.Gaps, gap)
@@ -305,7 +317,8 @@ func (r *Result) addWaivedCases() {
 	}
 }
 
-// noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
+// noteNewerServer adds a note if the server's minor version is newer than any version of Kubernetes
+// on which the listed behaviors were confirmed.
 func (r *Result) noteNewerServer(listed *model.BehaviorList) {
 	newest := listed.Newest()
 	server, err := version.ParseMajorMinor(r.Target.Version)
@@ -316,7 +329,9 @@ func (r *Result) noteNewerServer(listed *model.BehaviorList) {
 	r.Add(newerRule(), Finding{Message: message})
 }
 
-// redoConformance replaces what AddConformance has added to the parts of a merged result.
+// redoConformance recomputes the verdicts, gaps and findings of AddConformance after shards were
+// merged, because each shard computed them from its own cases only. Findings and gaps that a
+// baseline accepted stay accepted.
 func (r *Result) redoConformance() {
 	accepted := map[string]string{}
 	for _, gap := range r.Gaps {
@@ -348,7 +363,8 @@ func (r *Result) redoConformance() {
 	}
 }
 
-// contradiction returns a reason for which no verdict on a behavior is reliable, or "".
+// contradiction describes the first inconsistency in the list of behaviors and the cases, such as a
+// case with two results, or returns "". An inconsistency makes all verdicts unreliable.
 func contradiction(listed *model.BehaviorList, cases []Case) string {
 	behaviors, ids := sets.New[string](), sets.New[string]()
 	for _, b := range listed.Behaviors {
@@ -454,7 +470,7 @@ func behaviorsOf(listed *model.BehaviorList, target TargetInfo, results []Case) 
 // the behavior has neither passed nor failed, it also returns the reason.
 func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 	count, reasons := CaseCounts{}, map[Outcome]string{}
-	var notRun *Case // for another reason than the version; a selected one, if possible
+	var notRun *Case // a case that applies to this version but did not run; preferably a selected one
 	for i, r := range covering {
 		count.Add(r.Outcome)
 		reasons[r.Outcome] = cmp.Or(reasons[r.Outcome], r.Reason)
@@ -462,7 +478,8 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 			notRun = &covering[i]
 		}
 	}
-	// A server cannot be wrong about a kind that it does not have. The case is still a gap.
+	// A case that needs a kind which the server does not serve cannot hide a failure, so the other
+	// cases decide the verdict. The case itself is still reported as a gap.
 	mightHaveFailed := func(c Case) bool { return c.isWaived() && c.Cause != CauseKind }
 	switch {
 	case len(covering) == 0:

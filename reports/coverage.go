@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// CRD is the kind of a PolicyCoverage for the validation rules of a custom resource.
+// CRD is the value of PolicyCoverage.Kind for the validation rules of a CustomResourceDefinition.
 const CRD = "CustomResourceDefinition"
 
 // PolicyCoverage is the expression coverage of one policy, or of the validation rules of one
@@ -38,16 +38,17 @@ type ExpressionCoverage struct {
 	True   int `json:"true"`
 	False  int `json:"false"`
 	Values int `json:"values"`
-	// Unchanged counts the evaluations of a mutation that changed nothing. They are not among Values.
+	// Unchanged counts the evaluations of a mutation that changed nothing. They are not among
+	// Values.
 	Unchanged int `json:"unchanged,omitempty"`
 	// Errors counts the evaluations that failed. An expression with an error is not covered.
 	Errors int `json:"errors"`
-	// Cost is the estimated cost of a validation rule for the largest possible object, in the units
-	// of the API server.
+	// Cost is the estimated cost of a CRD validation rule for the largest possible object, in the
+	// units of the API server.
 	Cost uint64 `json:"cost,omitempty"`
 }
 
-// RuleBudget is the highest estimated cost of a validation rule that an API server accepts.
+// RuleBudget is the highest estimated cost of a CRD validation rule that an API server accepts.
 const RuleBudget = 10_000_000
 
 // outcomes returns the number of possible results of the expression, and how many of them occurred.
@@ -66,7 +67,8 @@ func oneIf(is bool) int {
 	return 0
 }
 
-// Missing says which result never occurred. It returns "" if the expression is covered.
+// Missing says why the expression is not covered, such as "never false" or "2 errors". It returns
+// "" if the expression is covered.
 func (e ExpressionCoverage) Missing() string {
 	switch {
 	case e.Errors > 0:
@@ -83,7 +85,7 @@ func (e ExpressionCoverage) Missing() string {
 	return "never true"
 }
 
-// Tally returns how often each result occurred, and the cost of a validation rule.
+// Tally returns how often each result occurred, and the cost of a CRD validation rule.
 func (e ExpressionCoverage) Tally() string {
 	var parts []string
 	for _, c := range []struct {
@@ -102,7 +104,7 @@ func (e ExpressionCoverage) Tally() string {
 	return strings.Join(parts, ", ")
 }
 
-// CostShare returns the cost of a validation rule in percent of the RuleBudget. It is "" if the
+// CostShare returns the cost of a CRD validation rule in percent of the RuleBudget. It is "" if the
 // cost is unknown.
 func (e ExpressionCoverage) CostShare() string {
 	switch share := float64(e.Cost) * 100 / RuleBudget; {
@@ -158,7 +160,7 @@ type Decided struct {
 	Ruling Ruling `json:"ruling"`
 	// Expressions are the paths of the expressions that led to the decision, the most important one
 	// first: validations that were not true, or mutations. The list is empty if the request was
-	// allowed, or if rules or selectors excluded it.
+	// allowed, or if resource rules or selectors excluded it.
 	Expressions []string `json:"expressions,omitempty"`
 	// File and Line are the position of the first of these expressions, or else of the policy. They
 	// are empty if the policy is not in a manifest.
@@ -201,12 +203,14 @@ func (Ruling) Values() []string {
 	}
 }
 
-// schemaPath has the steps of the path of a validation rule that are not in the path of the field.
+// schemaPath turns the path of a CRD validation rule within a schema into the path of its field.
+// For example, ".properties.spec.x-kubernetes-validations[0].rule" becomes ".spec rule[0]".
 var schemaPath = strings.NewReplacer(".properties", "", ".items", "[]", ".additionalProperties", "[]",
 	".x-kubernetes-validations", " rule", "].rule", "]")
 
-// ShortPath returns the path of an expression without its obvious parts. For a validation rule, it
-// returns the path of the field that has the rule.
+// ShortPath shortens the path of an expression for display: "spec.validations[0].expression"
+// becomes "validations[0]". For a CRD validation rule, it returns the path of the field and the
+// index, such as "spec.size rule[0]".
 func ShortPath(p string) string {
 	if _, inSchema, ok := strings.Cut(p, ".openAPIV3Schema"); ok {
 		return strings.Trim(schemaPath.Replace(inSchema), ". ")

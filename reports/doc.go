@@ -2,8 +2,8 @@
 //
 // A command begins with a [Checklist] of all its inputs. An [Item] leaves that list only when the
 // command checks it. Each item that remains at the end is a [Gap]. A [Finding] is a violation of a
-// [Rule]. A [Result] holds the findings and the gaps. A [Baseline] can accept them, and [New] adds
-// the verdict. The first row that matches decides:
+// [Rule]. A [Result] holds the findings and the gaps. A baseline file can accept them, so that they
+// do not count. [New] adds the verdict. The first row that matches decides:
 //
 //	verdict                 when                                                     exit status
 //	failed, not conformant  there is a failure; with Strict, a warning or a gap      1
@@ -15,8 +15,11 @@
 // Some commands add optional sections to the result: cases, a [Conformance], or the coverage of
 // expressions. The output formats do not depend on which command produced a result.
 //
-// report.json holds the whole [Report] ([WriteJSON], [ReadJSON]), and [Merge] combines the shards of a
-// run. Package output writes all formats, and compares reports.
+// In a conformance run, a mechanism is a part of admission that a server can implement on its own,
+// such as validating webhooks. A [Probe] tests whether a mechanism works before the cases run.
+//
+// report.json holds the whole [Report] ([WriteJSON], [ReadJSON]), and [Merge] combines the shards
+// of a run. Package output writes all formats.
 //
 // The API of this package may change. The schema of report.json has a version.
 package reports

@@ -21,7 +21,8 @@ type FaultState string
 const (
 	// FaultSeen means that a case has shown the fault.
 	FaultSeen FaultState = "seen"
-	// FaultByVersion means that the release has the fault, but that no case has tried it.
+	// FaultByVersion means that the server's release is known to have the fault, but that no case
+	// confirmed or disproved it in this run.
 	FaultByVersion FaultState = "by-version"
 	// FaultAbsent means that the release does not have the fault, or that its cases have passed.
 	FaultAbsent FaultState = "absent"
@@ -48,8 +49,9 @@ func (t TargetInfo) Affects(f model.Fault) bool {
 	return err == nil && f.Affects(release.Binary) && !t.lacks(f)
 }
 
-// Waives reports whether the server may fail the cases of a fault. Emulating an older version turns off
-// the fixes that have a feature gate.
+// Waives reports whether the server's version is allowed to fail the cases that test for the known
+// fault f. An emulated version counts too, because emulating an older version turns off the bug
+// fixes that are behind a feature gate.
 func (t TargetInfo) Waives(f model.Fault) bool {
 	release, err := t.Release()
 	if err != nil || t.lacks(f) {
@@ -58,7 +60,8 @@ func (t TargetInfo) Waives(f model.Fault) bool {
 	return f.Waives(release.Binary) || (t.EmulatedVersion != "" && f.Waives(release.Emulated))
 }
 
-// lacks reports whether the server is the fake one, and is known to be better than its release.
+// lacks reports whether the server is fakeapi, and f is one of the known faults that fakeapi does
+// not share with the Kubernetes release that it is built from.
 func (t TargetInfo) lacks(f model.Fault) bool {
 	return f.NotInFakeAPI && t.isFake()
 }
@@ -82,11 +85,12 @@ func faultsOf(listed *model.BehaviorList, target TargetInfo, cases []Case) (faul
 	return faults
 }
 
-// addFaults adds a warning for each fault that a case has shown. Unless the run is a selection, it adds a
-// note for each one that follows from the version. The fake server has its faults from Kubernetes' code, and its users
-// cannot choose another release, so these are notes too.
+// addFaults adds a warning for each known fault that a case showed. If all cases were selected, it
+// also adds a note for each fault that is only inferred from the server's version. For fakeapi, it
+// adds only notes: fakeapi inherits its faults from Kubernetes' code, and its users cannot choose
+// another release.
 func (r *Result) addFaults() {
-	release, _ := r.Target.Release() // without it, no fault is present
+	release, _ := r.Target.Release() // if the version is invalid, no fault is reported
 	for _, fault := range r.Conformance.Faults {
 		if fault.State == FaultAbsent || release.Binary == nil {
 			continue

@@ -36,9 +36,10 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	return replace(path, content.Bytes(), 0o644, createTemp)
 }
 
-// WriteBelow is like WriteFile for a file whose name Gatehouse chooses in a directory of the user. It
-// follows no link below that directory, because a pull request can contain links: it replaces them. The
-// name has slashes, and must stay in the directory.
+// WriteBelow is like WriteFile, but writes the file name inside dir, a directory that the user
+// chose. It replaces symbolic links below dir instead of following them, because an untrusted pull
+// request could use a link to redirect the write. name is a slash-separated path that must not
+// leave dir.
 func WriteBelow(dir, name string, mode fs.FileMode, write func(io.Writer) error) error {
 	path := filepath.Join(dir, filepath.FromSlash(name))
 	var content bytes.Buffer
@@ -52,7 +53,8 @@ func WriteBelow(dir, name string, mode fs.FileMode, write func(io.Writer) error)
 	return replace(path, content.Bytes(), mode, createTemp)
 }
 
-// makeParents creates dir and the directories of a name in it. It replaces links below dir.
+// makeParents creates dir and the parent directories of the file name within it. It replaces
+// symbolic links below dir with directories.
 func makeParents(dir, name string) error {
 	if !fs.ValidPath(name) || !filepath.IsLocal(filepath.FromSlash(name)) {
 		return fmt.Errorf("the path is outside %s", dir)

@@ -6,34 +6,40 @@ import (
 	"slices"
 )
 
-// Incident is something that happened during a conformance run, and that the suite has overcome.
+// Incident is a problem with the server from which a conformance run recovered, such as a short
+// outage.
 type Incident struct {
 	// Kind says what happened.
 	Kind IncidentKind
 	// Detail names the request, or the error.
 	Detail string
-	// Case is the id of the case that has sent the request of a Panic, or "".
+	// Case is set only for a Panic. It is the id of the case that sent the request, or "" if the
+	// request belongs to no case.
 	Case string
 }
 
-// IncidentKind is the id of the rule that counts some incidents.
+// IncidentKind says what happened in an incident. Its value is the id of the rule under which such
+// incidents are reported.
 type IncidentKind string
 
 const (
-	// Outage means that an existing cluster was not ready, and the run has waited for it.
+	// Outage means that an existing cluster was not ready, and the run waited for it.
 	Outage IncidentKind = "server.outage"
-	// Resent means that the suite has sent a request of its own again.
+	// Resent means that the suite had to repeat a request with which it prepares cases or cleans
+	// up.
 	Resent IncidentKind = "server.resent"
-	// LostUpdate means that a probe has repeated a write that had no effect.
+	// LostUpdate means that an update of the webhook configuration with which the suite probes the
+	// server did not take effect in time, and was repeated.
 	LostUpdate IncidentKind = "server.lost-update"
-	// Eventually means that a step with eventually got a 500, and was repeated.
+	// Eventually means that a step with the field "eventually", which is repeated until it passes,
+	// got a response with code 500.
 	Eventually IncidentKind = "server.eventually"
-	// Panic means that the server has answered a request with a panic.
+	// Panic means that the server panicked while it handled a request.
 	Panic IncidentKind = "server.panic"
 )
 
-// AddIncidents adds a note for each kind of incident, with their number and the first of them. Call it
-// after AddCases.
+// AddIncidents adds a note for each kind of incident, with their number and the first of them. Call
+// it after AddCases.
 func (r *Result) AddIncidents(incidents []Incident) {
 	details := map[string][]string{}
 	for _, incident := range incidents {
@@ -51,7 +57,8 @@ func (r *Result) AddIncidents(incidents []Incident) {
 	r.addPanics(incidents)
 }
 
-// addPanics adds a warning for each case that has met a panic and has not failed, and one for the suite's own requests.
+// addPanics adds a warning for each case during which the server panicked, unless the case is
+// already reported as failed. Panics for requests that belong to no case share one warning.
 func (r *Result) addPanics(incidents []Incident) {
 	byCase := map[string][]string{}
 	for _, incident := range incidents {
@@ -72,7 +79,8 @@ func (r *Result) addPanics(incidents []Incident) {
 	}
 }
 
-// AddUndeletable adds a note for each object that the run has left in an existing cluster.
+// AddUndeletable adds a note for each object that the run left in an existing cluster because the
+// cluster denied its deletion.
 func (r *Result) AddUndeletable() {
 	for _, left := range r.Target.Cluster.Undeletable {
 		r.Add(undeletableRule(), Finding{Key: left.Kind, Message: left.Path + " is left: " + left.Reason()})

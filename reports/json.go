@@ -83,7 +83,8 @@ func locate(data []byte, err error) error {
 	return fmt.Errorf("line %d, column %d: %w", line, column, err)
 }
 
-// checkWords returns an error if a field has a value outside its closed list.
+// checkWords returns an error if an enum field of the report, such as the outcome of a case, has an
+// unknown value.
 func checkWords(r Report) error {
 	var errs []error
 	for i, f := range r.Findings {
@@ -106,7 +107,7 @@ func checkWords(r Report) error {
 	return errors.Join(errs...)
 }
 
-// word is a string type with a closed list of values.
+// word is an enum: a string type whose Values method lists all valid values.
 type word interface {
 	~string
 	Values() []string
@@ -119,7 +120,8 @@ func checkWord[W word](path string, w W) error {
 	return fmt.Errorf("%s: %q is not supported: use one of %q", path, w, w.Values())
 }
 
-// checkVerdict returns an error if a verdict in a report does not follow from the rest.
+// checkVerdict recomputes the verdicts of a report from its findings, gaps and cases. It returns an
+// error if they differ from the stored verdicts, as they can in a file that was edited.
 func checkVerdict(r Report) error {
 	want := New(r.Result)
 	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus || want.Summary != r.Summary {
@@ -128,7 +130,7 @@ func checkVerdict(r Report) error {
 	}
 	for _, c := range r.Cases {
 		if c.Outcome == Fail && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Case == c.ID }) {
-			return fmt.Errorf("the case %s has failed, but no finding says so", c.ID)
+			return fmt.Errorf("the case %s failed, but no finding says so", c.ID)
 		}
 	}
 	for _, f := range cmp.Or(r.Conformance, &Conformance{}).Faults {
@@ -170,8 +172,9 @@ func encode(r Report) ([]byte, error) {
 	return escapeForLogs(out.Bytes()), nil
 }
 
-// escapeForLogs escapes what a terminal or a CI system would execute in JSON: control characters, and the
-// second # of commands such as ##[error]. These can occur only in strings.
+// escapeForLogs makes JSON safe to print in a terminal or a CI log. It writes control characters,
+// and the second # of CI commands such as ##[error], as \u escapes. These characters occur only
+// inside strings, so the decoded value does not change.
 func escapeForLogs(data []byte) []byte {
 	escaped := make([]byte, 0, len(data))
 	var previous rune

@@ -85,7 +85,7 @@ func TestReadJSONRejects(t *testing.T) {
 		"a mended exit status": {`"exitStatus": 1`, `"exitStatus": 0`, "with exit status 0, but the result gives"},
 		"a mended behavior":    {`"verdict": "failed"`, `"verdict": "passed"`, "the verdicts on behaviors do not follow from the cases"},
 		"a case without its finding": {`"case": "matching-rules/operations/update"`, `"case": "other"`,
-			"the case matching-rules/operations/update has failed, but no finding says so"},
+			"the case matching-rules/operations/update failed, but no finding says so"},
 		"a mended count": {`"pass": 1`, `"pass": 2`, "the verdicts on behaviors do not follow from the cases"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,25 +8,31 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
-// Probe is what the suite has found out about a mechanism before the first case.
+// Probe is the result of testing, before the first case, whether a mechanism such as validating
+// webhooks works on the server. The suite installs a configuration, and sends a request that the
+// configuration should affect.
 type Probe struct {
 	// Effect says whether the mechanism works.
 	Effect Effect `json:"effect"`
-	// Evidence names the request that has not shown the effect, with its answer.
+	// Evidence describes the request on which the configuration had no effect, and the server's
+	// response.
 	Evidence string `json:"evidence,omitempty"`
 }
 
-// Effect says whether the objects of a mechanism change the answers of an API server.
+// Effect says whether the configurations of a mechanism, such as ValidatingWebhookConfigurations,
+// change the responses of an API server.
 type Effect string
 
 const (
-	// EffectSeen means that the usual probe has shown the effect.
+	// EffectSeen means that the mechanism works: the suite's default probe showed its effect.
 	EffectSeen Effect = "seen"
-	// EffectPlain means that only the plain probe has shown it, which needs fewer features.
+	// EffectPlain means that the default probe showed no effect, but a simpler probe did. The
+	// simpler probe creates a ConfigMap, and needs fewer features of the server.
 	EffectPlain Effect = "plain"
-	// EffectNone means that the server stores the objects, but that no probe has shown an effect.
+	// EffectNone means that the server stores the configurations, but no probe showed an effect.
 	EffectNone Effect = "none"
-	// EffectNotStored means that the server does not serve the kind, or rejects its plainest object.
+	// EffectNotStored means that the server does not serve the kind of the mechanism's
+	// configurations, or rejects even a minimal configuration.
 	EffectNotStored Effect = "not-stored"
 )
 
@@ -38,12 +44,13 @@ func (Effect) Values() []string {
 // IsMissing reports whether the server is known to lack the mechanism.
 func (p Probe) IsMissing() bool { return p.Effect == EffectNone || p.Effect == EffectNotStored }
 
-// MechanismCounts count the selected cases that need a mechanism, and their behaviors. A case that has failed
-// because a mechanism is missing counts only for that mechanism.
+// MechanismCounts count the selected cases that need a mechanism, and their behaviors. A case that
+// has failed because a mechanism is missing counts only for that mechanism.
 type MechanismCounts struct {
-	// Mechanism is also the label that selects these cases.
+	// Mechanism is the name of the mechanism. It is also the label that selects its cases with
+	// --labels.
 	Mechanism model.Mechanism `json:"mechanism"`
-	// Missing says that cases have failed because the mechanism has no effect.
+	// Missing is true if cases failed because the mechanism has no effect on this server.
 	Missing bool `json:"missing,omitempty"`
 	Counts
 }
@@ -77,7 +84,8 @@ func (c Case) countsFor(m model.Mechanism) bool {
 	return c.Cause != CauseDeselected && slices.Contains(c.Mechanisms, m)
 }
 
-// warnOfPlainProbes adds a warning for each mechanism that has failed the usual probe, although it works.
+// warnOfPlainProbes adds a warning for each mechanism that worked only with the simpler, fallback
+// probe. See EffectPlain.
 func (r *Result) warnOfPlainProbes() {
 	for _, m := range model.Mechanisms() {
 		if probe := r.Target.Probes[m]; probe.Effect == EffectPlain {
@@ -87,7 +95,8 @@ func (r *Result) warnOfPlainProbes() {
 	}
 }
 
-// mergeProbes returns the probes of two shards. It keeps each one that causes a warning.
+// mergeProbes combines the probe results of two shards. If either shard has EffectPlain for a
+// mechanism, that result wins, so that the merged report keeps its warning.
 func mergeProbes(a, b map[model.Mechanism]Probe) map[model.Mechanism]Probe {
 	if a == nil {
 		return b

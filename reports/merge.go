@@ -17,7 +17,8 @@ type NamedReport struct {
 // Merge combines the reports of the shards of one run into the report that a run without shards
 // would have given. It returns an error if the reports do not belong to the same run, because their
 // target, list of behaviors or selection differ, or if a shard or the result of a case occurs
-// twice. If shards are missing, the report has that as its error. It returns the report of a whole run unchanged.
+// twice. If shards are missing, Report.Error lists them. It returns the report of a whole run
+// unchanged.
 func Merge(parts ...NamedReport) (Report, error) {
 	switch {
 	case len(parts) == 0:
@@ -27,7 +28,7 @@ func Merge(parts ...NamedReport) (Report, error) {
 	}
 	parts = slices.Clone(parts)
 	for i, p := range parts {
-		if p.Report.Error == p.Report.Selection.missingShards() { // the other parts may have them
+		if p.Report.Error == p.Report.Selection.missingShards() { // the other parts may contain those shards
 			parts[i].Report.Error = ""
 		}
 	}

@@ -146,7 +146,7 @@ func TestMergeRejects(t *testing.T) {
 			"1.json is one of 2 shards, but 3.json is one of 3"},
 		"a case executed twice": {[]reports.NamedReport{one, twice},
 			"case matching-rules/operations/create has a result in 1.json and in 2.json"},
-		"a shard that is no word": {[]reports.NamedReport{one, damaged}, `2.json: shard "two": want I/N`},
+		"an invalid shard": {[]reports.NamedReport{one, damaged}, `2.json: shard "two": want I/N`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := reports.Merge(tc.parts...)

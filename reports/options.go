@@ -8,19 +8,22 @@ import (
 	"golang.org/x/term"
 )
 
-// Reporting has the options that all suites share.
+// Reporting holds the options that all suites share.
 type Reporting struct {
 	// Strict makes warnings and gaps fail the run.
 	Strict bool
-	// Baseline is a file with the findings and gaps that are accepted; see Baseline. If
-	// WriteBaseline is true, the run first replaces them by its own.
+	// Baseline is the path of a YAML file that lists the accepted findings and gaps. If
+	// WriteBaseline is true, the run first rewrites the file with the findings and gaps that it
+	// found.
 	Baseline      string
 	WriteBaseline bool
-	// Command is the command line with which the report says how to run it again. It may be nil.
+	// Command is the command line that reports print so that the user can reproduce a finding. It
+	// may be nil.
 	Command []string
-	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
+	// OnStart is called before the first request, with a placeholder report which says that the run
+	// has not ended; see output.Suite. It may be nil.
 	OnStart func(unfinished Report) error
-	// Progress shows how far a long run is. It may be nil.
+	// Progress receives progress messages during a long run. It may be nil.
 	Progress io.Writer
 }
 
@@ -32,9 +35,11 @@ type TextOptions struct {
 	Color bool
 	// All shows all findings with all their evidence, and what has passed.
 	All bool
-	// OmitsSteps leaves out the steps of failed cases, because their tests have shown them.
+	// OmitsSteps leaves out the steps of failed cases. It is for runs under Ginkgo, which has
+	// already printed them with each failed spec.
 	OmitsSteps bool
-	// Out is the directory with the report files, which is named before the verdict. It may be empty.
+	// Out is the directory of the report files. If it is not empty, it is printed before the
+	// verdict.
 	Out string
 }
 

@@ -39,7 +39,7 @@ func TestTerminalOptionsOfTerminal(t *testing.T) {
 	}
 	defer f.Close()
 	if !term.IsTerminal(int(f.Fd())) {
-		t.Skip("/dev/ptmx is no terminal")
+		t.Skip("/dev/ptmx is not a terminal")
 	}
 	for name, tc := range map[string]struct {
 		env   map[string]string

@@ -12,24 +12,25 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
-// Result is what a command has found.
+// Result holds everything that one run of a command found, without the verdict.
 type Result struct {
-	// Name is that of the command, such as "policy test".
+	// Name is the name of the command, such as "policy test".
 	Name string `json:"name"`
 	// Subject says what was tested, for the headline.
 	Subject string `json:"subject"`
 	// Suite is the version of Gatehouse that ran.
 	Suite string `json:"suite,omitempty"`
-	// Command is the command line of the run, without the flags that select a part of it and name
-	// report files.
+	// Command is the command line of the run, without the flags that select cases or name report
+	// files, such as --focus and --out.
 	Command []string `json:"command,omitempty"`
 	// Target is the API server that got the requests.
 	Target TargetInfo `json:"target"`
-	// Selection is the part that the user has asked for.
+	// Selection holds the filters with which the user limited the run, such as --focus.
 	Selection Selection `json:"selection"`
 	// Strict says that warnings and gaps fail the run.
 	Strict bool `json:"strict,omitempty"`
-	// Exact says that differences in wording were failures.
+	// Exact is true if the run used --exact, which turns differences in wording and missing
+	// optional behaviors into failures.
 	Exact bool `json:"exact,omitempty"`
 	// Start is when the run began, in UTC.
 	Start time.Time `json:"start"`
@@ -38,56 +39,60 @@ type Result struct {
 	// Error says why the run ended early: it was interrupted, or its environment failed.
 	Error string `json:"error,omitempty"`
 
-	// Unit is the kind of the items that the run is about. If no such item was checked, nothing was.
+	// Unit is the main kind of item that the command checks, such as "behavior" or "webhook". If no
+	// item of this kind was checked, the run counts as having checked nothing.
 	Unit ItemKind `json:"unit"`
 	// Checked are the items that were evaluated, whatever the outcome.
 	Checked []Item `json:"checked,omitempty"`
-	// Findings are sorted by their levels.
+	// Findings are the violations of rules: first failures, then warnings, then notes.
 	Findings []Finding `json:"findings,omitempty"`
 	// Gaps are the items that were not checked.
 	Gaps []Gap `json:"gaps,omitempty"`
-	// Rules are those that the findings break.
+	// Rules describes the rules that the findings refer to.
 	Rules []Rule `json:"rules,omitempty"`
-	// Statistics say how much was tried, such as "1200 requests".
+	// Statistics are short texts about the amount of work in the run, such as "1200 requests".
 	Statistics []string `json:"statistics,omitempty"`
 
 	// Cases are the results of the cases in tables.
 	Cases []Case `json:"cases,omitempty"`
-	// Tests are what JUnit has besides the cases.
+	// Tests lists the samples, objects and rules that become JUnit test cases, in addition to the
+	// cases.
 	Tests []Test `json:"tests,omitempty"`
-	// Conformance has the verdicts on the behaviors of an API server.
+	// Conformance holds the verdicts on the behaviors of an API server.
 	Conformance *Conformance `json:"conformance,omitempty"`
 	// Coverage counts the results of the expressions in policies and CRDs.
 	Coverage []PolicyCoverage `json:"coverage,omitempty"`
-	// Decisions count the answers of each webhook under test.
+	// Decisions counts the responses of each webhook under test.
 	Decisions []Decisions `json:"decisions,omitempty"`
-	// Section has facts about the subject.
+	// Section holds additional information about what was tested, such as the permissions of a
+	// webhook's installation. It does not affect the verdict.
 	Section *Section `json:"section,omitempty"`
-	// Explanations are the decisions of admission that the user has asked for.
+	// Explanations describe the admission decisions on requests, if the user asked for them with
+	// --explain.
 	Explanations []Evidence `json:"explanations,omitempty"`
 }
 
-// Decisions counts the valid answers of a webhook.
+// Decisions counts the valid responses of a webhook, by what the webhook decided.
 type Decisions struct {
-	// Webhook is the name of its item.
+	// Webhook is the name of the webhook, as in the report's items.
 	Webhook string `json:"webhook"`
-	// Allowed counts the requests that it has allowed without a change.
+	// Allowed counts the requests that the webhook allowed without a change.
 	Allowed int `json:"allowed"`
-	// Changed counts the requests whose objects it has changed.
+	// Changed counts the requests whose objects the webhook changed.
 	Changed int `json:"changed"`
-	// Denied counts the requests that it has denied on purpose.
+	// Denied counts the requests that the webhook denied. Calls in which it crashed do not count.
 	Denied int `json:"denied"`
-	// Warned counts the answers with a warning.
+	// Warned counts the responses with a warning.
 	Warned int `json:"warned,omitempty"`
-	// Converted counts the answers of a conversion webhook.
+	// Converted counts the responses of a conversion webhook.
 	Converted int `json:"converted,omitempty"`
 }
 
 // NotEnded is the value of Result.Error in a report that is written before the first request.
 const NotEnded = "the run has not ended: it is still running, or it was killed"
 
-// Add adds a finding that breaks a rule. The key of f has only the ids that distinguish the findings
-// of this rule. The level of f may be empty.
+// Add adds f as a violation of the rule. It prefixes f.Key with the rule's id, so the key only
+// needs to distinguish the findings of this rule. f.Level defaults to the rule's level.
 func (r *Result) Add(rule Rule, f Finding) {
 	f.Rule, f.Level = rule.ID, cmp.Or(f.Level, rule.Level)
 	f.Key = newKey(rule, f.Key)
@@ -101,7 +106,7 @@ func (r *Result) addRule(rule Rule) {
 	}
 }
 
-// Rule returns the rule of a finding, or the zero value.
+// Rule returns the rule with the given id from r.Rules, or the zero value.
 func (r Result) Rule(id string) Rule {
 	for _, rule := range r.Rules {
 		if rule.ID == id {
@@ -128,16 +133,16 @@ func (r *Result) Include(other Result) {
 	}
 }
 
-// Level says how bad a finding is. The levels are those of SARIF.
+// Level is the severity of a finding. The levels correspond to error, warning and note in SARIF.
 type Level string
 
 const (
-	// LevelFailure means that harm was shown: a request that users make goes wrong, or the manifests
-	// prove that it will.
+	// LevelFailure means that harm was shown: a request that users make goes wrong, or the
+	// manifests prove that it will.
 	LevelFailure Level = "failure"
-	// LevelWarning is for what is probably a mistake. Most authors would change it.
+	// LevelWarning means that the finding is probably a bug, which most authors would fix.
 	LevelWarning Level = "warning"
-	// LevelNote is for what is true, but what most projects live with.
+	// LevelNote means that the finding is only informational: most projects accept it.
 	LevelNote Level = "note"
 )
 
@@ -146,52 +151,55 @@ func (Level) Values() []string {
 	return []string{string(LevelFailure), string(LevelWarning), string(LevelNote)}
 }
 
-// Rule is something that must or should be true. gatehouse behaviors ID explains it.
+// Rule is a requirement that Gatehouse checks. The command "gatehouse behaviors ID" explains the
+// rule with that id.
 type Rule struct {
 	// ID is the name of the rule in all formats, such as contract.idempotent.
 	ID string `json:"id"`
-	// Level is that of most findings.
+	// Level is the default level of the rule's findings.
 	Level Level `json:"level"`
 	// Statement says what is true if the rule is followed.
 	Statement string `json:"statement"`
-	// Effect says what users of a cluster see otherwise.
+	// Effect says what users of a cluster see if the rule is broken.
 	Effect string `json:"effect,omitempty"`
-	// Fix says what to change.
+	// Fix says how to fix a violation of the rule.
 	Fix string `json:"change,omitempty"`
-	// Source is the document or the API field behind the rule.
+	// Source is the documentation or the API field on which the rule is based.
 	Source string `json:"source,omitempty"`
 }
 
-// Finding is one reason why a rule is broken.
+// Finding is one violation of a rule.
 type Finding struct {
 	// Rule is the id of the rule.
 	Rule string `json:"rule"`
 	// Level says how bad the finding is.
 	Level Level `json:"level"`
-	// Key identifies the finding in a baseline. It begins with the id of the rule, and is made of ids
-	// and paths: it has no title, message, value, line or time.
+	// Key identifies the finding in a baseline. It begins with the id of the rule, and is made of
+	// ids and paths: it has no title, message, value, line or time.
 	Key string `json:"key"`
-	// Cause, if not empty, is the same in the findings that have one cause. Reports for people show
-	// them as one, and the last line counts them as one unless they are cases.
+	// Cause, if not empty, is equal in all findings that come from the same bug. The text, HTML and
+	// Markdown reports show such findings as one. The summary also counts them as one, except that
+	// each failed case counts.
 	Cause string `json:"cause,omitempty"`
-	// Field is the field of an object in which the finding shows, if any.
+	// Field is the path of the object's field that the finding is about, if any.
 	Field string `json:"field,omitempty"`
-	// Version is the other version of its kind, if the finding needs one.
+	// Version is set if the finding involves a second API version of the object's kind, such as the
+	// version to which the object was converted.
 	Version string `json:"version,omitempty"`
 	// Item is what breaks the rule.
 	Item Item `json:"item,omitzero"`
-	// Position is the place to change.
+	// Position is the place in the user's files that needs the fix.
 	Position model.Position `json:"position,omitzero"`
 	// Source is the kustomization or the template of a chart from which the file of Position was
 	// generated, if any.
 	Source string `json:"source,omitempty"`
 	// Message says what is wrong.
 	Message string `json:"message"`
-	// Effect replaces that of the rule.
+	// Effect says what users of a cluster see. If it is empty, the rule's effect applies.
 	Effect string `json:"effect,omitempty"`
-	// Fix replaces that of the rule.
+	// Fix says how to fix this finding. If it is empty, the rule's advice applies.
 	Fix string `json:"change,omitempty"`
-	// Evidence shows the finding.
+	// Evidence holds the observations that support the finding, such as requests and log output.
 	Evidence []Evidence `json:"evidence,omitempty"`
 	// Case is the id of the case that shows the finding, if there is one.
 	Case string `json:"case,omitempty"`
@@ -199,11 +207,11 @@ type Finding struct {
 	Focus string `json:"focus,omitempty"`
 	// Saved is where the requests of the finding are saved.
 	Saved Saved `json:"saved,omitzero"`
-	// Accepted says why the baseline accepts the finding. It is empty if the finding counts.
+	// Accepted says why the baseline accepts the finding. It is empty if no baseline accepts it.
 	Accepted string `json:"accepted,omitempty"`
 }
 
-// Saved is the directory of a saved finding.
+// Saved names the directory in which the requests and responses of a finding are saved.
 type Saved struct {
 	// Root is the directory of all findings of the run.
 	Root string `json:"root"`
@@ -214,23 +222,24 @@ type Saved struct {
 // Dir returns the directory, or "" if nothing is saved.
 func (s Saved) Dir() string { return filepath.Join(s.Root, filepath.FromSlash(s.Name)) }
 
-// Evidence is something that was seen. Only one of Text, Difference and Step is set.
+// Evidence is one observation that supports a finding: a text, a difference between two values, or
+// a request. Only one of the three is set.
 type Evidence struct {
-	// Title says what it is, such as "output of the webhook".
+	// Title says what the evidence is, such as "output of the webhook".
 	Title string `json:"title,omitempty"`
-	// Text has lines that are not wrapped, such as an object in YAML.
+	// Text is preformatted text, such as an object in YAML. Reports do not wrap its lines.
 	Text string `json:"text,omitempty"`
-	// Difference has two values that should be equal.
+	// Difference holds two values that should have been equal.
 	Difference *Difference `json:"difference,omitempty"`
 	// Step is a request with its response.
 	Step *Step `json:"step,omitempty"`
 }
 
-// Difference has the two sides of a comparison.
+// Difference holds the two sides of a comparison.
 type Difference struct {
-	// Names are those of the sides, such as "old" and "new".
+	// Names are the labels of the two sides, such as "old" and "new".
 	Names [2]string `json:"names"`
-	// Values are those of the sides.
+	// Values are the compared texts, in the same order as the names.
 	Values [2]string `json:"values"`
 }
 
@@ -247,34 +256,40 @@ type TargetInfo struct {
 	Server string `json:"server,omitempty"`
 	// Flags are the flags that the suite started the server with.
 	Flags []string `json:"flags,omitempty"`
-	// Cluster is what the suite has found in an existing cluster before the first case.
+	// Cluster describes what the suite learned about an existing cluster before the first case.
 	Cluster ClusterInfo `json:"cluster,omitzero"`
-	// Probes say, by mechanism, whether it has an effect. The suite tries those of the selected cases, unless the
-	// target is fakeapi.
+	// Probes says whether each mechanism, such as validating-webhooks, works on the server. The
+	// suite probes only the mechanisms that the selected cases need, and none if the target is
+	// fakeapi.
 	Probes map[model.Mechanism]Probe `json:"probes,omitempty"`
 }
 
-// ClusterInfo describes the rules that the owner of a cluster has added.
+// ClusterInfo describes how an existing cluster's own webhooks, policies and authorization affect a
+// conformance run.
 type ClusterInfo struct {
-	// Mutating has the names of the mutating policies and webhooks that existed before the run.
+	// Mutating lists the names of the mutating policies and webhooks that existed before the run.
 	Mutating []string `json:"mutating,omitempty"`
-	// NamespaceLabels are added to each namespace of the run, so that the rules allow the cases.
+	// NamespaceLabels are added to each namespace that the run creates, so that the cluster's own
+	// webhooks and policies allow the requests of the cases.
 	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
-	// PodDenial is the error for a plain pod in a namespace of the run. It is empty if the pod is admitted.
+	// PodDenial is the error with which the cluster denied a simple pod in a namespace of the run.
+	// It is empty if the pod was admitted.
 	PodDenial string `json:"podDenial,omitempty"`
-	// UserDenial is the error for an impersonated user who has a role. It is empty if such a user gets in.
+	// UserDenial is the error with which the cluster rejected an impersonated user even though RBAC
+	// grants the user permission. It is empty if the user's request was allowed.
 	UserDenial string `json:"userDenial,omitempty"`
-	// Undeletable has one object of each kind that the run may create, but not delete.
+	// Undeletable lists one leftover object for each kind that the cluster lets the run create but
+	// not delete.
 	Undeletable []Undeletable `json:"undeletable,omitempty"`
 }
 
-// Undeletable is an object of a run whose deletion the cluster has denied.
+// Undeletable is an object that a run created, and whose deletion the cluster denied.
 type Undeletable struct {
-	// Kind is that of the object, which is cluster-scoped.
+	// Kind is the kind of the object. It is always a cluster-scoped kind.
 	Kind string `json:"kind"`
 	// Path is the object's path in the API.
 	Path string `json:"path"`
-	// Rule has denied the deletion, such as "policy keep-crds".
+	// Rule names the webhook or policy that denied the deletion, such as "policy keep-crds".
 	Rule string `json:"rule"`
 }
 
@@ -293,8 +308,9 @@ func (t TargetInfo) Release() (model.Release, error) {
 	return model.Release{Binary: binary, Emulated: emulated}, err
 }
 
-// Profile returns the profile that the suite checks on the server. On an existing cluster, it can only use
-// the API.
+// Profile returns the set of behaviors that the suite checks on the server. On an existing cluster,
+// these are only the behaviors that are visible through the API, because the suite cannot set the
+// server's flags or read its files.
 func (t TargetInfo) Profile() model.Profile {
 	if t.Name == "kubeconfig" {
 		return model.ProfileAPI
@@ -310,7 +326,8 @@ func (t TargetInfo) VersionText() string {
 	return t.Version + " emulating " + t.EmulatedVersion
 }
 
-// newKey returns the key of a finding or a gap, in a form that a baseline can hold.
+// newKey returns the baseline key of a finding or a gap: the rule's id followed by ids, as one line
+// of valid UTF-8 with single spaces.
 func newKey(rule Rule, ids string) string {
 	return strings.Join(strings.Fields(rule.ID+" "+strings.ToValidUTF8(ids, "\ufffd")), " ")
 }

@@ -12,7 +12,7 @@ func Rules() []Rule {
 const (
 	tablesSource  = "fixtures/README.md"
 	reportsSource = "reports/README.md"
-	suiteSource   = "suites/admission/README.md"
+	suiteSource   = "suites/admission/REFERENCE.md"
 )
 
 func caseRule() Rule {
@@ -33,7 +33,7 @@ func wordingRule() Rule {
 func retryRule() Rule {
 	return Rule{
 		ID: "case.retried", Level: LevelNote, Source: reportsSource,
-		Statement: "Each request of a case gets an answer: no closed connection, and no 429, 502, 503 or 504.",
+		Statement: "Each request of a case gets a response: no closed connection, and no 429, 502, 503 or 504.",
 	}
 }
 
@@ -41,7 +41,7 @@ func flakyRule() Rule {
 	return Rule{
 		ID: "case.unstable", Level: LevelNote, Source: reportsSource,
 		Statement: "A case has the same result in each run.",
-		Effect:    "If a wrong answer does not occur again, the case is a gap. This note shows that answer.",
+		Effect:    "If a wrong response is not reproducible, the case is a gap. This note shows that response.",
 	}
 }
 
@@ -108,7 +108,7 @@ func resentRule() Rule {
 func eventuallyRule() Rule {
 	return Rule{
 		ID: string(Eventually), Level: LevelNote, Source: suiteSource,
-		Statement: "A step with eventually gets no response with the code 500 while it waits for its result.",
+		Statement: `A step that sets "eventually" gets no response with the code 500 while it waits for its result.`,
 		Effect:    "The step is repeated, and passes if it gets its result in time.",
 	}
 }
@@ -125,7 +125,7 @@ func lostUpdateRule() Rule {
 func panicRule() Rule {
 	return Rule{
 		ID: string(Panic), Level: LevelWarning, Source: suiteSource,
-		Statement: "The API server does not panic, also for a request that fails no case.",
+		Statement: "The API server does not panic for any request, even if all cases pass.",
 		Effect:    "A client gets the error 500 for a valid request.",
 		Fix:       "Look for the stack trace in the log of the API server.",
 	}
@@ -141,13 +141,14 @@ func undeletableRule() Rule {
 	}
 }
 
-// GapRule returns the rule for formats that need one for a gap.
+// GapRule returns the rule under which gaps are reported in formats that need a rule for every
+// result, such as SARIF and JUnit.
 func GapRule() Rule {
 	return Rule{
 		ID: "gap", Level: LevelWarning, Source: reportsSource,
 		Statement: "The command checks all of its input.",
 		Effect:    "The verdict is partial, and with --strict the run fails.",
-		Fix:       "Follow the advice of the gap, or accept it in a baseline.",
+		Fix:       "Apply the fix that is shown with the gap, or accept the gap in a baseline.",
 	}
 }
 
@@ -161,16 +162,18 @@ func ValidRule() Rule {
 	}
 }
 
-// UniqueKeysRule returns the rule for the repeated keys of a manifest, which kubectl accepts.
+// UniqueKeysRule returns the rule that a manifest breaks if one of its YAML mappings has a
+// duplicate key. It is only a warning, because kubectl accepts such manifests.
 func UniqueKeysRule() Rule {
 	return Rule{
 		ID: "input.unique-keys", Level: LevelWarning, Source: reportsSource,
 		Statement: "No mapping in a manifest has a key twice.",
-		Fix:       "Remove one of them.",
+		Fix:       "Remove one of the duplicate keys.",
 	}
 }
 
-// UnusedRule returns the rule for the parts of the input that are of no concern to a command.
+// UnusedRule returns the rule for notes about files and objects that a command reads but does not
+// need.
 func UnusedRule() Rule {
 	return Rule{
 		ID: "input.unused", Level: LevelNote, Source: reportsSource,
@@ -187,7 +190,7 @@ func ExpiredRule() Rule {
 	}
 }
 
-// StaleRule returns the rule for entries of a baseline that no longer occur.
+// StaleRule returns the rule for baseline entries that no longer match a finding or a gap.
 func StaleRule() Rule {
 	return Rule{
 		ID: "baseline.unused", Level: LevelNote, Source: reportsSource,

@@ -16,12 +16,13 @@ type Selection struct {
 	Skip string `json:"skip,omitempty"`
 	// Labels is the Ginkgo label filter of --labels.
 	Labels string `json:"labels,omitempty"`
-	// Exclude has the patterns of --exclude.
+	// Exclude holds the patterns of --exclude.
 	Exclude string `json:"exclude,omitempty"`
 	// Shard is the value of --shard, in the form I/N, where I starts at 1. After a merge of some of
 	// the shards, it lists them, separated by commas.
 	Shard string `json:"shard,omitempty"`
-	// Ginkgo has the filters of the command ginkgo, such as "--focus-file a.yaml".
+	// Ginkgo holds the filter flags that were passed to the ginkgo command, such as "--focus-file
+	// a.yaml".
 	Ginkgo string `json:"ginkgo,omitempty"`
 	// OnlyCases means that no requests are generated, as with --inputs 0.
 	OnlyCases bool `json:"onlyCases,omitempty"`

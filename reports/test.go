@@ -1,13 +1,16 @@
 package reports
 
-// Test is a sample, an object or a rule whose history a dashboard shows. Runs with the same input have the
-// same tests, whatever they find. Cases are tests too, but need no Test.
+// Test is a sample, an object or a rule that becomes a test case in junit.xml. Runs with the same
+// input have the same tests whatever they find, so that a dashboard can show the history of each
+// test. The cases of tables become JUnit test cases without a Test.
 type Test struct {
-	// Rule is the id of a rule. Without it, the test has all findings and gaps at its item.
+	// Rule is the id of the rule that is tested. If it is empty, the test reports all findings and
+	// gaps of its item.
 	Rule string `json:"rule,omitempty"`
-	// Item is what is tested, such as a webhook. Without it, the test is for the whole rule.
+	// Item is what is tested, such as a webhook. If it is empty, the test stands for the rule as a
+	// whole.
 	Item Item `json:"item,omitzero"`
-	// State is empty if the test was evaluated.
+	// State says why the test was not evaluated. It is empty if the test was evaluated.
 	State TestState `json:"state,omitempty"`
 }
 
@@ -15,9 +18,10 @@ type Test struct {
 type TestState string
 
 const (
-	// TestNotChecked means that the test has the gap of its rule.
+	// TestNotChecked means that the test's rule could not be checked. If the rule has a gap, that
+	// gap gives the reason.
 	TestNotChecked TestState = "not-checked"
-	// TestNotApplicable means that nothing in the run has concerned the test.
+	// TestNotApplicable means that the test's rule did not apply to any request of the run.
 	TestNotApplicable TestState = "not-applicable"
 )
 

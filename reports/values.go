@@ -2,8 +2,8 @@ package reports
 
 import "unicode/utf8"
 
-// TrimCommonStart prepares two compared values that the caller will cut after limit bytes. If their first
-// difference is far from the start, it replaces most of the text before it with the ellipsis.
+// TrimCommonStart prepares two compared values that the caller will cut after limit bytes. If their
+// first difference is far from the start, it replaces most of the text before it with the ellipsis.
 func TrimCommonStart(a, b string, limit int, ellipsis string) (string, string) {
 	if a == b || max(len(a), len(b)) <= limit {
 		return a, b

@@ -19,31 +19,34 @@ const SchemaVersion = 3
 type Report struct {
 	// SchemaVersion is the version of the format of this file.
 	SchemaVersion int `json:"schemaVersion"`
-	// Verdict is the verdict on the subject.
+	// Verdict is the overall result of the run.
 	Verdict Verdict `json:"verdict"`
 	// ExitStatus is the exit status of a command with this verdict: 0, 1 or 3.
 	ExitStatus int `json:"exitStatus"`
-	// Summary has the verdict and the counts, such as "partial: 2 gaps; checked 1 of 33 webhooks".
+	// Summary states the verdict and the counts, such as "partial: 2 gaps; checked 1 of 33
+	// webhooks".
 	Summary string `json:"summary"`
 	Result
 }
 
-// Verdict says how a run has ended. The package comment has the rules.
+// Verdict is the overall result of a run. The package comment explains how it is chosen.
 type Verdict string
 
 const (
-	// VerdictPassed means that all was checked, and that nothing has failed.
+	// VerdictPassed means that everything was checked and nothing failed, apart from the findings
+	// and gaps that a baseline accepts.
 	VerdictPassed Verdict = "passed"
-	// VerdictConformant is VerdictPassed for an API server that has run the whole conformance suite, without
-	// the help of a baseline.
+	// VerdictConformant replaces VerdictPassed if an API server passed the whole conformance suite,
+	// and no baseline had to accept a finding or a gap.
 	VerdictConformant Verdict = "conformant"
-	// VerdictPartial means that nothing has failed, but that there are gaps.
+	// VerdictPartial means that nothing failed, but that there are gaps.
 	VerdictPartial Verdict = "partial"
 	// VerdictFailed means that there is a failure. In a strict run, a warning or a gap is enough.
 	VerdictFailed Verdict = "failed"
-	// VerdictNotConformant is VerdictFailed for an API server that has failed a case.
+	// VerdictNotConformant replaces VerdictFailed if an API server failed a conformance case.
 	VerdictNotConformant Verdict = "not conformant"
-	// VerdictError means that the run gives no answer.
+	// VerdictError means that the run is inconclusive: its environment failed, it was interrupted,
+	// or it checked nothing.
 	VerdictError Verdict = "error"
 )
 
@@ -67,7 +70,7 @@ func (v Verdict) ExitStatus() int {
 	}
 }
 
-// New returns the report of a result.
+// New computes the verdict of a result and returns the report. It sorts the findings and the rules.
 func New(r Result) Report {
 	r.Start, r.End = r.Start.UTC().Round(0), r.End.UTC().Round(0)
 	r.Findings = worstFirst(r.Findings)
@@ -86,7 +89,7 @@ func worstFirst(findings []Finding) []Finding {
 	})
 }
 
-// verdictOf is the only function that decides on a run.
+// verdictOf returns the verdict of a run. All commands get their verdict from this function.
 func verdictOf(r Result) Verdict {
 	n := countOpen(r)
 	switch {
@@ -94,7 +97,7 @@ func verdictOf(r Result) Verdict {
 		return VerdictNotConformant
 	case n.failures > 0, r.Strict && n.warnings > 0:
 		return VerdictFailed
-	case r.Problem() != "": // it comes before the gaps that it has caused
+	case r.Problem() != "": // an error takes precedence over gaps, which it may have caused
 		return VerdictError
 	case n.gaps > 0 && r.Strict:
 		return VerdictFailed
@@ -106,7 +109,8 @@ func verdictOf(r Result) Verdict {
 	return VerdictPassed
 }
 
-// openCounts count what the baseline does not accept, and what it does. Notes never count.
+// openCounts counts the failures, warnings and gaps that are open, that is, not accepted by the
+// baseline. The field accepted counts the others. Notes are not counted.
 type openCounts struct{ failures, warnings, gaps, accepted int }
 
 func countOpen(r Result) (n openCounts) {
@@ -125,7 +129,7 @@ func countOpen(r Result) (n openCounts) {
 			causes.Insert(f.Cause)
 		}
 	}
-	reasons := sets.New[[2]string]() // people see one gap for each
+	reasons := sets.New[[2]string]() // reports show gaps with the same reason and fix as one
 	for _, gap := range r.Gaps {
 		if gap.Accepted != "" {
 			n.accepted++
@@ -142,7 +146,8 @@ func (r Result) Fails(f Finding) bool {
 	return f.Accepted == "" && (f.Level == LevelFailure || (f.Level == LevelWarning && r.Strict))
 }
 
-// Problem returns why the run gives no complete answer, or "".
+// Problem returns the reason why the run is incomplete, such as an interruption or a case that
+// ended in an error. It returns "" for a complete run.
 func (r Result) Problem() string {
 	switch inError := r.CasesInError(); {
 	case r.Error != "":
@@ -165,14 +170,16 @@ func (r Result) CasesInError() (ids []string) {
 	return ids
 }
 
-// hasEvaluated reports whether an item that the run is about was checked, at least in part.
+// hasEvaluated reports whether an item of the command's main kind (r.Unit) was checked. An item in
+// a gap counts too, if some requests were sent for it.
 func (r Result) hasEvaluated() bool {
 	hasRequests := func(item Item) bool { return item.Kind == r.Unit && item.Requests > 0 }
 	return r.Tallies()[0].Checked > 0 ||
 		slices.ContainsFunc(r.Gaps, func(gap Gap) bool { return slices.ContainsFunc(gap.Items, hasRequests) })
 }
 
-// summary returns the last line of a run.
+// summary returns the last line that a command prints, such as "partial: 2 gaps; checked 1 of 33
+// webhooks".
 func summary(r Result, verdict Verdict) string {
 	n, text := countOpen(r), string(verdict)+": "
 	if n != (openCounts{}) {
@@ -181,7 +188,7 @@ func summary(r Result, verdict Verdict) string {
 	tallies := r.Tallies()
 	var remarks []string
 	if r.Conformance != nil {
-		tallies = tallies[:1] // only the cases in gaps are items
+		tallies = tallies[:1] // omit the tally of cases, which would count only the cases in gaps
 		remarks = append(remarks, "profile "+string(r.Conformance.Profile))
 	}
 	text += "checked " + describeTallies(tallies)
@@ -218,7 +225,8 @@ func (n openCounts) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// describeTallies returns the first tally, and those with gaps.
+// describeTallies returns a text such as "2 of 2 webhooks and 5 of 7 rules". It always includes the
+// first tally, and the others only if they have unchecked items.
 func describeTallies(tallies []Tally) string {
 	var parts []string
 	for i, t := range tallies {

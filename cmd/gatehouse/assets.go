@@ -50,7 +50,8 @@ setup-envtest.`,
 	return command
 }
 
-// writeAssets writes the assets below dir and prints where they are.
+// writeAssets creates a directory below dir with links to the programs that envtest starts, and
+// prints its path or, with --env, the environment variables for envtest.
 func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
 	release, err := kubeapiserver.ParseRelease(flags.kubernetesVersion)
 	if err != nil {
@@ -107,8 +108,8 @@ func findPrograms() ([]program, error) {
 	return programs, nil
 }
 
-// link creates a symbolic link or replaces one. It returns an error if the path has a file that is no
-// link, such as a real kube-apiserver.
+// link creates or replaces a symbolic link at path. It returns an error if path is a file that is
+// not a link, such as a real kube-apiserver.
 func link(target, path string) error {
 	switch info, err := os.Lstat(path); {
 	case errors.Is(err, fs.ErrNotExist):

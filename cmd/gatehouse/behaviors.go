@@ -34,12 +34,13 @@ func behaviorsCommand() *cobra.Command {
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
 which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it. With WORDs,
 lists those that have each of them in their id, statement, sources or notes. A word can be a field of the API
-reference, or the anchor of a section on the website. It also finds the statements of the documents that no case
-requires, such as those from which kube-apiserver differs.
+reference, or the anchor of a section on the website. The search also finds statements of the Kubernetes
+documentation that no case requires, for example because kube-apiserver behaves differently.
 
 The line of each area says how many of its behaviors are covered by cases.
 
-The rules that the findings of all commands name come last. They are listed and explained in the same way.
+After the behaviors, it lists Gatehouse's own rules, to which the findings of all commands refer. With the ID of a
+rule, it explains that rule.
 
 --changed lists what an upgrade of Kubernetes changes: for each minor version, the behaviors that end (-) and
 those that begin (+).
@@ -77,8 +78,8 @@ vendor has fixed.`,
 	return command
 }
 
-// behaviors explains the behavior with this id, or lists the behaviors that the flags and id select.
-// The id may be empty.
+// behaviors explains the behavior with this id, or lists the behaviors that the flags and id
+// select. The id may be empty.
 func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) error {
 	if flags.faults != "" && id+flags.area+flags.changed != "" {
 		return usageError("--faults cannot be used with an ID, --area or --changed")
@@ -99,12 +100,12 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 		reasons = format.FindOmissions(set.BehaviorList, id)
 	}
 	if id != "" {
-		found, err := format.FindBehaviors(set.BehaviorList, id)
-		if err != nil && len(rules)+len(reasons) == 0 {
-			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.BehaviorList))))
+		found := format.FindBehaviors(set.BehaviorList, id)
+		if len(found)+len(rules)+len(reasons) == 0 {
+			return unknownID(set.BehaviorList, id)
 		}
 		selected = found
-		if len(rules) > 0 && strings.Contains(id, ".") { // it is the beginning of ids, and not a word
+		if len(rules) > 0 && strings.Contains(id, ".") { // id is a prefix of ids, not a search word
 			selected = slices.DeleteFunc(found, func(b model.Behavior) bool { return !strings.HasPrefix(b.ID, id) })
 		}
 	}
@@ -125,7 +126,8 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 		listReasons(reasons, out))
 }
 
-// listReasons writes statements of the documents that are not behaviors, under the headings of their reasons.
+// listReasons writes the statements of the Kubernetes documentation that no case checks, grouped by
+// the reason why they are left out.
 func listReasons(reasons []model.Reason, out io.Writer) error {
 	w := bufio.NewWriter(out)
 	for _, r := range reasons {
@@ -169,7 +171,8 @@ func listBehaviors(set *format.Set, selected []model.Behavior, area string, out 
 	return w.Flush()
 }
 
-// coverage returns, for each level, how many of the selected behaviors have a case that covers them.
+// coverage returns, for each level, how many of the selected behaviors have a case that covers
+// them.
 func coverage(set *format.Set, selected func(model.Behavior) bool) string {
 	var parts []string
 	for _, level := range []model.Level{model.Must, model.Should, model.May} {
@@ -251,4 +254,13 @@ func writeList(w io.Writer, heading string, entries []string) {
 		fmt.Fprintf(w, "%s\t%s\n", heading, entry)
 		heading = ""
 	}
+}
+
+// unknownID returns the error for a search without results. It suggests the most similar id.
+func unknownID(listed *model.BehaviorList, id string) error {
+	ids := idsOf(catalog(listed))
+	for _, b := range listed.Behaviors {
+		ids = append(ids, b.ID)
+	}
+	return usageError("no behavior or rule matches %q%s", id, tree.DidYouMean(id, ids))
 }

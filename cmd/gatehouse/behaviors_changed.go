@@ -30,7 +30,8 @@ func parseUpgrade(text string, newest *utilversion.Version) (from, to *utilversi
 	return from, to, nil
 }
 
-// listChanges writes, for each minor version of an upgrade, the behaviors that end and begin with it.
+// listChanges writes, for each minor version of an upgrade, the behaviors that end and begin with
+// it.
 func listChanges(selected []model.Behavior, upgrade string, newest *utilversion.Version, out io.Writer) error {
 	from, to, err := parseUpgrade(upgrade, newest)
 	if err != nil {

@@ -107,7 +107,7 @@ Cases:       rules/create/one (dir/rules/create.yaml:6)
   No entry of the baseline has expired.
 
 Level:   note
-Change:  Fix the cause, or set a later date.
+Fix:     Fix the cause, or set a later date.
 Source:  reports/README.md
 `},
 	} {
@@ -150,6 +150,8 @@ func TestBehaviorsCommand(t *testing.T) {
 		{name: "built-in", args: []string{"webhook.rules.operation.create"}, stdout: "fixtures/matching-rules/"},
 		{name: "unknown id", args: []string{"webhook.rules.operation.creat3"},
 			err: `did you mean "webhook.rules.operation.create"?`},
+		{name: "id of a rule with a typo", args: []string{"webhook.cals"},
+			err: `no behavior or rule matches "webhook.cals"; did you mean "webhook.calls"?`},
 		{name: "unknown area", args: []string{"--area", "matching-rule"},
 			err: `--area: behaviors.yaml has no area "matching-rule"; did you mean "matching-rules"?`},
 		{name: "missing directory", args: []string{"--fixtures", "testdata/none"}, err: "testdata/none"},

@@ -35,7 +35,8 @@ func idsOf(rules []reports.Rule) []string {
 	return ids
 }
 
-// listRules writes one line for each rule. hasHeading is for a list that follows another one.
+// listRules writes one line for each rule. If hasHeading is true, it starts with a heading, which
+// separates the rules from a preceding list of behaviors.
 func listRules(rules []reports.Rule, hasHeading bool, out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if hasHeading && len(rules) > 0 {
@@ -47,7 +48,7 @@ func listRules(rules []reports.Rule, hasHeading bool, out io.Writer) error {
 	return w.Flush()
 }
 
-// explainRule writes all about a rule.
+// explainRule writes the id, statement, level, effect, fix and source of a rule.
 func explainRule(rule reports.Rule, out io.Writer) error {
 	fmt.Fprintf(out, "%s\n\n  %s\n\n", rule.ID, rule.Statement)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -62,7 +63,7 @@ type ruleFact struct{ name, text string }
 
 func factsOf(rule reports.Rule) []ruleFact {
 	facts := []ruleFact{
-		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Change", rule.Fix}, {"Source", rule.Source},
+		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Fix", rule.Fix}, {"Source", rule.Source},
 	}
 	return slices.DeleteFunc(facts, func(fact ruleFact) bool { return fact.text == "" })
 }

@@ -78,7 +78,7 @@ func TestRunAgain(t *testing.T) {
 				"JUnit":        html.UnescapeString(readFile(t, filepath.Join(out, "junit.xml"))),
 			} {
 				if !regexp.MustCompile(`(?m)` + regexp.QuoteMeta(command) + "($|`$|</code>)").MatchString(text) {
-					t.Errorf("%s does not tell %s:\n%s", what, command, text)
+					t.Errorf("%s does not mention %s:\n%s", what, command, text)
 				}
 			}
 			again, _, _ := runIn(shellWords(t, command)[1:])

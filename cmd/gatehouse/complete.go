@@ -21,8 +21,8 @@ func setCompletion(command *cobra.Command, flag string, with cobra.CompletionFun
 	}
 }
 
-// completeFiles completes flags that take a file, by the extensions of that file, and flags that
-// take a directory.
+// completeFiles sets up shell completion for flags that take a path. files maps the name of a flag
+// to the file extensions that it accepts. dirs are the names of flags that take a directory.
 func completeFiles(command *cobra.Command, files map[string][]string, dirs ...string) {
 	for flag, extensions := range files {
 		setCompletion(command, flag, cobra.FixedCompletions(extensions, cobra.ShellCompDirectiveFilterFileExt))
@@ -32,7 +32,7 @@ func completeFiles(command *cobra.Command, files map[string][]string, dirs ...st
 	}
 }
 
-// completeLabels completes the last label of a filter.
+// completeLabels completes the last label in a --labels expression, such as "must && ser".
 func completeLabels(_ *cobra.Command, _ []string, filter string) ([]string, cobra.ShellCompDirective) {
 	listed, err := format.BuiltinBehaviors()
 	if err != nil {
@@ -96,7 +96,7 @@ func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, c
 	return found, cobra.ShellCompDirectiveNoFileComp
 }
 
-// withPrefix returns the known words that start with word, each after the text in before.
+// withPrefix returns the entries of known that start with word. It prepends before to each of them.
 func withPrefix(before, word string, known []string) []string {
 	var found []string
 	for _, k := range known {

@@ -22,11 +22,12 @@ Existing clusters. The cases create webhook configurations, policies and roles a
 use a production cluster. The command names the cluster and asks before it starts; without a terminal, it needs
 --yes. The user needs the role cluster-admin. If a run is killed, gatehouse conformance cleanup removes its
 objects. Cases with webhooks run only if --webhook-address says how the API server reaches this machine.
-Cases that the cluster's own policies, webhooks, quotas or controllers disturb are a gap, and no failure.
+Cases that the cluster's own policies, webhooks, quotas or controllers disturb are reported as gaps, not failures.
 
 Versions. Kubernetes 1.30 and later must have the behaviors of their version. If a server emulates an older version,
-its features follow that version, and its fixes follow the program. Texts that Kubernetes does not promise are
-compared with those of the newest version; a difference is a note, and a failure only with --exact.
+it must have the features of the emulated version and the bug fixes of its binary version. Messages whose wording
+Kubernetes does not guarantee are compared with those of the newest version; a difference is a note, and a failure
+only with --exact.
 
 Selection. --focus and --skip select cases by id or title; --labels by area, behavior, level (must, should, may),
 serial, and by what they need from the target. The verdict of a run with a selection is "passed", never

@@ -21,8 +21,8 @@ import (
 // paramCases selects a case with the suite's params, and one with params of a built-in kind.
 const paramCases = "^vap-params/contents/identity"
 
-// TestParamsOfTheOwnerOnEnvtest checks that a kube-apiserver still watches ConfigMaps for policies after a run.
-func TestParamsOfTheOwnerOnEnvtest(t *testing.T) {
+// TestClusterParamsOnEnvtest checks that a kube-apiserver still watches ConfigMaps for policies after a run.
+func TestClusterParamsOnEnvtest(t *testing.T) {
 	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
 		t.Skip("KUBEBUILDER_ASSETS is not set")
 	}

@@ -26,17 +26,17 @@ func crdTestCommand() *cobra.Command {
 which x-kubernetes-validations rules were never true or never false, with their lines and estimated costs.
 
 A DIR contains CustomResourceDefinitions and, in the directories valid and invalid, objects. For updates, and
-for what an object reads back as, write a table:
+to check the stored object, write a table:
 
   cases:
   - {create: good.yaml, expect: {stored: {spec: {replicas: 1}}}}
   - {setup: [old.yaml], update: smaller.yaml, expect: {invalid: storage cannot shrink}}
 
-A rule that ends in an error is a warning, and one that no object has broken is a gap.
+A validation rule whose evaluation ends in an error is a warning, and one that no object violates is a gap.
 Conversion webhooks are not called.
 
 The built-in API server needs no setup. --target envtest sends the objects to a real API server, which does not
-report the results of single rules.
+report the results of individual validation rules.
 
 ` + exitStatuses,
 		Example: `  gatehouse crd test config/crd

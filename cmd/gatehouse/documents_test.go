@@ -190,7 +190,8 @@ func (b block) pattern(shown string) string {
 // mention matches the arguments of gatehouse in a code span, a command line or the step of a workflow.
 var mention = regexp.MustCompile("(?m)(?:^ *|`|\\$ |\\| |run: |bin/)gatehouse ([a-z][^`|#)\n]*)")
 
-// TestMentionedFlags checks that the commands and flags in the documents exist, also those that are not run.
+// TestMentionedFlags checks that the commands and flags in the Markdown files exist, including
+// those that no test runs.
 func TestMentionedFlags(t *testing.T) {
 	t.Parallel()
 	root := rootCommand()

@@ -19,7 +19,7 @@ func addKubernetesVersionFlag(command *cobra.Command) {
 		}
 		switch server := cmd.Flag("target"); {
 		case server == nil:
-		case server.Value.String() == "": // it overrides the target in gatehouse.yaml
+		case server.Value.String() == "": // the flag implies fakeapi, whichever target gatehouse.yaml names
 			_ = server.Value.Set(target.FakeAPI) // no error for a string
 		case server.Value.String() != target.FakeAPI:
 			return usageError("--%s works only with --target %s, not with %s", name, target.FakeAPI, server.Value)

@@ -16,22 +16,27 @@ import (
 
 // This file says how a command ends if it is interrupted or panics.
 
-// How long a command may take to end after an interruption. Some work cannot be canceled: a read from a pipe, or
-// the parser of a large file or number.
+// Grace periods: how long a command may take to end after an interruption, before the process exits
+// anyway. They are needed because some work cannot be canceled, such as reading from a pipe or
+// parsing a huge file.
 const (
-	// graceWhileReading applies until the command has something to clean up.
+	// graceWhileReading applies while the command only reads its input, and has nothing to clean
+	// up.
 	graceWhileReading = 500 * time.Millisecond
 	// graceWhileRunning is enough to write reports and to stop processes.
 	graceWhileRunning = 10 * time.Second
-	// graceOnCluster lets a command remove its objects. Each of its requests has a timeout.
+	// graceOnCluster gives a command time to remove its objects from a cluster. It can be this long
+	// because each request has its own timeout.
 	graceOnCluster = time.Hour
 )
 
-// execution is the state of a command line that runs. It is a value of the command's context.
+// execution is the state of the running command that matters when it ends. It is stored in the
+// command's context.
 type execution struct {
-	// grace is one of the constants above.
+	// grace is the current grace period, as a time.Duration such as graceWhileRunning.
 	grace atomic.Int64
-	// hasReport means that the reports in --out are those of this run.
+	// hasReport is true if this run wrote the reports in --out. If it is false when the command
+	// fails, the reports there are removed as outdated.
 	hasReport atomic.Bool
 }
 
@@ -48,8 +53,9 @@ func executionOf(ctx context.Context) *execution {
 // setGrace sets how long the command of a context may take to end after an interruption.
 func setGrace(ctx context.Context, grace time.Duration) { executionOf(ctx).grace.Store(int64(grace)) }
 
-// run executes a command and returns its error, or one for its panic. If the command does not react to an
-// interruption, run returns while it still runs, so the process must exit.
+// run executes a command and returns its error. It turns a panic into an error. If the command does
+// not end within its grace period after an interruption, run returns without waiting for it, so the
+// caller must exit the process.
 func (e *execution) run(ctx context.Context, root *cobra.Command) error {
 	e.grace.Store(int64(graceWhileReading))
 	ended := make(chan error, 1)
@@ -82,7 +88,8 @@ func panicError(reason any) error {
 	return internalError(line, fmt.Sprintf("panic: %v\n\n%s", reason, debug.Stack()))
 }
 
-// internalError saves the details of a crash in a file, and returns an error of one line that names the file.
+// internalError saves the details of a crash in a file, and returns an error of one line that names
+// the file.
 func internalError(line, details string) error {
 	file, err := os.CreateTemp("", "gatehouse-panic-*.txt")
 	if err == nil {
@@ -96,8 +103,9 @@ func internalError(line, details string) error {
 		file.Name())}
 }
 
-// exitOnPanic ends the process for a panic in another goroutine than that of the command. Goroutines of
-// Gatehouse and of Kubernetes call it through HandleCrash.
+// exitOnPanic reports a panic in a background goroutine and exits the process. It is registered in
+// utilruntime.PanicHandlers, so goroutines of Gatehouse and of Kubernetes call it through
+// HandleCrash.
 func exitOnPanic(_ context.Context, reason any) {
 	fmt.Fprintf(escaping{os.Stderr}, "gatehouse: %v\n", panicError(reason))
 	os.Exit(exitEnvironment)

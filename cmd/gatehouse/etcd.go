@@ -20,7 +20,8 @@ var (
 	ignoredEtcdSwitches = []string{"enable-pprof", "force-new-cluster", "pre-vote", "strict-reconfig-check"}
 )
 
-// etcdCommand is the command line of this program under the name etcd. See assetsCommand.
+// etcdCommand returns the command that runs when this program is started through a link named etcd.
+// See assetsCommand.
 func etcdCommand() *cobra.Command {
 	var directory, address string
 	command := &cobra.Command{

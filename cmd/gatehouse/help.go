@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// flagGroup has the flags that the help lists under a title.
+// flagGroup is a group of flags that the help lists under a title. names is separated by spaces.
 type flagGroup struct{ title, names string }
 
 func flagGroups() []flagGroup {
@@ -22,7 +22,8 @@ func flagGroups() []flagGroup {
 	}
 }
 
-// groupFlags makes the help of a command with a verdict list its flags by their purpose.
+// groupFlags makes the help of a command list its flags under the titles of flagGroups. Call it
+// after all flags and subcommands are added.
 func groupFlags(command *cobra.Command) {
 	const list = "{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}"
 	command.InitDefaultHelpFlag()
@@ -48,6 +49,6 @@ func groupFlags(command *cobra.Command) {
 	usual := new(cobra.Command).UsageTemplate()
 	command.SetUsageTemplate(strings.Replace(usual, list, strings.TrimRight(text, "\n"), 1))
 	for _, sub := range command.Commands() {
-		sub.SetUsageTemplate(usual) // or it would inherit this one
+		sub.SetUsageTemplate(usual) // otherwise it would inherit its parent's list of flags
 	}
 }

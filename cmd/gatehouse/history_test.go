@@ -58,7 +58,7 @@ func TestHistory(t *testing.T) {
 			"demo-objects/read.yaml", "'y'", "z", "read/a"},
 		{"a rejected sample", suites + "webhook/example", webhook,
 			"webhook.py", `!= "large"`, `!= "huge"`, "sample apps/v1 Deployment shop"},
-		{"an invalid answer", suites + "webhook/example", webhook,
+		{"an invalid response", suites + "webhook/example", webhook,
 			"webhook.py", `request["uid"]`, `"x"`, "contract.answers replicas.example.com (validating)"},
 		{"a warning", first, "policy test --strict DIR", "policy.yaml", "[deployments", "[deployments, job",
 			"policy.resources team-label"},

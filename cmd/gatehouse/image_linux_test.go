@@ -142,7 +142,7 @@ func imageRuns(t *testing.T) []imageRun {
 		{name: "memory", flags: onlyCases, replace: withBugs("grows"),
 			status: 1, want: []string{"killed at Gatehouse's limit of 2 GiB of memory"}},
 		{name: "hanging webhook", flags: onlyCases + " --focus good", replace: withHang(),
-			status: 1, want: []string{"no answer within"}},
+			status: 1, want: []string{"no response within"}},
 		{name: "absent image", replace: append(inServer("imagePullPolicy: Never"), "localhost/guard:1", "absent"),
 			status: 3, want: []string{"the image absent is absent"}},
 		{name: "failed pull", replace: []string{"localhost/guard:1", "127.0.0.1:1/absent"},
@@ -262,7 +262,7 @@ func TestImageWithoutAnEngine(t *testing.T) {
 			status: 2, want: []string{"without colons"}},
 		{name: "unknown workload", flags: "--workload guard/other", status: 2, want: []string{"one of guard/server"}},
 		{name: "envtest", flags: "--target envtest", status: 2, want: []string{"does not work with the target"}},
-		{name: "also a program", flags: "-- true", status: 2, want: []string{"remove the other one"}},
+		{name: "also a program", flags: "-- true", status: 2, want: []string{"remove the local program"}},
 	} {
 		cmd := testImage{name: "guard"}.command(t, r)
 		cmd.Env = append(cmd.Env, "GATEHOUSE_ENGINE=/absent")

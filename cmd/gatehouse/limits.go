@@ -16,19 +16,23 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// workerKey is the key of a *limit.Worker in the context of main. It is nil in the process that the user has
-// started. Without the key, as in tests, the command line is not that of the process, and runs without limits.
+// workerKey is the context key under which main stores the result of limit.Join: a *limit.Worker in
+// the worker process, and a nil pointer in the process that the user started. If the key is absent,
+// as in tests, the command runs without limits, because it cannot be restarted from os.Args.
 type workerKey struct{}
 
-// confinement runs a command with a Sandbox, and within limits.
+// confinement protects the machine from a command's untrusted input. It limits the command's CPU
+// time and memory, and gives it a source.Sandbox, which restricts the files that it can read.
 type confinement struct {
 	command *cobra.Command
 	cpuTime time.Duration
 	memory  resource.QuantityValue
-	// startsProgram means that the command runs a program of the user. That does not count, and a run that
-	// exceeds a limit gets time to stop it and to report what it has found.
+	// startsProgram is true if the command starts the user's webhook. That program does not count
+	// toward the limits, and a run that exceeds a limit gets time to stop it and to write its
+	// reports.
 	startsProgram bool
-	// reporter and unit make the reports of a run that is killed. reporter is nil if the command writes none.
+	// reporter and unit are used to write an error report if the worker process is killed. unit
+	// becomes Result.Unit. reporter is nil if the command writes no reports.
 	reporter *reporter
 	unit     reports.ItemKind
 }
@@ -46,7 +50,9 @@ func (c *confinement) addFlags(command *cobra.Command) {
 	}
 }
 
-// run calls work, if possible in a worker. paths are the files and directories on the command line.
+// run calls work with a sandbox that allows paths, the files and directories on the command line.
+// Where limits are supported, the process that the user started instead runs the same command line
+// in a worker process, which then calls work.
 func (c *confinement) run(ctx context.Context, paths []string, work func(*source.Sandbox) error) error {
 	if c.cpuTime <= 0 {
 		return usageError("--max-cpu-time is %v: want a positive duration, such as 15m", c.cpuTime)
@@ -69,9 +75,10 @@ func (c *confinement) run(ctx context.Context, paths []string, work func(*source
 	return work(sandbox)
 }
 
-// supervise runs the command line in a worker. If that is stopped, supervise writes the reports.
+// supervise runs the command line in a worker process, within the limits. If the worker is killed
+// or crashes, supervise writes reports with that error in its place.
 func (c *confinement) supervise(ctx context.Context) error {
-	setGrace(ctx, 2*graceWhileRunning) // the worker has its own
+	setGrace(ctx, 2*graceWhileRunning) // longer than the worker's own grace period
 	start := time.Now()
 	options := limit.Options{Limits: limit.Limits{CPUTime: c.cpuTime, Memory: c.memory.Value()}, Explain: c.explain}
 	if c.startsProgram {
@@ -79,7 +86,7 @@ func (c *confinement) supervise(ctx context.Context) error {
 	}
 	status, err := limit.Run(ctx, options)
 	if err == nil {
-		executionOf(ctx).hasReport.Store(true) // the worker has written or removed them
+		executionOf(ctx).hasReport.Store(true) // the worker wrote or removed the reports
 		return exitWith(status)
 	}
 	stopped, isStopped := errors.AsType[*limit.StopError](err)
@@ -93,7 +100,7 @@ func (c *confinement) supervise(ctx context.Context) error {
 		err = internalError(stopped.Error(), stopped.Stacks)
 	}
 	subject := strings.Join(c.command.Flags().Args(), ", ")
-	if c.startsProgram { // its arguments are no paths
+	if c.startsProgram { // its arguments are not paths
 		subject = "webhooks"
 	}
 	err = fmt.Errorf("%s: %w", strings.ReplaceAll(cmp.Or(stopped.Work, subject), "\n", " "), err)
@@ -109,7 +116,7 @@ func (c *confinement) supervise(ctx context.Context) error {
 	})
 }
 
-// explain adds the flag to the error for a limit.
+// explain adds the flag that sets an exceeded limit, and its value, to the error.
 func (c *confinement) explain(exceeded error) error {
 	if errors.Is(exceeded, limit.ErrCPUTime) {
 		return fmt.Errorf("%w (--max-cpu-time %v)", exceeded, c.cpuTime)

@@ -42,8 +42,8 @@ func doublingKustomizations() map[string]string {
 func TestLimitsOfRuns(t *testing.T) {
 	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	t.Parallel()
-	const cpu, memory = ": the run has exceeded its limit of CPU time (--max-cpu-time 1s)",
-		": the run has exceeded its limit of memory (--max-memory "
+	const cpu, memory = ": the run exceeded its limit of CPU time (--max-cpu-time 1s)",
+		": the run exceeded its limit of memory (--max-memory "
 	c := newCheckout(t, doublingKustomizations())
 	c.write(t, map[string]string{
 		"slow/policy.yaml": doublingPolicy("'b' in variables.all"), "slow/test.yaml": plainTable,
@@ -108,7 +108,7 @@ func TestLimitsOfWebhookRuns(t *testing.T) {
 	const flags = " --manifests manifests.yaml --samples large.yaml "
 	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"-- python3 large.py", 0)
 
-	const exceeded = "the run has exceeded its limit of CPU time (--max-cpu-time 200ms)"
+	const exceeded = "the run exceeded its limit of CPU time (--max-cpu-time 200ms)"
 	c.expect(t, "webhook init --max-cpu-time 200ms"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)
 	c.expect(t, "webhook --max-cpu-time 200ms --out out"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)
 	expectTexts(t, "junit.xml", readFile(t, filepath.Join(c.dir, "out/junit.xml")), exceeded, "</testsuites>")

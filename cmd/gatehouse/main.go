@@ -82,9 +82,9 @@ func main() {
 	os.Exit(run(context.WithValue(ctx, workerKey{}, worker), os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// untilSignal returns a context that is done when the user asks the command to stop and clean up, or
-// closes the terminal. After that, SIGINT and SIGTERM end the process. SIGHUP does not, because a
-// terminal that is closed may send it twice.
+// untilSignal returns a context that is done when the user asks the command to stop and clean up,
+// or closes the terminal. After that, SIGINT and SIGTERM end the process. SIGHUP does not, because
+// a terminal that is closed may send it twice.
 func untilSignal() context.Context {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // not started by nohup
@@ -114,7 +114,7 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 		}
 	}
 	root.InitDefaultHelpCmd()
-	command, rest, _ := root.Find(args) // the execution reports an unknown command
+	command, rest, _ := root.Find(args) // e.run reports an unknown command below
 	hasOut := command.Flags().Lookup("out") != nil
 	var isParsed atomic.Bool
 	root.PersistentPreRun = func(*cobra.Command, []string) { isParsed.Store(true) }
@@ -123,7 +123,7 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 	if err == nil {
 		return 0
 	}
-	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // also if it was reading an input
+	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // an interruption is never an input error
 		err = exitError{exitEnvironment, err}
 	}
 	if hasOut && !e.hasReport.Load() {
@@ -156,8 +156,9 @@ func exitStatus(err error) int {
 	}
 }
 
-// isDiskError reports whether an error shows that a disk is full or a directory is not writable. That
-// is never a mistake in an input, even if it happens while a command uses one.
+// isDiskError reports whether an error shows that a disk is full or a directory is not writable.
+// That is a failure of the environment, even if it happens while a command processes the user's
+// input.
 func isDiskError(err error) bool {
 	var path *fs.PathError
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS) ||

@@ -13,8 +13,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// escaping is a writer that makes control characters visible. All commands print through it, because
-// any message can quote a webhook, a policy or an object.
+// escaping is a writer that makes control characters visible. All commands print through it,
+// because any message can quote a webhook, a policy or an object.
 type escaping struct{ out io.Writer }
 
 func (e escaping) Write(p []byte) (int, error) {
@@ -24,13 +24,14 @@ func (e escaping) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// hanging indents all lines of a message but the first, so that a line that it quotes cannot pass for the verdict.
+// hanging indents all lines of a message but the first. So untrusted text in the message cannot
+// imitate the line with the verdict, which is not indented.
 func hanging(message string) string {
 	return strings.ReplaceAll(strings.TrimRight(message, "\n"), "\n", "\n  ")
 }
 
-// unescaped returns the writer behind an escaping one. It is for the writers of reports, which escape
-// what they quote and then add colors.
+// unescaped returns the writer behind an escaping one. It is for the writers of reports, which
+// escape what they quote and then add colors.
 func unescaped(out io.Writer) io.Writer {
 	if e, ok := out.(escaping); ok {
 		return e.out

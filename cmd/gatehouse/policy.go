@@ -38,7 +38,7 @@ func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	set := command.Flags()
 	set.IntVar(&flags.CoverageMin, "coverage-min", 0,
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
-	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, also if it passed")
+	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, even if it passed")
 	flags.Target.Name = target.FakeAPI
 	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)

@@ -128,7 +128,7 @@ func TestPolicyWarnings(t *testing.T) {
 		{[]string{"--strict", "--out", out}, 1, "WARN policy.types team-label"},
 	} {
 		var stdout, stderr bytes.Buffer
-		args := append([]string{"policy", "test", "../../suites/policy/testdata/mistake"}, tt.flags...)
+		args := append([]string{"policy", "test", "../../suites/policy/testdata/typo"}, tt.flags...)
 		if status := run(t.Context(), args, &stdout, &stderr); status != tt.status ||
 			!strings.Contains(stdout.String(), tt.want) {
 			t.Errorf("%v: status %d, %s%s; want %d and %s", tt.flags, status, &stdout, &stderr, tt.status, tt.want)

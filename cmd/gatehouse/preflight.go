@@ -63,7 +63,7 @@ applied in Helm's order. A kustomization or a chart below a named directory is n
 	set.StringArrayVar(&options.From, "from", nil,
 		"check an upgrade from the manifests in this `FILE|DIR`; may be repeated")
 	set.BoolVar(&options.Prune, "prune", false,
-		"delete the objects that only --from has; the output of Helm is always pruned")
+		"delete the objects that are only in --from; the output of Helm is always pruned")
 	set.StringVar(&options.Apply, "apply", "",
 		"apply the manifests in this `WAY`: server-side or client-side; default: server-side for the output of Helm")
 	setCompletion(command, "apply",
@@ -94,7 +94,7 @@ func snapshotCommand() *cobra.Command {
 	rules, overrides := clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}
 	command := &cobra.Command{
 		Use:   "snapshot",
-		Short: "Print what decides about admission in a cluster, for --cluster",
+		Short: "Print the objects of a cluster that affect admission, for --cluster",
 		Long: `Prints the version of a cluster and its namespaces, CRDs, policies with their params, limit ranges,
 quotas, classes, webhook configurations, service accounts and roles. It only reads, and never reads Secrets.
 

@@ -15,11 +15,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// reporter has the flags that all commands with a verdict share. It runs their suite, and writes and prints
-// its reports.
+// reporter runs the suite of a command, and writes and prints its reports. It holds the flags that
+// control the reports, such as --out and --strict.
 type reporter struct {
 	shared output.Flags
-	// grace is how long the suite may take to end after an interruption. The default is graceWhileRunning.
+	// grace is how long the suite may take to end after an interruption. The default is
+	// graceWhileRunning.
 	grace time.Duration
 }
 
@@ -39,13 +40,14 @@ func completeSharedFlags(command *cobra.Command) {
 	completeFiles(command, map[string][]string{"baseline": {"yaml", "yml"}}, "out")
 }
 
-// reporting returns the options that all suites share. The command that shows a finding again has the
-// arguments, and not the named flag.
+// reporting returns the options that all suites share. They include the command line that
+// reproduces a finding, which contains args and omits the flag named except.
 func (r reporter) reporting(cmd *cobra.Command, args []string, except string) reports.Reporting {
 	return r.shared.Reporting(append(output.RerunLine(cmd.CommandPath(), cmd.Flags(), except), args...), progressOf(cmd))
 }
 
-// run runs the suite. Its error has the exit status.
+// run runs the suite, writes the report files and prints the result. exitStatus maps its error to
+// the exit status of the command.
 func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 	ctx := cmd.Context()
 	flags := r.shared
@@ -64,7 +66,7 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 		return err
 	}
 	if report.Verdict == reports.VerdictError && exitStatus(err) == exitUsage {
-		executionOf(ctx).hasReport.Store(false) // wrong input has no verdict, however late it is found
+		executionOf(ctx).hasReport.Store(false) // invalid input leaves no reports, even if it is found late
 		return err
 	}
 	hasSection := report.Section != nil && (report.Section.Prominent || flags.All)
@@ -73,17 +75,19 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 		return err
 	}
 	if err != nil && report.ExitStatus == exitNotConformant && err.Error() == report.Error {
-		err = nil // a failure comes before an error, which the report names
+		err = nil // a failure takes precedence in the exit status; the report still shows the error
 	}
 	stdout := cmd.OutOrStdout()
 	printErr := flags.Print(unescaped(stdout), cmd.ErrOrStderr(), *report, textOptions(stdout))
 	return cmp.Or(errors.Join(err, printErr), verdictError(*report))
 }
 
-// progressOf returns where a command shows its progress. The display escapes what it quotes.
+// progressOf returns the writer for a command's progress display. It does not escape control
+// characters, because the display escapes untrusted text itself.
 func progressOf(cmd *cobra.Command) io.Writer { return unescaped(cmd.ErrOrStderr()) }
 
-// removeReports removes the reports and the saved failures of an earlier run from the directory of --out.
+// removeReports removes the reports and the saved failures of an earlier run from the directory of
+// --out.
 func removeReports(ctx context.Context, dir string) error {
 	if dir == "" || !isDir(dir) || checkPath(ctx, "--out", dir) != nil {
 		return nil
@@ -91,7 +95,8 @@ func removeReports(ctx context.Context, dir string) error {
 	return errors.Join(output.Remove(dir), output.RemoveBundles(output.Flags{Out: dir}.Failures()))
 }
 
-// outIn returns the value of --out in the arguments of a command, also if other flags are wrong.
+// outIn returns the value of --out in the arguments of a command. It does not use the flag parser,
+// so it works even if other flags are invalid.
 func outIn(args []string) (dir string) {
 	for i, arg := range args {
 		if value, found := strings.CutPrefix(arg, "--out="); found {

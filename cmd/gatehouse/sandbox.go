@@ -9,10 +9,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// builderArgument makes the program build kustomizations for its parent.
+// builderArgument is the hidden argument with which gatehouse starts itself as a child process that
+// builds kustomizations.
 const builderArgument = "kustomize-worker"
 
-// serveBuilds is the main function of the process with builderArgument. It returns the exit status.
+// serveBuilds is the main function of the child process that builds kustomizations. It returns the
+// exit status.
 func serveBuilds() int {
 	if err := source.ServeBuilds(); err != nil {
 		fmt.Fprintln(os.Stderr, "gatehouse:", err)
@@ -21,7 +23,8 @@ func serveBuilds() int {
 	return 0
 }
 
-// newSandbox returns the reader of a command's files. paths are the files and directories on its command line.
+// newSandbox returns the Sandbox through which a command reads files. It allows only the work tree
+// and paths, the files and directories on the command line.
 func newSandbox(ctx context.Context, paths ...string) (*source.Sandbox, error) {
 	executable, err := os.Executable()
 	if err != nil {
@@ -30,8 +33,9 @@ func newSandbox(ctx context.Context, paths ...string) (*source.Sandbox, error) {
 	return source.NewSandbox(ctx, []string{executable, builderArgument}, paths...)
 }
 
-// checkPath returns an error if a pull request can have redirected a path in a flag: a
-// link in the work tree must stay there. The path may be empty. name is that of the flag or the argument.
+// checkPath returns an error if path leads out of the Git work tree through a symbolic link, which
+// an untrusted pull request could have added. An empty path is valid. name is the flag or argument
+// to mention in the error.
 func checkPath(ctx context.Context, name, path string) error {
 	if path == "" {
 		return nil
@@ -47,7 +51,7 @@ func checkPath(ctx context.Context, name, path string) error {
 	return nil
 }
 
-// readManifests returns the objects in the paths of a flag.
+// readManifests returns the objects in the given files, directories and kustomizations.
 func readManifests(ctx context.Context, paths []string) ([]manifest.Object, error) {
 	sandbox, err := newSandbox(ctx, paths...)
 	if err != nil {

@@ -127,8 +127,9 @@ is removed when the server stops. If the file has other clusters, users or conte
 	return command
 }
 
-// How much the heap grows before the garbage collector runs, in percent. Go's default is 100. A higher value makes a
-// start with many objects faster. With a lower one, a server that runs all day uses less memory.
+// How much the heap grows before the garbage collector runs, in percent. Go's default is 100. A
+// higher value makes a start with many objects faster. With a lower one, a server that runs all day
+// uses less memory.
 const (
 	gcPercentFast  = 200
 	gcPercentSmall = 50
@@ -151,7 +152,7 @@ func serve(ctx context.Context, flags serveFlags, stdout, stderr io.Writer) (err
 		Serving:          fakeapi.Serving{Address: net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port))},
 		Storage:          fakeapi.Storage{Dir: flags.data},
 		ServiceAddresses: flags.services,
-		History:          -1, // this command does not use it
+		History:          -1, // this command never reads past admission decisions
 		Admission: fakeapi.Admission{
 			EnablePlugins:  flags.enablePlugins,
 			DisablePlugins: flags.disablePlugins,
@@ -249,12 +250,13 @@ func serve(ctx context.Context, flags serveFlags, stdout, stderr io.Writer) (err
 	return nil
 }
 
-// errorLogger returns a logger that prints only errors, among them panics with their stacks.
+// errorLogger returns a logger that prints only errors, among them panics with their stack traces.
 func errorLogger(w io.Writer) logr.Logger {
 	return textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(w), textlogger.Verbosity(-1)))
 }
 
-// auditFile stops the server if a write fails, so that no events are lost without a message.
+// auditFile is the writer for --audit-log. It stops the server if a write fails, so that no events
+// are lost silently.
 type auditFile struct {
 	file *os.File
 	stop context.CancelFunc
@@ -303,7 +305,8 @@ func readAuditPolicy(path string) (*auditv1.Policy, error) {
 	return &policy, nil
 }
 
-// checkReplaceable returns an error if a file may have kubeconfig entries that no server of ours wrote.
+// checkReplaceable returns an error if overwriting the file could destroy the user's data: if it is
+// not a valid kubeconfig, or has clusters, users or contexts that gatehouse serve did not write.
 func checkReplaceable(path string) error {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil // writeKubeconfig reports a wrong path
@@ -313,7 +316,7 @@ func checkReplaceable(path string) error {
 		return err
 	}
 	config, err := clientcmd.Load(data)
-	if err != nil { // its text may have credentials
+	if err != nil { // do not print the error, which may quote credentials
 		return fmt.Errorf("%s exists, and is not a valid kubeconfig", path)
 	}
 	const ownName, maxNames = "gatehouse", 3
@@ -343,7 +346,8 @@ func writeKubeconfig(path string, content []byte) (written string, remove func()
 	return path, remove, nil
 }
 
-// collectLessOften trades memory for a fifth of the CPU time, unless the user has set GOGC.
+// collectLessOften makes Go's garbage collector run less often, which saves about a fifth of the
+// CPU time but uses more memory. It does nothing if the user has set GOGC.
 func collectLessOften() (restore func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}

@@ -189,8 +189,8 @@ func TestKustomizeCrashes(t *testing.T) {
 		"2-good/kustomization.yaml": "{resources: [../a.yaml], patches: [{path: ../a.yaml}]}",
 		"3-null/kustomization.yaml": "{resources: [../a.yaml], replacements: [{source: {kind: ConfigMap}, targets: [null]}]}",
 	})
-	c.expect(t, "preflight 1-open 2-good 3-null", exitNotConformant, "1-open/kustomization.yaml: kustomize has crashed",
-		"3-null/kustomization.yaml: kustomize has crashed", "failed: 2 failures, 1 warning; checked 1 of 1 object")
+	c.expect(t, "preflight 1-open 2-good 3-null", exitNotConformant, "1-open/kustomization.yaml: kustomize crashed",
+		"3-null/kustomization.yaml: kustomize crashed", "failed: 2 failures, 1 warning; checked 1 of 1 object")
 }
 
 func TestTablesCallOnlyTheirOwnWebhooks(t *testing.T) { checkWebhooksOfTables(t, "fakeapi") }
@@ -378,18 +378,18 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "saved in: out/failures/")
 }
 
-// TestMistakesShowNoSecret gives each reader Secrets with typing mistakes.
-func TestMistakesShowNoSecret(t *testing.T) {
+// TestErrorsShowNoSecret checks that errors about Secrets with typos do not show their values.
+func TestErrorsShowNoSecret(t *testing.T) {
 	t.Parallel()
 	files, dirs := map[string]string{"policy.yaml": plainPolicy}, ""
-	for i, mistake := range []string{
+	for i, typo := range []string{
 		"\n  a: *V", "\n  a: {V}", "\n  a: [V]", "\n  a: {{V}}", "\n  a: [{b: V}]", "\n  a: !!int V", "\n  a: 'V",
 		"\n  a: b: V", "\n  a:V", "\n  - a: V", " {a:V}", " {null: V}", "\n\ta: V", "\n  a: {V: {V}}", "\n  a:V: b",
 	} {
 		for _, field := range []string{"data", "stringData"} {
 			name := fmt.Sprint(strings.ToLower(field), i)
 			files["plain/"+name+".yaml"] = "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\n" + field + ":" +
-				strings.ReplaceAll(mistake, "V", precious) + "\n"
+				strings.ReplaceAll(typo, "V", precious) + "\n"
 			files[name+"/kustomization.yaml"] = "resources: [../plain/" + name + ".yaml]"
 			dirs += " " + name
 		}
@@ -459,7 +459,7 @@ replacements:
 	} {
 		out := t.TempDir()
 		flags := " --all --out " + out + " --write-baseline --baseline " + out + "/baseline.yaml"
-		output, _ := c.command(t, line+flags).CombinedOutput() // each has a mistake
+		output, _ := c.command(t, line+flags).CombinedOutput() // each has an error
 		expectTexts(t, line, string(output), want)
 		if found := leak.FindString(string(output) + readFiles(t, out)); found != "" {
 			t.Errorf("%s shows the value: %s", line, found)

@@ -27,7 +27,8 @@ func groupCommand(command *cobra.Command) *cobra.Command {
 	return command
 }
 
-// flagError adds the most similar flag to an error about an unknown flag, and explains a value of --image.
+// flagError improves the errors of the flag parser. For an unknown flag, it suggests the most
+// similar one. For --image=NAME, it explains that the flag takes no image name.
 func flagError(command *cobra.Command, err error) error {
 	if invalid, found := errors.AsType[*pflag.InvalidValueError](err); found && invalid.GetFlag().Name == "image" {
 		return errors.New(imageHasNoName)

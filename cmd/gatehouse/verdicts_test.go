@@ -67,20 +67,20 @@ func (e example) files(t *testing.T) map[string]string {
 	return files
 }
 
-// changes returns, by a description, the changed file of each mistake and of each addition.
+// changes returns, by a description, the changed file of each typo and of each addition.
 func (e example) changes(files map[string]string) map[string]map[string]string {
 	const separator = "\n---\n"
-	mistakes := map[string]string{"apiVersion: ": "apiVersion: wrong.", "metadata:": "metadate:"}
+	typos := map[string]string{"apiVersion: ": "apiVersion: wrong.", "metadata:": "metadate:"}
 	changes := map[string]map[string]string{}
 	for name, text := range files {
 		if path.Ext(name) != ".yaml" {
 			continue
 		}
-		changes[name+" is no YAML"] = map[string]string{name: "a: ["}
+		changes[name+" is not YAML"] = map[string]string{name: "a: ["}
 		changes[name+" is a text"] = map[string]string{name: "nonsense"}
 		documents := strings.Split(text, separator)
 		for i, document := range documents {
-			for field, broken := range mistakes {
+			for field, broken := range typos {
 				if strings.Contains(document, "\nkind: ") {
 					changed := slices.Clone(documents)
 					changed[i] = strings.Replace(document, field, broken, 1)

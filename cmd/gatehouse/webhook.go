@@ -28,26 +28,26 @@ func webhookCommand() *cobra.Command {
 		Use:   "webhook [-- PROGRAM [ARGUMENT...]]",
 		Short: "Check an admission webhook",
 		Long: `Tests an admission webhook or a conversion webhook, without a cluster. The command starts an API server and the
-webhook, and runs the tables in --tests. They are those of gatehouse policy test:
+webhook, and runs the tables in --tests. They have the same format as for gatehouse policy test:
 
   cases:
   - {create: good.yaml, expect: allowed}
   - {create: bad.yaml, expect: {denied: part of the message}}
 
 Then it creates, updates and deletes the objects of the cases, your samples, generated objects, and variations of
-them. It reports each rule of the Kubernetes documentation that the webhook breaks, with the smallest object that
-shows it, and saves its review for curl.
+them. It checks rules that are based on the Kubernetes documentation, and reports each violation with the smallest
+object that shows it. It also saves the review, so that you can send it again with curl.
 
-Name the manifests, and either --image or a local program. It runs as its pod would: with the arguments, the
-variables, the volumes, the service account and the probes of the workload that the webhook's Service selects.
-Flags after the program replace those of the container. An image gets no network and no variable of this machine,
-and for it Gatehouse reads files only in the Git work tree and in the paths on the command line. Its engine is
-$GATEHOUSE_ENGINE, else docker, else podman.
+Name the manifests, and either --image or a local program. It runs as its pod would: with the arguments,
+environment variables, volumes, service account and probes of the workload that the webhook's Service selects.
+Flags after the program replace those of the container. An image gets no network and none of this machine's
+environment variables. With --image, Gatehouse reads files only in the Git work tree and in the paths on the
+command line. The container engine is $GATEHOUSE_ENGINE, else docker, else podman.
 
-Without these, the command reads gatehouse.yaml, which can also have the URL of a webhook that is already
-running. gatehouse webhook init writes that file, and a first table.
+If you name no program or image, the command reads gatehouse.yaml, which can also contain the URL of a webhook that
+is already running. gatehouse webhook init writes that file, and a first table.
 
-gatehouse behaviors contract. lists the rules.
+To list the rules, run "gatehouse behaviors contract." (with the dot).
 
 ` + exitStatuses,
 		Example: `  gatehouse webhook --manifests config/default --tests test/admission -- bin/manager --leader-elect=false
@@ -74,7 +74,7 @@ gatehouse behaviors contract. lists the rules.
 	}
 	addWebhookFlags(command, &flags.Options)
 	command.Flags().Lookup("inputs").Usage += "; 0 runs only the cases"
-	command.Flags().BoolVar(&flags.Explain, "explain", false, "print the answers in each case, also if it passed")
+	command.Flags().BoolVar(&flags.Explain, "explain", false, "print the responses in each case, even if it passed")
 	command.Flags().DurationVar(&flags.RotationWait, "rotation-wait", webhook.DefaultRotationWait,
 		"how long the webhook may take to serve a renewed certificate")
 	flags.addFlags(command, "the cases and the rules whose ids match this regular `EXPRESSION`")
@@ -85,7 +85,8 @@ gatehouse behaviors contract. lists the rules.
 	return command
 }
 
-// onlyProgram rejects arguments before the two dashes.
+// onlyProgram rejects positional arguments before "--". The only arguments allowed are the
+// webhook's program and its arguments, after "--".
 func onlyProgram(cmd *cobra.Command, args []string) error {
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		args = args[:dash]
@@ -107,7 +108,8 @@ func onlyProgram(cmd *cobra.Command, args []string) error {
 
 const imageHasNoName = "--image takes no name: it runs the image that the manifests name, so set it there"
 
-// warnOfOwnFlags warns if the arguments of a program have flags of the command, which may be in the wrong place.
+// warnOfOwnFlags warns if the arguments of the webhook's program include a flag of gatehouse, such
+// as --out. The user probably meant to put it before "--".
 func warnOfOwnFlags(cmd *cobra.Command, program []string) {
 	for _, word := range program {
 		flag, _, _ := strings.Cut(word, "=")

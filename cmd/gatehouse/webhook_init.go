@@ -18,8 +18,8 @@ func webhookInitCommand() *cobra.Command {
 		Use:   "init [-- PROGRAM [ARGUMENT...]]",
 		Short: "Write gatehouse.yaml and a first table",
 		Long: `Starts the webhook as gatehouse webhook does, and writes a table of what it does now: a case for each sample, with
-the fields that the webhook sets, and the smallest request for each distinct denial, beside the allowed request
-nearest to it. The cases expect only what is equal in two runs, and have no values of Secrets.
+the fields that the webhook sets, and the smallest request for each distinct denial, together with the most similar
+allowed request. The cases expect only results that were the same in two runs, and contain no values of Secrets.
 
 The command also writes the paths and the program to gatehouse.yaml. It replaces no file.`,
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager --leader-elect=false
@@ -62,9 +62,10 @@ func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
 	return err
 }
 
-// lineAfterInit returns the command line of a run. For a local program, it has only the flags that gatehouse.yaml
-// cannot have. For an image, it has all: a gatehouse.yaml that was already there may name a local program, and only
-// the command line can name files outside the work tree.
+// lineAfterInit returns the "gatehouse webhook" command that init suggests as the next step. For a
+// local program, it omits the flags whose values are now in gatehouse.yaml. For an image, it keeps
+// all flags: an existing gatehouse.yaml may name a local program, and only the command line can
+// name files outside the work tree.
 func lineAfterInit(cmd *cobra.Command, o webhook.Options) string {
 	words := output.RerunLine("gatehouse webhook", cmd.Flags(),
 		"manifests", "tests", "samples", "image", "workload", "container-paths", "target")

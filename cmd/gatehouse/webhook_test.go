@@ -19,7 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// colorsManifest has one mistake: the default name of a generator.
+// colorsManifest has one bug: the default name of a generator.
 const colorsManifest = `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata: {name: validating-webhook-configuration}

@@ -22,7 +22,8 @@ import (
 	"k8s.io/client-go/util/keyutil"
 )
 
-// Certificates are valid from a day ago, because clocks can differ between machines, and for a year.
+// Certificates are valid for a year. Their validity starts a day in the past, because clocks can
+// differ between machines.
 const (
 	validBefore = 24 * time.Hour
 	validAfter  = 365 * 24 * time.Hour
@@ -45,8 +46,8 @@ func NewAuthority(name string) (*Authority, error) {
 	return NewAuthorityWithKey(name, key)
 }
 
-// NewAuthorityWithKey creates a certificate authority with an existing key. Whoever trusts an earlier
-// authority with the same name and key also trusts this one.
+// NewAuthorityWithKey creates a certificate authority with an existing key. A client that trusts an
+// earlier authority with the same name and key also trusts this one.
 func NewAuthorityWithKey(name string, key crypto.Signer) (*Authority, error) {
 	config := cert.Config{CommonName: name, NotBefore: time.Now().Add(-validBefore)}
 	certificate, err := cert.NewSelfSignedCACert(config, key)

@@ -25,7 +25,8 @@ type Record struct {
 	// Error is the error message if admission rejected the request.
 	Error string `json:"error,omitempty"`
 	// Failure is the error message if the request failed although admission allowed it, for example
-	// because the object is invalid. It needs the audit event of the request.
+	// because the object is invalid. The message comes from the audit event, so it is empty if the
+	// request is not audited.
 	Failure string `json:"failure,omitempty"`
 }
 
@@ -67,9 +68,11 @@ type Step struct {
 	Name string `json:"name,omitempty"`
 	// Outcome is the result of the step.
 	Outcome Outcome `json:"outcome"`
-	// Reason explains the outcome: the rule, selector or condition that decided, or the error.
+	// Reason explains the outcome: the webhook rule, resource rule, selector or condition that
+	// decided, or the error.
 	Reason string `json:"reason"`
-	// Matched is the path of the rule that matched, such as rules[0].
+	// Matched is the path of the webhook rule or the policy's resource rule that matched, such as
+	// rules[0] or resourceRules[0].
 	Matched string `json:"matched,omitempty"`
 	// Unreachable reports whether a webhook matches, but was skipped because of
 	// fakeapi.Admission.OnlyServiceAddresses.
@@ -84,7 +87,8 @@ type Step struct {
 	// Warnings are the warnings that the step sent to the client.
 	Warnings []string `json:"warnings,omitempty"`
 	// Evaluations are the evaluations of the policy's expressions, in order. A variable comes
-	// before the expression that uses it. It is evaluated again for each kind of expression.
+	// before the expression that uses it. A variable can appear several times, because match
+	// conditions, validations, messages, audit annotations and mutations each evaluate it again.
 	Evaluations []Evaluation `json:"evaluations,omitempty"`
 }
 
@@ -94,7 +98,7 @@ type Evaluation struct {
 	// Expression is the path of the expression in the policy, such as
 	// spec.validations[0].expression, or in the CRD.
 	Expression string `json:"expression"`
-	// Field is the field of the object that a validation rule was evaluated for, such as
+	// Field is the field of the object that a CRD validation rule was evaluated for, such as
 	// spec.rules[0]. It is empty for the whole object, and for policies.
 	Field string `json:"field,omitempty"`
 	// Param is the param resource, as namespace/name or name. It is empty if the policy has no
@@ -104,7 +108,7 @@ type Evaluation struct {
 	Result Result `json:"result"`
 	// Error is the error message if Result is Error.
 	Error string `json:"error,omitempty"`
-	// Changed are the fields that a mutation has changed, as JSON pointers.
+	// Changed are the fields that a mutation changed, as JSON pointers.
 	Changed []string `json:"changed,omitempty"`
 	// Parts are the evaluated parts of the expression, outermost first. In a policy, only validations
 	// that are false and expressions that failed have parts by default. See
@@ -112,8 +116,9 @@ type Evaluation struct {
 	Parts []Part `json:"parts,omitempty"`
 }
 
-// Part is a part of an expression: a condition between && and ||, or an operation in a condition.
-// In a macro such as all, it has the values for the last element that was evaluated.
+// Part is a subexpression of a CEL expression, with its value: an operand of && or ||, or an
+// operation inside such an operand. Inside a macro such as all(), the value is the one for the last
+// element that was evaluated.
 type Part struct {
 	// Expression is the text of the part, such as object.spec.replicas <= params.max.
 	Expression string `json:"expression"`

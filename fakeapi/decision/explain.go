@@ -168,7 +168,8 @@ func (s Step) result() string {
 	}
 }
 
-// action returns what the step did.
+// action returns the words that say what happened to the webhook, policy or plugin of the step,
+// such as "called" or "applied".
 func (s Step) action() string {
 	switch {
 	case s.Reinvoked != "" && s.isWebhook():
@@ -195,13 +196,13 @@ func (s Step) details() []string {
 	if s.Matched != "" && s.Call != nil && s.Outcome != Allowed {
 		lines = append(lines, "called because "+s.Matched+" matches")
 	}
-	isFalse := sets.New[string]() // validations, with their params
+	isFalse := sets.New[string]() // the validations that are false, as "param path"
 	for _, evaluation := range s.Evaluations {
 		if evaluation.Result == False {
 			isFalse.Insert(evaluation.Param + " " + parentPath(evaluation.Expression))
 		}
 	}
-	printed := sets.New[string]() // the expressions for messages evaluate the variables again
+	printed := sets.New[string]() // avoids duplicates: message expressions evaluate the variables again
 	for _, evaluation := range s.Evaluations {
 		isSent := isFalse.Has(evaluation.Param + " " + parentPath(evaluation.Expression))
 		if strings.HasSuffix(evaluation.Expression, ".messageExpression") && (!isSent || evaluation.Result != Error) {
@@ -222,19 +223,20 @@ func (s Step) details() []string {
 	return lines
 }
 
-// parentPath returns the path of a validation for the path of its expression or messageExpression.
+// parentPath removes the last field from the path of an expression. For example, it returns
+// spec.validations[0] for spec.validations[0].messageExpression.
 func parentPath(expression string) string {
 	return strings.TrimSuffix(expression, path.Ext(expression))
 }
 
-// lines names the expression, and has a line for each of its parts, for example:
+// lines returns a heading that names the expression, and a line for each of its parts, for example:
 //
 //	validations[0].expression:
 //	  object.spec.replicas <= params.max: 7 <= 5 is false
 func (e Evaluation) lines() []string {
 	heading := strings.TrimPrefix(e.Expression, "spec.")
 	if strings.HasPrefix(e.Expression, "spec.versions[") {
-		if e.Result == True { // a CRD may have hundreds
+		if e.Result == True { // a CRD may have hundreds of validation rules
 			return nil
 		}
 		heading = cmp.Or(e.Field, "the object") // the path of a validation rule is long
@@ -270,7 +272,7 @@ func (e Evaluation) lines() []string {
 func (c Call) line() string {
 	line := fmt.Sprintf("POST %s, a %s review of %s: ", c.URL, c.ReviewVersion, kindName(c.Kind))
 	if c.Status == 0 {
-		line += "no answer"
+		line += "no response"
 	} else {
 		line += fmt.Sprint(c.Status)
 	}

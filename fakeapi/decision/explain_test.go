@@ -115,7 +115,7 @@ UPDATE deployments.apps/status n (apps/v1 Deployment), dry run: rejected: no
       POST https://127.0.0.1:8443/?timeout=10s, a v1 review of v1 ConfigMap: 200 after 3.2ms
       called because rules[0] matches
     webhook x (configuration c): called: failed, and failurePolicy Ignore lets the request pass: refused
-      POST https://x/, a v1beta1 review of apps/v1 Deployment: no answer after 1.23s
+      POST https://x/, a v1beta1 review of apps/v1 Deployment: no response after 1.23s
       called because rules[0] matches
     webhook y (configuration c): not called: failed, so the request was rejected: no dry run`},
 	}

@@ -56,11 +56,12 @@ func (a *Aliases) AddText(data []byte) *AliasError {
 	}
 }
 
-// Add adds the aliases in a node. It returns an error if the sum exceeds MaxExpansion, or if a value
-// contains itself.
+// Add adds the expanded size of each alias in n to the total. It returns an error if the total
+// exceeds MaxExpansion, or if an anchored value contains an alias of itself.
 func (a *Aliases) Add(n *yaml.Node) *AliasError { return a.add(n, nil) }
 
-// add adds a node. outer is the outermost alias through which the node is read, or nil.
+// add implements Add. outer is the outermost alias that led to n, or nil. Only nodes that are
+// reached through an alias count toward the total.
 func (a *Aliases) add(n, outer *yaml.Node) *AliasError {
 	if outer != nil {
 		if a.size += ValueSize + len(n.Value); a.size > MaxExpansion {

@@ -38,9 +38,10 @@ type document struct {
 	text, preamble string
 	// line is the first line of text in the file, and firstContent the first that is neither blank nor a comment.
 	line, firstContent int
-	// whole is the text with its schemas if text lacks them.
+	// whole is the original text if omitSchemas removed the CRD schemas from text. Otherwise, it is
+	// empty.
 	whole string
-	// repeated are the keys that decode has found a second time.
+	// repeated lists the duplicate mapping keys that decode found.
 	repeated []Repetition
 
 	parseOnce sync.Once
@@ -67,7 +68,7 @@ func (d *document) objects() ([]Object, error) {
 	return []Object{object}, nil
 }
 
-// invalid returns the error for a mistake at a line of the file.
+// invalid returns the error for a problem at a line of the file.
 func (d *document) invalid(line int, message string) error {
 	at := Position{File: d.file, Line: line}
 	return &InvalidError{Position: at, Err: fmt.Errorf("document %d: %s", d.number, message)}
@@ -96,7 +97,7 @@ func (d *document) checkMetadata(encoded []byte) error {
 	if !isMistyped {
 		return d.invalid(d.firstContent, "metadata: a time is invalid: want one such as 2026-01-02T15:04:05Z")
 	}
-	got, _, _ := strings.Cut(mistyped.Value, " ") // a number may follow
+	got, _, _ := strings.Cut(mistyped.Value, " ") // Value can be "number 1.5"
 	at := d.locate(strings.Split(mistyped.Field, "."))
 	return d.invalid(at.Line, fmt.Sprintf("%s: a value has the type %s, want %s", mistyped.Field, got, mistyped.Type))
 }
@@ -126,8 +127,9 @@ func (d *document) itemsOf(list Object, encoded []byte) (objects []Object, _ err
 	return objects, nil
 }
 
-// decode returns the content of the document, and its JSON. Integers remain integers. A key replaces an earlier or
-// a merged one.
+// decode returns the content of the document, both decoded and as JSON text. Integers are not
+// converted to floats. If a key occurs twice, or was also merged in with <<, the later value wins,
+// and d.repeated records the duplicates.
 func (d *document) decode() (content any, encoded []byte, err error) {
 	switch d.syntax {
 	case syntaxSeparator:
@@ -180,7 +182,7 @@ func (d *document) hasRest() bool {
 		return false // most documents need not be parsed twice
 	}
 	decoder := yamlv2.NewDecoder(strings.NewReader(d.text))
-	_ = decoder.Decode(new(any)) // it has worked before
+	_ = decoder.Decode(new(any)) // skip the first value, which convert already parsed
 	return !errors.Is(decoder.Decode(new(any)), io.EOF)
 }
 
@@ -209,7 +211,7 @@ func (d *document) locate(path []string) Position {
 	}
 	isBlock := at.Kind == yamlnode.MappingNode && at.Style&yamlnode.FlowStyle == 0
 	if i := slices.Index(parent.Content, at); i > 0 && isBlock && parent.Kind == yamlnode.MappingNode {
-		at = parent.Content[i-1] // its own position is that of its first field
+		at = parent.Content[i-1] // use the key: a block mapping has the position of its first field
 	}
 	if at.Kind == yamlnode.ScalarNode && at.Style&(yamlnode.LiteralStyle|yamlnode.FoldedStyle) != 0 {
 		return Position{File: d.file, Line: d.line + at.Line}
@@ -217,7 +219,8 @@ func (d *document) locate(path []string) Position {
 	return Position{File: d.file, Line: d.line + at.Line - 1, Column: at.Column}
 }
 
-// child returns the last value of a field of a mapping, or an item of a sequence, or nil.
+// child returns the item of a sequence with the index step, or the value of a mapping with the key
+// step, or nil. If the key occurs more than once, it returns the last value.
 func child(n *yamlnode.Node, step string) (found *yamlnode.Node) {
 	n = cmp.Or(n.Alias, n)
 	if i, err := strconv.Atoi(step); err == nil && n.Kind == yamlnode.SequenceNode && i >= 0 && i < len(n.Content) {
@@ -251,7 +254,8 @@ func (d *document) itemLines(items int) []int {
 	return lines
 }
 
-// Repetition is a key that a mapping already has. Its value replaces the earlier one.
+// Repetition is a duplicate key in a YAML or JSON mapping. As in kubectl, its value replaces the
+// earlier value of the key.
 type Repetition struct {
 	Position
 	Key string

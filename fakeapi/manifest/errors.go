@@ -5,10 +5,11 @@ import (
 	"fmt"
 )
 
-// InvalidError is a mistake in a manifest or a kustomization, for which no cluster would get it.
+// InvalidError describes a manifest or a kustomization that cannot be applied to any cluster, for
+// example because of a syntax error or a missing kind.
 type InvalidError struct {
 	Position Position
-	// Object is the kind and the name, or "" if the mistake keeps them from being read.
+	// Object is the kind and the name of the object, or "" if they could not be read.
 	Object string
 	Err    error
 }
@@ -22,7 +23,8 @@ func (e *InvalidError) Error() string {
 
 func (e *InvalidError) Unwrap() error { return e.Err }
 
-// Extract takes the errors of one type out of those that errors.Join has joined, and returns the rest.
+// Extract splits err, which may be a result of errors.Join, into the errors of type E and the
+// remaining errors.
 func Extract[E error](err error) (found []E, rest error) {
 	if joined, isJoined := err.(interface{ Unwrap() []error }); isJoined {
 		var others []error

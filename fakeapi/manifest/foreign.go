@@ -8,7 +8,9 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// isForeign reports whether a document with some objects or an error is not meant for an API server.
+// isForeign reports whether the document seems to belong to another tool, as the values.yaml of a
+// Helm chart does, and is not meant for an API server. objects and err are the results of
+// d.objects.
 func (d *document) isForeign(objects []Object, err error) bool {
 	if err == nil {
 		return len(objects) == 0 || (len(objects) == 1 && isConfigurationFile(objects[0]))
@@ -17,12 +19,12 @@ func (d *document) isForeign(objects []Object, err error) bool {
 	if err != nil { // many tools have templates, or JSON with comments
 		return !strings.Contains(d.text, "apiVersion") && !strings.Contains(d.text, "kind")
 	}
-	_, isText := content.(string) // no tool has such files, so it is the rest of something else
+	_, isText := content.(string) // no tool is configured by a bare string, so treat it as a broken manifest
 	return !isText && !resemblesObject(content)
 }
 
-// isConfigurationFile reports whether a document with apiVersion and kind is not meant for an API server, such as
-// a kubeconfig or the file of kind or Skaffold.
+// isConfigurationFile reports whether a document with apiVersion and kind is not meant for an API
+// server, such as a kubeconfig or a configuration file of the tools kind and Skaffold.
 func isConfigurationFile(o Object) bool {
 	kind := o.GroupVersionKind()
 	has := func(field string) bool {

@@ -77,13 +77,14 @@ func (l *Loader) discover(ctx context.Context) error {
 	return nil
 }
 
-// isBuiltIn reports whether a group belongs to the API server. The group of a CRD has a dot.
+// isBuiltIn reports whether a group belongs to the API server. A group without a dot always counts
+// as built in, because the group of a CRD must contain a dot.
 func isBuiltIn(group string) bool {
 	return !strings.Contains(group, ".") || scheme.Scheme.IsGroupRegistered(group) ||
 		group == "apiextensions.k8s.io" || group == "apiregistration.k8s.io"
 }
 
-// isBuiltInKind reports whether any built-in group has a kind.
+// isBuiltInKind reports whether any built-in API group has a kind with this name.
 func isBuiltInKind(name string) bool {
 	for kind := range scheme.Scheme.AllKnownTypes() {
 		if kind.Kind == name {
@@ -93,10 +94,10 @@ func isBuiltInKind(name string) bool {
 	return name == "CustomResourceDefinition" || name == "APIService"
 }
 
-// isMisspelled reports whether a group is a built-in one with a typo, with another domain of Kubernetes, or
-// without a part.
+// isMisspelled reports whether group is probably a misspelling of the API group builtIn. It can
+// have a typo, a wrong domain (networking.kubernetes.io), or a missing part (rbac.k8s.io).
 func isMisspelled(group, builtIn string) bool {
-	if group == builtIn || strings.HasSuffix(group, ".x-k8s.io") { // that of other projects of Kubernetes
+	if group == builtIn || strings.HasSuffix(group, ".x-k8s.io") { // the domain of Kubernetes SIG projects
 		return false
 	}
 	words := slices.DeleteFunc(strings.Split(group, "."), func(word string) bool {

@@ -9,20 +9,23 @@ import (
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 )
 
-// The limits, in bytes.
+// Limits on the size of input, in bytes.
 const (
 	// MaxFile is the limit for a file, and for standard input.
 	MaxFile = 256 << 20
 	// MaxBody is the limit for the body of an HTTP request or response.
 	MaxBody = 64 << 20
-	// MaxExpansion is the limit for the values that aliases or references stand for.
+	// MaxExpansion is the limit for the total size of the values that YAML aliases, or the ${name}
+	// references of a case, expand to.
 	MaxExpansion = 32 << 20
 )
 
-// ValueSize is the number of bytes that a decoded value counts in addition to its text.
+// ValueSize is the estimated memory overhead of one decoded value, in bytes. A value counts toward
+// MaxExpansion with ValueSize plus the length of its text.
 const ValueSize = 128
 
-// Each copy operation of a JSON patch can double an object; see the package comment.
+// Each copy operation of a JSON patch can double the size of an object, so limit the total. The
+// package comment explains why this must happen in init.
 func init() { jsonpatch.AccumulatedCopySizeLimit = 3 << 20 }
 
 // TooLargeError means that an input exceeds a limit. Its value is the limit in bytes.

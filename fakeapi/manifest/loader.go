@@ -24,7 +24,8 @@ import (
 )
 
 // Loader applies objects to an API server, as kubectl apply and Helm do. It does not wait until
-// CRDs and policies are in effect, which is needless on fakeapi. It is not safe for concurrent use.
+// CRDs and policies are in effect, because on fakeapi they take effect at once. It is not safe for
+// concurrent use.
 type Loader struct {
 	// KeepExisting makes Load leave existing objects as they are.
 	KeepExisting bool
@@ -34,7 +35,8 @@ type Loader struct {
 	discovery *discovery.DiscoveryClient
 	resources map[schema.GroupVersionKind]metav1.APIResource
 	kinds     []schema.GroupVersionKind // the keys of resources, preferred versions first
-	// isOutdated means that the server may serve other kinds by now.
+	// isOutdated means that resources and kinds must be fetched from discovery: they were never
+	// fetched, or a CRD may have changed since.
 	isOutdated bool
 	applied    map[ID]applied
 }
@@ -68,7 +70,7 @@ func NewLoader(config *rest.Config, client *http.Client) (*Loader, error) {
 	return &Loader{discovery: discoveryClient, isOutdated: true, applied: map[ID]applied{}}, nil
 }
 
-// Result is the answer of an API server to a Loader.
+// Result is the response of an API server to a request of a Loader.
 type Result struct {
 	// Resource is the resource of the object. It is zero if the server does not serve the kind.
 	Resource schema.GroupVersionResource
@@ -79,8 +81,8 @@ type Result struct {
 }
 
 // Load creates an object, or patches it if it exists. The patch removes the fields that only the
-// previous manifest of the object had. Unknown fields are errors. Load also has
-// the effects and errors of Locate.
+// previous manifest of the object had. Unknown fields are errors. Load first calls Locate, so it
+// may change the namespace of o and return the errors of Locate.
 func (l *Loader) Load(ctx context.Context, o Object) (result Result, err error) {
 	if result.Resource, err = l.Locate(ctx, o); err != nil {
 		return result, err
@@ -101,7 +103,8 @@ func resultOf(resource schema.GroupVersionResource, response rest.Result) (Resul
 	return result, response.Error()
 }
 
-// Delete deletes an object. It has the effects and errors of Locate.
+// Delete deletes an object. It first calls Locate, so it may change the namespace of o and return
+// the errors of Locate.
 func (l *Loader) Delete(ctx context.Context, o Object) (Result, error) {
 	resource, err := l.Locate(ctx, o)
 	if err != nil {
@@ -115,7 +118,7 @@ func (l *Loader) delete(ctx context.Context, resource schema.GroupVersionResourc
 		Param("propagationPolicy", string(metav1.DeletePropagationBackground)).Do(ctx)
 }
 
-// request returns a request for the objects in the namespace of an object.
+// request returns a request for a resource, in the namespace of o if o has a namespace.
 func (l *Loader) request(method string, resource schema.GroupVersionResource, o Object) *rest.Request {
 	prefix := "/apis/" + resource.Group
 	if resource.Group == "" {
@@ -125,8 +128,9 @@ func (l *Loader) request(method string, resource schema.GroupVersionResource, o 
 		NamespaceIfScoped(o.GetNamespace(), o.GetNamespace() != "")
 }
 
-// SetExisting records that somebody else has written an object. Load then keeps the fields that the
-// manifest of the object lacks.
+// SetExisting records that an object exists and was written by another client. The Loader forgets
+// its previous manifest of the object, so the next Load does not remove fields that the new
+// manifest omits.
 func (l *Loader) SetExisting(id ID) { l.applied[id] = applied{} }
 
 // Locate returns the resource of an object, and corrects its namespace: "default" if it is missing, and
@@ -151,7 +155,8 @@ func (l *Loader) Locate(ctx context.Context, o Object) (schema.GroupVersionResou
 	return kind.GroupVersion().WithResource(resource.Name), nil
 }
 
-// apply returns the response to the write of an object, or an error if it cannot send it.
+// apply creates, patches or replaces an object, and returns the server's response, which may be a
+// rejection. It returns an error only if it cannot build the request.
 func (l *Loader) apply(ctx context.Context, resource schema.GroupVersionResource, o Object) (rest.Result, error) {
 	body, err := l.bodyOf(o)
 	if err != nil {
@@ -198,7 +203,8 @@ func (l *Loader) apply(ctx context.Context, resource schema.GroupVersionResource
 	return write(patch(), string(patchType), changes), nil
 }
 
-// bodyOf returns the JSON of an object for the method.
+// bodyOf returns the JSON to send for an object. With the method ClientSide, it includes kubectl's
+// last-applied-configuration annotation.
 func (l *Loader) bodyOf(o Object) ([]byte, error) {
 	body, err := json.Marshal(o.WithoutIdentity())
 	if l.Method != ClientSide || err != nil {
@@ -212,7 +218,7 @@ func (l *Loader) bodyOf(o Object) ([]byte, error) {
 	}
 	recorded, err := json.Marshal(annotated)
 	if err != nil || unstructured.SetNestedField(annotated.Object, string(recorded)+"\n", path...) != nil {
-		return body, err // the API server rejects the annotations
+		return body, err // if annotations is not a mapping, let the API server reject the object
 	}
 	return json.Marshal(Object{Unstructured: annotated}.WithoutIdentity())
 }

@@ -32,28 +32,32 @@ type Object struct {
 	Position
 	// Document is the number of the document in the file, from 1. Documents without content do not count.
 	Document int
-	// Preamble has the comments and the separators between the previous document and this one.
+	// Preamble holds the comments and the separators between the previous document and this one.
 	Preamble string
-	// Origin says which tool has generated the object. Parse leaves it nil; see package suites/source.
+	// Origin says which tool generated the object, such as Helm or kustomize. Parse leaves it nil;
+	// see package suites/source.
 	Origin Origin
-	// IsReplaced means that a Loader deletes and creates the object instead of updating it.
+	// IsReplaced means that a Loader deletes and recreates the object instead of updating it, as
+	// Helm does for its hooks.
 	IsReplaced bool
 
 	source *document
 	item   int // the number in a List, from 1, or 0
 }
 
-// Origin is the input of the tool that has generated an object. Its values must be comparable.
+// Origin describes the input from which a tool generated an object, such as a kustomization.
+// Implementations must be comparable with ==.
 type Origin interface {
-	// File returns the file from which the tool has started.
+	// File returns the input file from which the tool generated the object.
 	File() string
 }
 
 // Where returns the place of the object for a message, in the form "file:line: document number".
 func (o Object) Where() string { return fmt.Sprintf("%s: document %d", o.Position, o.Document) }
 
-// Locate returns the position of a field, or of its nearest parent that the file has. The path has the names of
-// fields and the decimal indexes of items. For a text of several lines, the result is its first line.
+// Locate returns the position of a field, or of its nearest parent if the file does not contain the
+// field. The path consists of field names and list indexes, such as "spec", "containers", "0". For
+// a block scalar (| or >), the result is the first line of its text.
 func (o Object) Locate(path ...string) Position {
 	if o.source == nil {
 		return o.Position
@@ -64,7 +68,8 @@ func (o Object) Locate(path ...string) Position {
 	return o.source.locate(path)
 }
 
-// WithFields returns an object at the same position with another content.
+// WithFields returns a copy of the object that has fields as its content, and keeps its position in
+// the file.
 func (o Object) WithFields(fields map[string]any) *Object {
 	o.Unstructured = &unstructured.Unstructured{Object: fields}
 	return &o
@@ -89,7 +94,8 @@ func (o Object) IsWebhookConfiguration() bool {
 // IsCRD reports whether the object is a CustomResourceDefinition.
 func (o Object) IsCRD() bool { return o.GetKind() == "CustomResourceDefinition" }
 
-// RepeatedKeys returns the repeated keys in the document of the object. For a List, its first item has them.
+// RepeatedKeys returns the duplicate mapping keys in the document that contains the object. If the
+// document is a List, only its first item returns them, so that they are reported once.
 func (o Object) RepeatedKeys() []Repetition {
 	if o.source == nil || o.item > 1 {
 		return nil
@@ -97,28 +103,31 @@ func (o Object) RepeatedKeys() []Repetition {
 	return o.source.repeated
 }
 
-// HasExtension reports whether kubectl reads a file that it finds in a directory.
+// HasExtension reports whether path has one of the file extensions that kubectl reads when it is
+// given a directory.
 func HasExtension(path string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
 }
 
-// Parse returns the objects in the content of a file, with the items of each List instead of it. It uses the name of
-// the file only for positions. The error has an *InvalidError for each document that is not an object.
+// Parse returns the objects in the content of a file. A List is replaced by its items. The name of
+// the file is used only in positions. The error joins one *InvalidError for each document that is
+// not a Kubernetes object.
 //
-// Parse accepts what kubectl accepts, with two exceptions: aliases that stand for too much, and text after the
-// end of a document, which kubectl drops silently.
+// Parse accepts what kubectl accepts, except YAML aliases that expand to more than MaxExpansion
+// bytes, and text after the end of a document, which kubectl drops silently.
 func Parse(name string, data []byte) ([]Object, error) {
 	file := Parser{}.Parse(name, data)
 	return file.Objects, file.Err
 }
 
-// Parser has the options for reading files.
+// Parser holds the options for reading files.
 type Parser struct {
-	// OmitsSchemas may leave out the schemas of CRDs, which take long to read. See Object.WithSchemas.
+	// OmitsSchemas allows Parse to skip the OpenAPI schemas of CRDs, which are slow to parse.
+	// Object.WithSchemas parses them on demand.
 	OmitsSchemas bool
 }
 
-// File is the content of a file.
+// File is the result of parsing one file.
 type File struct {
 	// Objects and Err are the results of the function Parse.
 	Objects []Object

@@ -47,13 +47,13 @@ func stageOf(kind schema.GroupKind) int {
 // HoldsObjects reports whether the deletion of the object deletes others: it is a namespace or a CRD.
 func (o Object) HoldsObjects() bool { return stageOf(o.ID().GroupKind) == stageCRDs }
 
-// Sort puts objects into an order in which an API server can create them, so that the order of files
-// does not matter: namespaces and CRDs, policies with their params, limit ranges and quotas,
-// the accounts, roles and classes that other objects name, and then the rest in its present order.
-// Webhook configurations are last, because their webhooks may not run yet.
+// Sort puts objects into an order in which an API server can create them, so that the order of
+// files does not matter: namespaces and CRDs, policies with their params, limit ranges and quotas,
+// the service accounts, roles and classes that other objects refer to, and then the rest in its
+// present order. Webhook configurations are last, because their webhooks may not run yet.
 //
-// The existing objects are those that the server already has. Their policies can have params among
-// the objects.
+// existing lists the objects that are already on the server. Sort needs them to recognize the
+// params of existing policies, which it also creates early.
 func Sort(objects []Object, existing ...Object) {
 	params := ParamsOf(slices.Concat(existing, objects))
 	var stages [stageWebhooks + 1][]Object
@@ -67,7 +67,8 @@ func Sort(objects []Object, existing ...Object) {
 	copy(objects, slices.Concat(stages[:]...))
 }
 
-// Params has the policy bindings that have params, by the kind of the params.
+// Params identifies the objects that admission policies use as params. It maps each paramKind to
+// the bindings that have a paramRef for that kind.
 type Params map[schema.GroupKind][]Object
 
 // ParamsOf returns the params of the policies and bindings among the objects.

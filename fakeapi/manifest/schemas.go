@@ -2,14 +2,15 @@ package manifest
 
 import "strings"
 
-// omitSchemas removes the schemas from a CRD that is written as kubectl prints it. They are most of the text of
-// a cluster.
+// omitSchemas removes each openAPIV3Schema from the text of a CRD, if the CRD is formatted as
+// kubectl prints it. This saves parsing time: schemas make up most of the YAML that is exported
+// from a cluster.
 func (d *document) omitSchemas() {
 	if !strings.Contains("\n"+d.text, "\nkind: CustomResourceDefinition\n") {
 		return
 	}
 	var kept strings.Builder
-	inner := "" // the beginning of the lines of the current schema
+	inner := "" // the minimum indentation of the lines inside the current schema
 	for line := range strings.Lines(d.text) {
 		rest := strings.TrimLeft(line, " ")
 		if inner != "" && (strings.HasPrefix(line, inner) || rest == "\n") {
@@ -21,13 +22,14 @@ func (d *document) omitSchemas() {
 		}
 		kept.WriteString(line)
 	}
-	hasAliases := strings.Contains(kept.String(), " *") // their anchors may be gone
+	hasAliases := strings.Contains(kept.String(), " *") // their anchors may have been in a removed schema
 	if kept.Len() < len(d.text) && !hasAliases {
 		d.whole, d.text = d.text, kept.String()
 	}
 }
 
-// WithSchemas returns the whole object for one that was read with Parser.OmitsSchemas.
+// WithSchemas returns a CRD with the schemas that Parser.OmitsSchemas skipped. It returns other
+// objects unchanged.
 func (o Object) WithSchemas() (Object, error) {
 	d := o.source
 	if d == nil || d.whole == "" || o.item > 0 {

@@ -14,21 +14,22 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// This file splits a file as the YAMLOrJSONDecoder of apimachinery does, which has no positions and ends at the
-// first mistake. FuzzParse compares them.
+// This file splits input into documents in the same way as apimachinery's YAMLOrJSONDecoder, which
+// kubectl uses. That decoder cannot be used here, because it reports no positions and stops at the
+// first error. FuzzParse checks that both agree.
 
 // splitter collects the documents of a file.
 type splitter struct {
 	file      string
 	documents []*document
-	line      int             // that of the next byte
-	preamble  strings.Builder // of the next document
+	line      int             // the line number of the next unread byte
+	preamble  strings.Builder // the comments and separators before the next document
 }
 
 // split returns the documents of a file that have content.
 func split(file string, data []byte) []*document {
-	const peeked = 4096 // as in kubectl
-	// The decoder replaces what is invalid, and returns no error.
+	const peeked = 4096 // the number of bytes that kubectl reads to detect JSON
+	// The decoder replaces invalid bytes with U+FFFD, so it returns no error.
 	data, _, _ = transform.Bytes(textunicode.BOMOverride(textunicode.UTF8.NewDecoder()), data)
 	s, rest := &splitter{file: file, line: 1}, string(data)
 	if utilyaml.IsJSONBuffer(data[:min(len(data), peeked)]) {
@@ -38,8 +39,8 @@ func split(file string, data []byte) []*document {
 	return s.documents
 }
 
-// addJSON adds the values of a JSON stream. If the first or the second one is not JSON, it returns the text
-// from there, which may be YAML.
+// addJSON adds a document for each value of a JSON stream. If the first or the second value is not
+// valid JSON, kubectl falls back to YAML, so addJSON returns the text from that value on.
 func (s *splitter) addJSON(text string) (rest string) {
 	decoder := json.NewDecoder(strings.NewReader(text))
 	for count := 0; ; count++ {
@@ -53,7 +54,8 @@ func (s *splitter) addJSON(text string) (rest string) {
 			return ""
 		}
 		rest = strings.TrimLeftFunc(text[start:], func(r rune) bool { return r != '\n' && unicode.IsSpace(r) })
-		// kubectl reads four bytes to decode the next character.
+		// kubectl does not fall back to YAML after two JSON values, or if it cannot decode the next
+		// character, for which it needs four bytes.
 		if count > 1 || len(rest) < utf8.UTFMax || strings.HasPrefix(rest, "\ufffd") {
 			s.add(text[start:], syntaxJSON)
 			return ""

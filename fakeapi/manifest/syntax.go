@@ -9,10 +9,11 @@ import (
 	"unicode"
 )
 
-// Parsers quote what they cannot read, which may be the value of a Secret. So their messages
-// only select one of ours.
+// The errors of YAML libraries quote the text that they cannot parse, which may be the value of a
+// Secret. So these errors are never shown. They only select one of the fixed messages below.
 
-// errorPattern is a kind of error of a library.
+// errorPattern maps one kind of error of a YAML library to the message that Gatehouse shows
+// instead.
 type errorPattern struct {
 	// pattern is a regular expression for a part of the library's message.
 	pattern *regexp.Regexp
@@ -51,8 +52,9 @@ var (
 	unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)' referenced`)
 )
 
-// DescribeSyntax returns the line and the kind of the mistake for which a YAML library has rejected a text.
-// The line counts from 1, and is 0 if it is unknown. The message quotes nothing of the text.
+// DescribeSyntax turns the error of a YAML library for text into a line number and a message for
+// the user. The line counts from 1, and is 0 if it is unknown. The message never quotes text, which
+// may contain a Secret.
 func DescribeSyntax(text string, err error) (line int, message string) {
 	if match := errorLine.FindStringSubmatch(err.Error()); match != nil {
 		line, _ = strconv.Atoi(match[1])
@@ -65,6 +67,7 @@ func DescribeSyntax(text string, err error) (line int, message string) {
 		line = strings.Count(before, "\n") + 1
 	}
 	lastLine := strings.Count(strings.TrimRightFunc(text, unicode.IsSpace), "\n") + 1
-	i := slices.IndexFunc(syntaxErrorPatterns(), func(m errorPattern) bool { return m.pattern.MatchString(err.Error()) })
+	matches := func(p errorPattern) bool { return p.pattern.MatchString(err.Error()) }
+	i := slices.IndexFunc(syntaxErrorPatterns(), matches)
 	return min(line, lastLine), "YAML syntax: " + syntaxErrorPatterns()[i].message
 }

@@ -21,7 +21,7 @@ func serveBare() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	bare := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // the client reports an incomplete answer
+		body, _ := io.ReadAll(r.Body) // the client reports an incomplete response
 		if len(body) == 0 {
 			body = []byte(`{"apiVersion": "v1", "kind": "Namespace"}`)
 		}

@@ -10,14 +10,15 @@ import (
 	"regexp"
 )
 
-// job is a command that users wait for.
+// job is a gatehouse command whose total CPU time is measured.
 type job struct {
 	name string
 	// arguments returns the arguments of gatehouse. It may write files to an empty directory.
 	arguments func(directory string) ([]string, error)
 	// status is the expected exit status.
 	status int
-	// isOnlyFake means that the command has no flag --target, or would mostly wait for kube-apiserver.
+	// isOnlyFake means that the job is not measured with a real kube-apiserver, because the command
+	// has no flag --target, or would spend most of its time waiting.
 	isOnlyFake bool
 }
 

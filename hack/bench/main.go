@@ -23,33 +23,33 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
-// row is a line of the table.
+// row is one measurement, which is printed as a row of the Markdown table.
 type row struct {
 	name string
 	unit string
-	// measure returns the value of a server, in the unit.
+	// measure runs the measurement on an API server, and returns the result in unit.
 	measure func(ctx context.Context, s *server) (float64, error)
-	// bare, if not nil, returns the value of a Go HTTPS server that does nothing else.
+	// bare, if not nil, runs the measurement on the HTTPS server of serveBare, for comparison.
 	bare func(ctx context.Context, s *server) (float64, error)
 }
 
 // rows are in the order in which they are measured. All rows of a run use the same two servers, so the later ones
 // have the objects of the earlier ones.
 var rows = []row{
-	{"start until the first answer", "ms", startTime, startTime},
+	{"start until the first response", "ms", startTime, startTime},
 	{"private memory when idle", "MB", idleMemory, idleMemory},
 	{"create a small ConfigMap", "µs", createConfigMaps, createBare},
 	{"… with a mutating webhook", "µs", createWithWebhook, createBare},
 	{"… with 50 policies that match, each with a variable", "µs", createWithPolicies, createBare},
 	{"time that a webhook adds, compared with its bare HTTPS request", "×", webhookLatency, nil},
 	{"create a ConfigMap, compared with a new gatehouse", "×", relativeCreate, nil},
-	{"… when there are 1,000 other namespaces", "×", besides(addNamespaces), nil},
-	{"… and 500 webhooks for other namespaces", "×", besides(addWebhooks), nil},
-	{"… and 100 webhooks for other resources", "×", besides(addPodWebhooks), nil},
-	{"… and 500 policies for other namespaces", "×", besides(addPolicies), nil},
-	{"… and 500 bindings of one policy for other namespaces", "×", besides(addBindings), nil},
-	{"… and 12,000 ConfigMaps in another namespace", "×", besides(addConfigMaps), nil},
-	{"… and 1,000 watches of another namespace", "×", besides(addWatches), nil},
+	{"… when there are 1,000 other namespaces", "×", afterAdding(addNamespaces), nil},
+	{"… and 500 webhooks for other namespaces", "×", afterAdding(addWebhooks), nil},
+	{"… and 100 webhooks for other resources", "×", afterAdding(addPodWebhooks), nil},
+	{"… and 500 policies for other namespaces", "×", afterAdding(addPolicies), nil},
+	{"… and 500 bindings of one policy for other namespaces", "×", afterAdding(addBindings), nil},
+	{"… and 12,000 ConfigMaps in another namespace", "×", afterAdding(addConfigMaps), nil},
+	{"… and 1,000 watches of another namespace", "×", afterAdding(addWatches), nil},
 	{"list 12,000 ConfigMaps as JSON", "ms", listConfigMaps, nil},
 	{"create 10 small CRDs", "ms", createCRDs, nil},
 	{"… when there are 60 large ones", "ms", createCRDsBesides, nil},
@@ -99,7 +99,7 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 			return err
 		}
 	}
-	if name := "`serve --load` of 190 large CRDs, and the end of a namespace"; selected.MatchString(name) {
+	if name := "`serve --load` of 190 large CRDs, and the deletion of a namespace"; selected.MatchString(name) {
 		value, err := loadCRDs(ctx, program)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -115,7 +115,7 @@ func measureRows(ctx context.Context, program string, selected *regexp.Regexp, o
 	defer func() {
 		for _, s := range []*server{real, fake, bare} {
 			if s != nil {
-				_ = s.stop() // the table is complete
+				_ = s.stop() // an error here does not affect the measurements
 			}
 		}
 	}()
@@ -154,7 +154,7 @@ func measureRows(ctx context.Context, program string, selected *regexp.Regexp, o
 	return nil
 }
 
-// printRow prints a row of the table. A value of 0 was not measured.
+// printRow prints a row of the table. A value of 0 means that the server was not measured.
 func printRow(name, unit string, real, fake, bare float64) {
 	cells := []string{name, "", format(fake, unit), "", ""}
 	if real > 0 {

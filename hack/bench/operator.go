@@ -18,7 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// operatorWebhook has the kind of the webhook as its argument.
+// operatorWebhook is a format string for a webhook configuration. Its argument is "Mutating" or
+// "Validating".
 const operatorWebhook = `
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -32,7 +33,8 @@ webhooks:
   admissionReviewVersions: [v1]
 `
 
-// operatorCheck returns the arguments of a job that checks runOperator, whose CRD has 1,500 fields.
+// operatorCheck writes manifests with a CRD of 1,500 fields, and returns the arguments with which
+// gatehouse checks the webhook of runOperator.
 func operatorCheck(directory string) ([]string, error) {
 	manifests, err := json.Marshal(crd("large", 1500))
 	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating")

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// application has five objects. Its arguments are its number and that of its namespace.
+// application is a format string for the five objects of a typical application. Its arguments are
+// the numbers in the names of the application and of its namespace.
 const application = `---
 apiVersion: v1
 kind: ServiceAccount
@@ -82,7 +83,8 @@ func manyCRDs(directory string) ([]string, error) {
 		errors.Join(os.WriteFile(manifestsFile, manifests, 0o600), os.WriteFile(clusterFile, cluster, 0o600))
 }
 
-// largeCRD ends where the fields of its schema begin. Its argument is its number.
+// largeCRD is a format string for the beginning of a CRD, to which the caller appends the
+// properties of the schema. Its argument is a number that makes the names unique.
 const largeCRD = `---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

@@ -7,8 +7,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// besides returns a row that calls relativeCreate after add has added unrelated objects.
-func besides(add func(ctx context.Context, s *server) error) func(context.Context, *server) (float64, error) {
+// afterAdding returns a measurement that first calls add to fill the server with unrelated objects,
+// and then calls relativeCreate.
+func afterAdding(add func(ctx context.Context, s *server) error) func(context.Context, *server) (float64, error) {
 	return func(ctx context.Context, s *server) (float64, error) {
 		if err := add(ctx, s); err != nil {
 			return 0, err
@@ -17,8 +18,9 @@ func besides(add func(ctx context.Context, s *server) error) func(context.Contex
 	}
 }
 
-// relativeCreate returns the CPU time of a create, divided by that of a new fake API server. The
-// servers take turns, so that the result does not depend on the current speed of the machine.
+// relativeCreate returns the CPU time that s needs to create a ConfigMap, divided by the time that
+// a newly started fake API server needs. The servers take turns, so that the result does not depend
+// on the current speed of the machine.
 func relativeCreate(ctx context.Context, s *server) (ratio float64, err error) {
 	namespace, err := s.createNamespace(ctx)
 	if err != nil {
@@ -39,7 +41,7 @@ func relativeCreate(ctx context.Context, s *server) (ratio float64, err error) {
 		}
 		return nil
 	}
-	var used []usage // by the baseline, after each turn
+	var used []usage // the usage of the new server after each turn
 	turns := s.creates / batch
 	cpu, _, err := s.repeat(turns, func() error {
 		createErr := errors.Join(createBatch(s, namespace), createBatch(baseline, metav1.NamespaceDefault))

@@ -28,12 +28,12 @@ import (
 type server struct {
 	config *rest.Config
 	client *kubernetes.Clientset
-	// start is the time from the start of the program to the first answer.
+	// start is the time from the start of the program to the first response.
 	start time.Duration
 	// processes are the directories of its processes in /proc.
 	processes []string
 	stop      func() error
-	// creates is the number of ConfigMaps that a row creates.
+	// creates is the number of ConfigMaps that one measurement creates.
 	creates int
 	// baselineProgram is the gatehouse program with which relativeCreate compares the server.
 	baselineProgram string
@@ -107,7 +107,7 @@ func readStat(process string) ([]string, error) {
 	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])), nil
 }
 
-// connect creates the client of a server and waits for the first answer.
+// connect creates the client of a server and waits for the first response.
 func connect(ctx context.Context, s *server, begin time.Time) (*server, error) {
 	s.config.QPS = -1
 	var err error
@@ -125,7 +125,7 @@ func connect(ctx context.Context, s *server, begin time.Time) (*server, error) {
 	return nil, errors.Join(err, s.stop())
 }
 
-// usage is what the processes of a server use.
+// usage is the CPU time and the memory that the processes of a server use.
 type usage struct {
 	cpu    time.Duration
 	memory float64 // private memory in MB

@@ -35,9 +35,10 @@ func idleMemory(_ context.Context, s *server) (float64, error) {
 	return used.memory, err
 }
 
-// repeat runs an operation several times. It returns the CPU time of the server for each, and the median time.
+// repeat runs an operation count times. It returns the server's average CPU time per operation, and
+// the median duration that the client saw.
 func (s *server) repeat(count int, operation func() error) (cpu, median time.Duration, err error) {
-	for range count / 10 { // the first requests build what the server needs for the later ones
+	for range count / 10 { // warm up the server
 		if err := operation(); err != nil {
 			return 0, 0, err
 		}
@@ -61,8 +62,9 @@ func (s *server) repeat(count int, operation func() error) (cpu, median time.Dur
 
 func microseconds(d time.Duration) float64 { return d.Seconds() * 1e6 }
 
-// The number of ConfigMaps that a row creates. With fewer, a row would depend on whether the garbage
-// collector happens to run. A create of kube-apiserver allocates several times as much.
+// The number of ConfigMaps that one measurement creates. With fewer, the result would depend on
+// whether the garbage collector happens to run. kube-apiserver needs fewer, because it allocates
+// several times as much memory per request.
 const (
 	createsOnFake = 3000
 	createsOnReal = 1000
@@ -112,7 +114,7 @@ func selecting(namespace string) *metav1.LabelSelector {
 	return &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: namespace}}
 }
 
-// createRule matches the ConfigMaps that are created.
+// createRule matches requests that create ConfigMaps.
 var createRule = admissionregistrationv1.RuleWithOperations{
 	Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
 	Rule: admissionregistrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"},
@@ -175,7 +177,7 @@ func (h *webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		Patch:     []byte(`[{"op":"add","path":"/metadata/labels","value":{"checked":"yes"}}]`)}
 	review.Request = nil
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(review) // the server reports an incomplete answer
+	_ = json.NewEncoder(w).Encode(review) // the server reports an incomplete response
 }
 
 // measureWebhook creates ConfigMaps with a mutating webhook. It returns the CPU time of the server, the median time
@@ -305,7 +307,7 @@ func createWithPolicies(ctx context.Context, s *server) (float64, error) {
 		return 0, err
 	}
 	denied := configMap()
-	denied.Name = "denied-49" // kube-apiserver applies the policies one after the other
+	denied.Name = "denied-49" // when the last policy is in effect, the others are too
 	err = wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
 		_, err := s.client.CoreV1().ConfigMaps(namespace).Create(ctx, denied,
 			metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
@@ -345,7 +347,8 @@ func addConfigMaps(ctx context.Context, s *server) error {
 	return writing.Wait()
 }
 
-// ignoreExisting ignores that a row has already created its namespace.
+// ignoreExisting returns nil for an AlreadyExists error, which means that an earlier measurement
+// created the namespace.
 func ignoreExisting(err error) error {
 	if apierrors.IsAlreadyExists(err) {
 		return nil
@@ -378,7 +381,7 @@ func addWatches(ctx context.Context, s *server) error {
 	return nil
 }
 
-// crd returns a CRD in which spec has some properties.
+// crd returns a CRD in which spec has the given number of string properties.
 func crd(name string, properties int) *apiextensionsv1.CustomResourceDefinition {
 	spec := map[string]apiextensionsv1.JSONSchemaProps{}
 	for i := range properties {
@@ -444,7 +447,7 @@ func createCRDsBesides(ctx context.Context, s *server) (float64, error) {
 }
 
 // loadCRDs returns the CPU time in seconds until a server has loaded 14 MB of CRDs and deleted a
-// namespace, in which there could be objects of each.
+// namespace. The deletion is costly, because the namespace could contain objects of each CRD.
 func loadCRDs(ctx context.Context, program string) (seconds float64, err error) {
 	directory, err := os.MkdirTemp("", "gatehouse-bench-")
 	if err != nil {
@@ -478,7 +481,7 @@ func loadCRDs(ctx context.Context, program string) (seconds float64, err error) 
 		return apierrors.IsNotFound(err), nil
 	})
 	if err != nil {
-		return 0, fmt.Errorf("wait for the end of a namespace: %w", err)
+		return 0, fmt.Errorf("wait for the deletion of a namespace: %w", err)
 	}
 	used, err := s.usage()
 	return used.cpu.Seconds(), err

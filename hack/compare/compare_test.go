@@ -39,7 +39,7 @@ var explained = map[string]string{
 }
 
 // TestRandomObjects makes random changes to the objects in testdata/objects.yaml. It creates and
-// patches them in a kube-apiserver and in fakeapi, and compares the answers.
+// patches them in a kube-apiserver and in fakeapi, and compares the responses.
 func TestRandomObjects(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it needs a real kube-apiserver")
@@ -114,7 +114,7 @@ func TestRandomObjects(t *testing.T) {
 	for kind := range creatable {
 		t.Errorf("testdata/objects.yaml: there is no object of %s", kind)
 	}
-	t.Logf("seed %d, number of answers by status code: %v", *seed, codes)
+	t.Logf("seed %d, number of responses by status code: %v", *seed, codes)
 }
 
 // startServers starts a kube-apiserver and fakeapi.

@@ -102,7 +102,8 @@ type request struct {
 	patchType    types.PatchType // the default is a merge patch
 }
 
-// response is the answer to a request, without what differs between servers and between runs.
+// response is the response to a request, without the parts that differ between servers and between
+// runs.
 type response struct {
 	Code     int
 	Warnings []string
@@ -110,7 +111,7 @@ type response struct {
 	Status   *metav1.Status // the error, if any
 }
 
-// masks replace the parts of answers that differ between servers and between runs.
+// masks replace the parts of responses that differ between servers and between runs.
 var masks = []struct {
 	pattern     *regexp.Regexp
 	replacement string

@@ -32,7 +32,7 @@ import (
 )
 
 // TestRandomScenarios installs random webhooks and policies in a kube-apiserver and in fakeapi. It sends the same
-// requests to both, and compares the answers and the calls of the webhooks.
+// requests to both, and compares the responses and the calls of the webhooks.
 func TestRandomScenarios(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it needs a real kube-apiserver")
@@ -68,7 +68,7 @@ func TestRandomScenarios(t *testing.T) {
 			calls += len(want.Mutating) + len(want.Validating)
 		}
 	}
-	t.Logf("seed %d, %d calls of webhooks, number of answers by status code: %v", *seed, calls, codes)
+	t.Logf("seed %d, %d calls of webhooks, number of responses by status code: %v", *seed, calls, codes)
 	if calls == 0 {
 		t.Error("no webhook was called")
 	}
@@ -117,7 +117,7 @@ func install(t *testing.T, client discovery.DiscoveryInterface, all []scenario) 
 // retryWhileKindIsNew repeats a request for which a kube-apiserver may not know the CRD yet.
 func retryWhileKindIsNew(t *testing.T, isTooEarly func() bool) {
 	isDone := func(context.Context) (bool, error) { return !isTooEarly(), nil }
-	// The caller checks the last answer.
+	// The caller checks the last response.
 	_ = wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, 30*time.Second, true, isDone)
 }
 
@@ -159,7 +159,8 @@ func (s *webhookServer) observe(t *testing.T, client discovery.DiscoveryInterfac
 		defer s.mu.Unlock()
 		o.Mutating, o.Validating = ofLastWrite(s.calls["Mutating"]), ofLastWrite(s.calls["Validating"])
 		clear(s.calls)
-		return o.Response.Code == http.StatusServiceUnavailable && strings.Contains(o.Response.Status.Message, "Kind=Thing")
+		return o.Response.Code == http.StatusServiceUnavailable &&
+			strings.Contains(o.Response.Status.Message, "Kind=Thing")
 	})
 	slices.Sort(o.Response.Warnings)
 	slices.SortStableFunc(o.Validating, func(a, b call) int { return strings.Compare(a.Webhook, b.Webhook) })
@@ -212,7 +213,7 @@ func (s *webhookServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	review.Request, review.Response = nil, response
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(review) // the API server reports a short answer
+	_ = json.NewEncoder(w).Encode(review) // the API server reports a short response
 }
 
 // addLabels adds a patch with the label changed and one with the name of the webhook, if the object has metadata.

@@ -36,6 +36,17 @@ var phrases = []struct{ pattern, instead string }{
 	{`(rows? of (a|the) (fixture|file)|every row|the row's|paste the row)`, "case"},
 	{`behaviors? (that |has |have )?held`, "passed"},
 	{`(unproven|(is|are) lacking|(cases? (is|are)|but is) tolerated)`, "not checked, known fault, optional"},
+	{`(an|the|no|its|their|wrong|valid|scripted) answers?`, "response"},
+	{`(the|its|their|your|no|far-reaching) rights`, "permissions"},
+	{`(an|the|its|whose|own) accounts?`, "service account"},
+	{`(a|the) trace of an exception`, "stack trace"},
+	{`(is|are|as|an) unstable`, "flaky"},
+	{`doubtful`, "inconclusive"},
+	{`excus(e[ds]?|ing)`, "waiver, waive"},
+	{`(at fault|(a|the) mistake|mistakes)`, "bug, error"},
+	{`surroundings`, "environment"},
+	{`lanes?`, "worker"},
+	{`(has|have) got`, "got, received"},
 
 	// Riddles
 	{`(is|are|was|were) none of (its|the|these|those|them)`, "is not one of"},

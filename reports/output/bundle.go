@@ -16,15 +16,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// A bundle is a directory with a README and these files about one finding.
+// A bundle is a directory with the evidence of one finding, such as out/failures/CASE. It contains
+// a README and these files.
 const (
 	transcriptFile = "transcript.txt"
 	reviewFile     = "review.json" // optional
 )
 
-// Save writes the bundle of a finding to the directory f.Saved. review is what a webhook under test
-// has got, or "". Save follows no link below the root of the bundles, and replaces the root if that
-// is one. It continues after an error and returns all errors.
+// Save writes the bundle of a finding, a README and its requests and responses, to the directory
+// f.Saved. review is the review that the webhook under test received, or "". Symbolic links at or
+// below f.Saved.Root are replaced, not followed. Save continues after an error and returns all
+// errors.
 func Save(r reports.Result, f reports.Finding, review string) error {
 	root := filepath.Clean(f.Saved.Root)
 	put := func(name, content string) error {
@@ -44,10 +46,12 @@ func Save(r reports.Result, f reports.Finding, review string) error {
 	return err
 }
 
-// BundleName returns the name for the bundle of a case. It stays in the root, whatever the id is.
+// BundleName returns the relative path of the directory in which the requests of the case with this
+// id are saved. The path cannot leave its parent directory, even if the id contains "..".
 func BundleName(id string) string { return strings.TrimPrefix(path.Clean("/"+id), "/") }
 
-// only returns a report of a run with only one finding, or with the case that it stands for.
+// only returns a report of the run r that contains only the finding f or, if f comes from a case,
+// only that case.
 func only(r reports.Result, f reports.Finding) reports.Report {
 	part := reports.Result{
 		Name: r.Name, Subject: r.Subject, Suite: r.Suite, Command: r.Command, Target: r.Target, Exact: r.Exact,

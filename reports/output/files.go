@@ -3,7 +3,7 @@
 //
 // [Formats] lists the files. [Files.Record] runs a suite and writes these files, so that they never
 // show the result of an earlier run. [WriteText] prints a report. [Save] saves the requests of a
-// finding.
+// finding in a directory of its own, which is called a bundle.
 //
 // The API of this package may change.
 package output
@@ -32,10 +32,12 @@ type Format struct {
 	File string
 	// Description says what the file is, for help texts.
 	Description string
-	// IsForPeople means that a file can show several runs side by side. The others hold one.
+	// IsForPeople is true for HTML and Markdown, which can show several runs side by side. The
+	// formats for programs hold only one run.
 	IsForPeople bool
 
-	// mark is a regular expression that matches each file of Gatehouse in this format.
+	// mark is a regular expression that recognizes a file which Gatehouse wrote in this format.
+	// Remove uses it to avoid deleting other files with the same name.
 	mark  string
 	write func(io.Writer, Options, ...reports.Report) error
 }
@@ -80,7 +82,7 @@ func Formats() []Format {
 	}}
 }
 
-// Write writes one report or, if the format is for people, several.
+// Write writes the reports in this format. It accepts more than one only if f.IsForPeople is true.
 func (f Format) Write(w io.Writer, o Options, all ...reports.Report) error {
 	if len(all) == 0 || (len(all) > 1 && !f.IsForPeople) {
 		return fmt.Errorf("%s can hold one report, not %d", f.Description, len(all))
@@ -88,29 +90,31 @@ func (f Format) Write(w io.Writer, o Options, all ...reports.Report) error {
 	return f.write(w, o, all...)
 }
 
-// JUnitFlavors returns the variants of JUnit files: portable follows the common schema of Jenkins and
-// xUnit, and gitlab, github and testgrid add what these readers show.
+// JUnitFlavors returns the variants of JUnit files: portable follows the common schema of Jenkins
+// and xUnit, and gitlab, github and testgrid add what these readers show.
 func JUnitFlavors() []string { return junit.Portable.Values() }
 
 // Files says where a report is written.
 type Files struct {
 	Options
-	// Dir, if not empty, gets a file of each format. If one of them is a link, Write replaces it.
+	// Dir, if not empty, is a directory to which one file of each format is written. If such a file
+	// is a symbolic link, Write replaces the link instead of following it.
 	Dir string
-	// Paths are further files, by the names of their formats. An empty path is ignored.
+	// Paths maps the name of a format to an additional file to write. An empty path is ignored.
 	Paths map[string]string
-	// StepSummary is the file named by $GITHUB_STEP_SUMMARY. The Markdown summary is appended to it.
+	// StepSummary is the file named by $GITHUB_STEP_SUMMARY. The Markdown summary is appended to
+	// it.
 	StepSummary string
 }
 
-// Suite runs a suite and returns its report, also if the run ends early. After it has checked its
-// input and before the first request, it calls onStart with a report that says that the run has not
-// ended. This function is for reports.Reporting.OnStart.
+// Suite is a function that runs a suite and returns its report, even if the run ends early. After
+// it validates its input and before the first request, it must call onStart with a report which
+// says that the run has not ended. To do so, pass onStart as reports.Reporting.OnStart.
 type Suite func(onStart func(unfinished reports.Report) error) (reports.Report, error)
 
 // Record runs a suite and writes its reports. It writes them first when the suite starts, so that a
-// killed run does not leave the reports of an earlier one. If the suite does not start, Record changes
-// no file and returns a nil report.
+// killed run does not leave the reports of an earlier one. If the suite does not start, Record
+// changes no file and returns a nil report.
 func (f Files) Record(suite Suite) (*reports.Report, error) {
 	hasStarted := false
 	report, err := suite(func(unfinished reports.Report) error {
@@ -124,7 +128,8 @@ func (f Files) Record(suite Suite) (*reports.Report, error) {
 	return &report, errors.Join(err, f.Write(report))
 }
 
-// Begin writes the report of a run that has not ended.
+// Begin writes the placeholder report of a run that has just started, replacing the files of an
+// earlier run.
 func (f Files) Begin(unfinished reports.Report) error {
 	if err := checkWritable(f.Dir); err != nil {
 		return err
@@ -133,7 +138,8 @@ func (f Files) Begin(unfinished reports.Report) error {
 	return f.Write(unfinished)
 }
 
-// checkWritable returns one error for an unusable directory, instead of one for each file.
+// checkWritable creates dir if necessary, and returns an error if it is not writable. So the user
+// gets one error, instead of one for each report file.
 func checkWritable(dir string) error {
 	if dir == "" {
 		return nil
@@ -148,8 +154,8 @@ func checkWritable(dir string) error {
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
-// Remove removes the report files from a directory, so that they are not taken for the result of a run
-// that has not started. It leaves files with the same names that Gatehouse has not written.
+// Remove removes the report files from a directory, so that they are not taken for the result of a
+// run that has not started. It leaves files with the same names that Gatehouse has not written.
 func Remove(dir string) error {
 	var errs []error
 	for _, format := range Formats() {
@@ -166,7 +172,7 @@ func hasMark(path, mark string) bool {
 	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	data, _ := manifest.ReadFile(path) // a file that cannot be read stays
+	data, _ := manifest.ReadFile(path) // an unreadable file does not match, so it is not removed
 	return regexp.MustCompile(mark).Match(data[:min(len(data), 1024)])
 }
 

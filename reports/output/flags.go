@@ -15,7 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Flags are the flags that all commands with a verdict share.
+// Flags are the flags of all commands that check something and report a verdict.
 type Flags struct {
 	Focus, Baseline            string
 	Out, Output                string
@@ -78,7 +78,7 @@ func (f Flags) Check() error {
 // Reporting returns the options that all suites share. command is the result of RerunLine.
 func (f Flags) Reporting(command []string, progress io.Writer) reports.Reporting {
 	if os.Getenv(flagsOfMake) != "" {
-		command = makeLine(command[2:]) // after gatehouse conformance or gatehouse webhook
+		command = makeLine(command[2:]) // skip "gatehouse conformance" or "gatehouse webhook"
 	}
 	return reports.Reporting{
 		Strict: f.Strict, Baseline: f.Baseline, WriteBaseline: f.WriteBaseline, Command: command, Progress: progress,
@@ -117,7 +117,8 @@ func inProject(name string) string {
 	return inside
 }
 
-// Print writes a report to stdout. If its format is for programs, stderr gets the verdict.
+// Print writes a report to stdout in the format of --output. If that format is not text, it also
+// prints the line with the verdict to stderr.
 func (f Flags) Print(stdout, stderr io.Writer, report reports.Report, text reports.TextOptions) error {
 	for _, format := range Formats() {
 		if format.Name == f.Output {
@@ -129,8 +130,9 @@ func (f Flags) Print(stdout, stderr io.Writer, report reports.Report, text repor
 	return WriteText(stdout, report, text)
 }
 
-// RerunLine returns the words of a command and its flags, which show a finding again if --focus is added.
-// It omits the flags that only select and report, and the named ones.
+// RerunLine returns the command and the flags that the user set, as a list of arguments. Reports
+// add --focus to it to show how to reproduce a finding. It omits --focus, the flags that control
+// report files, the flags that make added, and those in except.
 func RerunLine(command string, set *pflag.FlagSet, except ...string) []string {
 	except = append(except, "focus", "out", "output", "junit-flavor", "junit-prefix", "write-baseline")
 	except = append(except, strings.Fields(os.Getenv(flagsOfMake))...)
@@ -154,10 +156,13 @@ func RerunLine(command string, set *pflag.FlagSet, except ...string) []string {
 	return words
 }
 
-// flagsOfMake is the environment variable in which make conformance names the flags that it adds.
+// flagsOfMake is the environment variable in which "make conformance" lists the flags that the
+// Makefile adds. If it is set, reports show a make command to reproduce a finding, without these
+// flags.
 const flagsOfMake = "GATEHOUSE_FLAGS_OF_MAKE"
 
-// makeLine returns the words of the make command that has started this run, with the user's flags.
+// makeLine reconstructs the "make conformance" command that started this run, with the user's flags
+// in the variable FLAGS.
 func makeLine(flags []string) []string {
 	words := []string{"make", "conformance"}
 	add := func(variable, value string) {

@@ -17,7 +17,8 @@ func WriteText(w io.Writer, r reports.Report, o reports.TextOptions) error {
 // Describe explains a case that did not pass: its position, its failures and its steps.
 func Describe(r reports.Case) string { return terminal.Describe(r) }
 
-// Findings describes the failures and warnings of a report for which keep returns true, with their evidence.
+// Findings describes the failures and warnings of a report for which keep returns true, with their
+// evidence.
 func Findings(r reports.Report, keep func(reports.Finding) bool) string {
 	var text layout.Text
 	for _, e := range layout.Entries(r) {
@@ -28,7 +29,7 @@ func Findings(r reports.Report, keep func(reports.Finding) bool) string {
 	return text.String()
 }
 
-// CommandLine returns the words of a command as a POSIX shell reads them.
+// CommandLine joins words into a command line, quoted for a POSIX shell.
 func CommandLine(words []string) string { return layout.CommandLine(words) }
 
 // Escape makes the control characters in a text visible, so that a terminal does not execute them.

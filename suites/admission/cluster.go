@@ -33,8 +33,8 @@ func openCluster(options target.Options, out io.Writer) (target.Cluster, error) 
 	return existing, nil
 }
 
-// confirm says what the cases will create on an existing cluster, and calls Confirm. It does nothing
-// for other targets.
+// confirm prints what the cases will create on an existing cluster, and asks for consent through
+// Options.Confirm. It does nothing for other targets.
 func (j *job) confirm(ctx context.Context) error {
 	if j.Target.Name != target.Kubeconfig {
 		return nil
@@ -83,7 +83,8 @@ func clusterKindsOf(cases []*format.LoadedCase) sets.Set[string] {
 	return kinds
 }
 
-// describeIncident returns a line for the progress.
+// describeIncident returns the line that the progress output shows for an outage or a resent
+// request.
 func describeIncident(incident reports.Incident) string {
 	if incident.Kind == reports.Outage {
 		return "waiting up to a minute until the cluster is ready: " + incident.Detail
@@ -95,8 +96,9 @@ func describeIncident(incident reports.Incident) string {
 // of the run.
 const RunLabel = cluster.RunLabel
 
-// Cleanup removes the objects that killed runs have left in an existing cluster. It lists them on out,
-// and deletes them unless confirm returns an error. If only stuck namespaces are left, that is an error.
+// Cleanup removes the objects that killed runs left in an existing cluster. It lists them on out,
+// and deletes them unless confirm returns an error. It also returns an error if there is nothing to
+// delete but namespaces of earlier runs are stuck in Terminating.
 func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
 	existing, err := openCluster(options, out)
 	if err != nil {
@@ -126,7 +128,7 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 		if listErr == nil && len(terminating) == 0 {
 			fmt.Fprintln(out, "found no objects of earlier runs")
 		}
-		return errors.Join(listErr, stuck) // otherwise, one of the objects may be the cause
+		return errors.Join(listErr, stuck) // stuck is an error only if no deletion could help
 	}
 	for _, left := range leftovers {
 		fmt.Fprintf(out, "run %s: %s\n", left.Run, left.Path)
@@ -141,7 +143,9 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 	return nil
 }
 
-// showTerminating lists namespaces by the reason why they are stuck. It returns an error if any is.
+// showTerminating prints the terminating namespaces, grouped by the reason why their deletion
+// fails. The reason "" means that the deletion is still in progress. It returns an error if any
+// namespace is stuck.
 func showTerminating(byReason map[string][]string, out io.Writer) (err error) {
 	const maxNames = 10
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
@@ -164,7 +168,7 @@ func warnOfUnavailableAPIs(ctx context.Context, config *rest.Config, out io.Writ
 	}
 }
 
-// showLeftovers says whether a cluster has objects of other runs.
+// showLeftovers prints a warning if the cluster contains objects that other runs created.
 func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Display) {
 	leftovers, err := cluster.FindLeftovers(ctx, config, "")
 	runs := sets.New[string]()

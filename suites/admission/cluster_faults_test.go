@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// This file has the faults that a testCluster can have.
+// This file has the bugs and outages that a testCluster can simulate.
 
 // middleware handles the requests to a testCluster. It calls next to pass one on.
 type middleware func(w http.ResponseWriter, r *http.Request, next http.Handler)

@@ -18,7 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// These tests have correct servers that differ from kube-apiserver, and servers whose faults are easy to miss.
+// These tests have correct servers that differ from kube-apiserver, and servers whose bugs are easy to miss.
 
 func isImpersonated(r *http.Request) bool { return r.Header.Get("Impersonate-User") != "" }
 
@@ -52,7 +52,7 @@ func TestEmptyDiscoveryServesNothing(t *testing.T) {
 	})
 }
 
-func TestLateAnswerIsNotOptional(t *testing.T) {
+func TestLateResponseIsNotOptional(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		isLate := nth(1, requestFor("POST .*-ns/configmaps"))
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -121,12 +121,12 @@ func TestTwoOutagesOfTheStorage(t *testing.T) {
 		begins := func(r *http.Request) bool { return isCreateOfConfigMap(r) && count.Add(1) <= 2 }
 		timeout := func(w http.ResponseWriter, _ *http.Request) { respond(w, 500, "etcdserver: request timed out") }
 		startCluster(t, fakeapi.Options{}, outage(2*time.Second, timeout, begins)).
-			expect(t, "--procs 1 --focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is unstable")
+			expect(t, "--procs 1 --focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is flaky")
 	})
 }
 
-// TestFlappingReadinessHidesNoFault has a server that admits what it must deny, and then is not ready for a moment.
-func TestFlappingReadinessHidesNoFault(t *testing.T) {
+// TestFlappingReadinessHidesNoBug has a server that admits what it must deny, and then is not ready for a moment.
+func TestFlappingReadinessHidesNoBug(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var isDown atomic.Bool
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -177,7 +177,7 @@ func TestUnknownUsersAreOneGap(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		startCluster(t, fakeapi.Options{}, rejecting(403, isImpersonated)).expect(t,
 			"--focus ^review-request/user-info/|"+userCase+"|"+deniedCase, reports.VerdictPartial,
-			"for 3 cases, users cannot get in", "Give the group system:authenticated the right")
+			"for 3 cases, test users are rejected", "Give the group system:authenticated permission")
 	})
 }
 

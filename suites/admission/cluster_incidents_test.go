@@ -74,7 +74,7 @@ func TestLeaderChangeIsAGap(t *testing.T) {
 		step, read := nth(1, isCreateOfConfigMap), nth(1, requestFor("GET .*-ns/configmaps/probe"))
 		isStepOrRead := func(r *http.Request) bool { return step(r) || read(r) }
 		cluster := startCluster(t, fakeapi.Options{}, rejecting(500, isStepOrRead))
-		cluster.expect(t, "--procs 1 --focus "+deniedCase, reports.VerdictError, "is unstable", "nothing was checked")
+		cluster.expect(t, "--procs 1 --focus "+deniedCase, reports.VerdictError, "is flaky", "nothing was checked")
 	})
 }
 
@@ -136,7 +136,7 @@ func TestExpiredCredentials(t *testing.T) {
 		verdict  reports.Verdict
 		text     string
 	}
-	const unconfirmed = "before it could confirm a wrong answer"
+	const unconfirmed = "before it could confirm a wrong response"
 	isCleanup := requestFor("DELETE .*bindings/one-false")
 	runEach(t, map[string]run{
 		"in a probe":       {expires: requestFor("POST .*/leases"), verdict: reports.VerdictError},
@@ -177,7 +177,7 @@ func TestBrief401IsAGap(t *testing.T) {
 			}
 			return r.URL.Path == "/api" && hasRejected.Swap(false)
 		}))
-		cluster.expect(t, "--focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is unstable")
+		cluster.expect(t, "--focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is flaky")
 	})
 }
 

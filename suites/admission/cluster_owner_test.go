@@ -124,7 +124,7 @@ cases: [{name: a}]`
 		addition middleware
 		verdict  reports.Verdict
 	}{
-		"mutating rules (sidecar)": {rules: sidecarPolicy(), verdict: reports.VerdictNotConformant},
+		"and policies (sidecar)": {rules: sidecarPolicy(), verdict: reports.VerdictNotConformant},
 		"LimitRange owner denies": {verdict: reports.VerdictError, addition: after("/namespaces", // nothing is checked
 			[3]string{"POST", "/limitranges",
 				`{"metadata": {"name": "owner"}, "spec": {"limits": [{"type": "Pod", "min": {"cpu": "1"}}]}}`})},

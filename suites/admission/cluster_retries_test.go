@@ -98,7 +98,7 @@ func TestNoRetryAfterFailedCleanup(t *testing.T) {
 	})
 }
 
-// TestNoRetryAfterWriteWithoutEffect checks a wrong answer after which the wait for the write fails.
+// TestNoRetryAfterWriteWithoutEffect checks a wrong response after which the wait for the write fails.
 func TestNoRetryAfterWriteWithoutEffect(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var creates atomic.Int32

@@ -121,9 +121,9 @@ webhooks:
 `, server.URL, base64.StdEncoding.EncodeToString(bundle))
 }
 
-// TestRulesOfOwnerHideNoFault has a server that ignores rules for ConfigMaps, and an owner whose policies change each
+// TestOwnerPoliciesHideNoBug has a server that ignores rules for ConfigMaps, and an owner whose policies change each
 // object and warn about it.
-func TestRulesOfOwnerHideNoFault(t *testing.T) {
+func TestOwnerPoliciesHideNoBug(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, rewriting(`"resources":\["configmaps"`, `"resources":["others"`))
 		loadRules(t, cluster.RESTConfig(), annotatingPolicy()+ownerPolicy("*", "Warn", "false"))
@@ -134,8 +134,8 @@ func TestRulesOfOwnerHideNoFault(t *testing.T) {
 	})
 }
 
-// TestFaultsLikeRulesOfOwner has servers whose faults look like the effect of a rule.
-func TestFaultsLikeRulesOfOwner(t *testing.T) {
+// TestBugsLikeOwnerPolicies has servers whose bugs look like the effect of the cluster's own policies.
+func TestBugsLikeOwnerPolicies(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for focus, fault := range map[string]middleware{
 			"operations/exec-mutating$": rewriting(`"containers":`, `"lost":`),
@@ -210,7 +210,7 @@ func TestWholeSuiteBehindOwner(t *testing.T) {
 		}
 		for _, c := range got.report.Cases {
 			if c.Cause == reports.CauseClusterRule || c.IsFlaky() {
-				t.Errorf("%s has an excuse: %s %#v", c.ID, c.Reason, c.Failures)
+				t.Errorf("%s was waived: %s %#v", c.ID, c.Reason, c.Failures)
 			}
 		}
 		if got.report.Conformance.Profile != model.ProfileAPI || got.report.Rule("case.wording").ID == "" {

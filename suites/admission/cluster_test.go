@@ -34,7 +34,7 @@ import (
 )
 
 // The tests in the files cluster_*_test.go run the suite on a fakeapi that it has not started, behind a proxy with
-// a fault. All of them are in a synctest bubble, so no wait takes time.
+// a bug. All of them are in a synctest bubble, so no wait takes time.
 
 // Cases that several tests run.
 const (

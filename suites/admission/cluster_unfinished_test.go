@@ -246,7 +246,7 @@ func TestUnwrittenBaselineNamesCases(t *testing.T) {
 	})
 }
 
-// TestUnusableReviewIsAFailure has a server that loses the data that the answer of a webhook depends on.
+// TestUnusableReviewIsAFailure has a server that loses the data that the response of a webhook depends on.
 func TestUnusableReviewIsAFailure(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {

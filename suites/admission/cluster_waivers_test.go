@@ -52,7 +52,7 @@ func TestUnlistedRules(t *testing.T) {
 	})
 }
 
-func TestBaselineAcceptsNoLaterExcuse(t *testing.T) {
+func TestBaselineAcceptsNoLaterWaiver(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, nil)
 		loadRules(t, cluster.RESTConfig(), ownerPolicy("configmaps", "Deny", "false"))
@@ -64,7 +64,7 @@ func TestBaselineAcceptsNoLaterExcuse(t *testing.T) {
 	})
 }
 
-// TestOwnFixturesTestOwnRules has cases about the rules of the cluster. These excuse nothing.
+// TestOwnFixturesTestOwnRules has cases about the cluster's own policies, so nothing is waived.
 func TestOwnFixturesTestOwnRules(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for _, test := range []struct {
@@ -85,7 +85,7 @@ steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect:
 	})
 }
 
-func TestExpectedDenialIsAnAnswer(t *testing.T) {
+func TestExpectedDenialIsAResponse(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := writeTable(t, `
 title: t
@@ -141,7 +141,7 @@ func TestOldServerIsAnError(t *testing.T) {
 	})
 }
 
-func TestKnownFaultExcusesNoSetup(t *testing.T) {
+func TestKnownFaultWaivesNoSetup(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		off := map[string]string{"admissionregistration.k8s.io/v1/mutatingadmissionpolicies": "false"}
 		cluster := startCluster(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: off}}, nil)
@@ -207,8 +207,8 @@ cases: [{name: a}]`
 	}
 }
 
-// TestOneWrongAnswerNeverPasses gives each request of the steps of some cases one wrong answer of each kind.
-func TestOneWrongAnswerNeverPasses(t *testing.T) {
+// TestOneWrongResponseNeverPasses gives each request of the steps of some cases one wrong response of each kind.
+func TestOneWrongResponseNeverPasses(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range map[string]http.HandlerFunc{
 		"500":   func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) },
@@ -239,8 +239,8 @@ cases: [{name: a}, {name: b}]`)
 				count.Store(0)
 				position.Store(n + 1)
 				got := cluster.run(t, "--strict --builtin "+dir)
-				if got.report.ExitStatus == 0 || !strings.Contains(got.stdout, "is unstable") {
-					t.Errorf("request %d: exit status %d, want an unstable case:\n%s",
+				if got.report.ExitStatus == 0 || !strings.Contains(got.stdout, "is flaky") {
+					t.Errorf("request %d: exit status %d, want a flaky case:\n%s",
 						n+1, got.report.ExitStatus, got.stdout)
 				}
 			}

@@ -158,7 +158,7 @@ func (r *rewording) handle(w http.ResponseWriter, request *http.Request, next ht
 	_, _ = w.Write(body) // the client may be gone
 }
 
-// newRewording returns a proxy that knows the answers of the webhooks in all cases.
+// newRewording returns a proxy that knows the responses of the webhooks in all cases.
 func newRewording(t *testing.T) *rewording {
 	set, err := format.Builtin()
 	check(t, err)

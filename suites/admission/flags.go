@@ -19,14 +19,14 @@ import (
 
 // Flags are the flags of gatehouse conformance, and of the Ginkgo suite in this directory.
 type Flags struct {
-	// Reports are those that all commands have.
+	// Reports holds the reporting flags that all Gatehouse commands share, such as --baseline.
 	Reports output.Flags
 	options Options
 	consent Consent
 	set     *pflag.FlagSet
 }
 
-// NewFlags defines the flags in a set.
+// NewFlags defines the flags in set. After parsing set, call [Flags.Options].
 func NewFlags(set *pflag.FlagSet) *Flags {
 	f := &Flags{set: set}
 	f.Reports.AddTo(set, "the cases whose id or title matches this regular `EXPRESSION`")
@@ -38,7 +38,7 @@ func NewFlags(set *pflag.FlagSet) *Flags {
 	set.StringVar(&o.Target.WebhookAddress, "webhook-address", "",
 		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
 	set.StringArrayVar(&o.Target.NamespaceLabels, "namespace-label", nil,
-		"add a label that the rules of the cluster require to all namespaces of the run, as `KEY=VALUE`; may be repeated")
+		"add a label that the cluster's own policies require to all namespaces of the run, as `KEY=VALUE`; may be repeated")
 	set.StringVar(&o.Selection.Skip, "skip", "",
 		"leave out the cases whose id or title matches this regular `EXPRESSION`")
 	set.StringVar(&o.Selection.Labels, "labels", "",
@@ -79,7 +79,8 @@ func (c *Consent) AddTo(set *pflag.FlagSet) {
 	set.BoolVar((*bool)(c), "yes", false, "change the cluster without asking")
 }
 
-// Confirm returns a function for Options.Confirm and Cleanup. Without the flag, it asks on a terminal.
+// Confirm returns a confirmation function for Options.Confirm and Cleanup. With --yes, the function
+// always agrees. Otherwise it asks the user, or returns an error if stdin is not a terminal.
 func (c Consent) Confirm(ctx context.Context, stdin io.Reader, stderr io.Writer) func(question string) error {
 	return func(question string) error {
 		if c {
@@ -94,15 +95,15 @@ func (c Consent) Confirm(ctx context.Context, stdin io.Reader, stderr io.Writer)
 	}
 }
 
-// readYes returns nil if the next line is a yes.
+// readYes reads a line from stdin, and returns an error unless it is "y" or "yes".
 func readYes(ctx context.Context, stdin io.Reader) error {
-	response := make(chan string, 1)
+	reply := make(chan string, 1)
 	go func() { // a read from a terminal cannot be canceled; the process ends soon after the command
 		line, _ := bufio.NewReader(stdin).ReadString('\n')
-		response <- strings.ToLower(strings.TrimSpace(line))
+		reply <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {
-	case word := <-response:
+	case word := <-reply:
 		if word == "y" || word == "yes" {
 			return nil
 		}

@@ -28,7 +28,8 @@ type job struct {
 	listen func(network, address string) (net.Listener, error)
 }
 
-// newJob reads the files that the options name. The error is a *reports.InputError.
+// newJob validates the options, loads the fixtures and selects the cases. Any error is a
+// *reports.InputError.
 func newJob(o Options) (*job, error) {
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
 	j := &job{Options: o, listen: net.Listen}
@@ -85,17 +86,17 @@ func (j *job) driverOptions() driver.Options {
 	}
 }
 
-// outcome is what a run has done.
+// outcome holds the raw results of a run of the suite, from which job.report builds the report.
 type outcome struct {
 	start     time.Time
 	target    reports.TargetInfo
 	results   map[string]reports.Case // of the cases that have run, by id
 	incidents []reports.Incident
-	// err says why the run has ended early or has not cleaned up, or is nil.
+	// err says why the run ended early or could not clean up, or is nil.
 	err error
 }
 
-// report calls run, and returns the verdict on its outcome.
+// report calls run, which runs the cases, and turns their results into a report with a verdict.
 func (j *job) report(ctx context.Context, run func(context.Context) outcome) (reports.Report, error) {
 	add := func(ctx context.Context, result *reports.Result) error {
 		var removeErr error
@@ -103,7 +104,7 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 			removeErr = output.RemoveBundles(j.Failures)
 		}
 		o := run(ctx)
-		o.target.Name = j.Target.Name // it may not have started
+		o.target.Name = j.Target.Name // not set yet if the target failed to start
 		result.Start, result.Target, result.Exact = o.start, o.target, j.Exact
 		result.Subject = strings.TrimSpace(result.Subject + " " + o.target.VersionText())
 		if o.err != nil {
@@ -118,7 +119,8 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 	return driver.Run(ctx, j.driverOptions(), driver.Job{Run: add, WouldFind: j.wouldFind, Save: j.save})
 }
 
-// wouldFind reports whether the run would have found a key of the baseline.
+// wouldFind reports whether this run would have reported the baseline entry with this key if its
+// problem still existed. Only then can a missing finding mean that the entry is outdated.
 func (j *job) wouldFind(r reports.Result, key string) bool {
 	i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return slices.Contains(c.Keys(), key) })
 	if i >= 0 {
@@ -127,8 +129,9 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	return !j.Selection.Partial()
 }
 
-// save writes a bundle for each case that has failed, is unstable or ended in an error, unless
-// the baseline accepts it.
+// save writes a bundle (the files with a case's requests and responses) to the directory
+// Options.Failures for each case that failed, was flaky or ended in an error. It skips the cases
+// that the baseline accepts.
 func (j *job) save(result *reports.Result) error {
 	var errs []error
 	for i, c := range result.Cases {

@@ -20,8 +20,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 )
 
-// main is the program of the compiled suite, and returns its exit status. It calls runTests, or launches
-// Ginkgo for hack/conformance if the arguments are:
+// main is the entry point of the suite's test binary, and returns its exit status. It normally
+// calls runTests. It launches Ginkgo instead if the arguments have the form that hack/conformance
+// uses:
 //
 //	launch GINKGO [GINKGO FLAG...] -- [FLAG...]
 func (f *Flags) main(args []string, runTests func() int) (status int, _ error) {
@@ -39,8 +40,9 @@ func (f *Flags) main(args []string, runTests func() int) (status int, _ error) {
 	return runTests(), nil
 }
 
-// parse divides the arguments between our flags and those of go test and Ginkgo. A flag of Ginkgo selects the
-// suite alone: otherwise, each of its processes would also run the other tests of this package.
+// parse divides the arguments into Gatehouse's flags and the flags of go test and Ginkgo, and
+// parses both. If there is any Ginkgo flag, only TestAdmission runs: otherwise, each Ginkgo process
+// would also run the unit tests of this package.
 func (f *Flags) parse(args []string) error {
 	var ours, others []string
 	list := &ours
@@ -62,21 +64,22 @@ func (f *Flags) parse(args []string) error {
 	return fmt.Errorf("got the argument %q, want only flags", f.set.Arg(0))
 }
 
-// launch checks all flags, and asks before a cluster is changed, because Ginkgo's processes have no terminal. It
-// runs Ginkgo, writes and prints the reports, and returns the exit status.
+// launch runs the suite under the ginkgo program, writes and prints the reports, and returns the
+// exit status. It validates the flags and asks for consent to change a cluster beforehand, because
+// Ginkgo's processes have no terminal.
 func (f *Flags) launch(ctx context.Context, ginkgo string, ginkgoArgs, args []string) (status int, _ error) {
 	j, ginkgoFlags, err := f.prepare(ctx, ginkgoArgs, args)
 	if err != nil {
 		return 0, err
 	}
 	args = append(args, "--yes")
-	if j.Target.Context != "" { // the one that the user has agreed to
+	if j.Target.Context != "" { // pin the kubeconfig context that the user confirmed
 		args = append(args, "--context="+j.Target.Context)
 	}
 	command := exec.Command(ginkgo, slices.Concat(ginkgoFlags.Args, []string{os.Args[0], "--"}, args)...)
 	signals, start := make(chan os.Signal, 1), time.Now()
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // by nohup
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // Ctrl-C also ends the reader of our output
@@ -85,7 +88,7 @@ func (f *Flags) launch(ctx context.Context, ginkgo string, ginkgoArgs, args []st
 		return 0, ginkgoErr
 	}
 	if ginkgoErr != nil && record.Plan.Specs == 0 && record.End == nil {
-		record.End = &launcher.End{Error: "Ginkgo has not started the suite: " + ginkgoErr.Error()}
+		record.End = &launcher.End{Error: "Ginkgo did not start the suite: " + ginkgoErr.Error()}
 	}
 	report, err := j.reportOn(record, start)
 	if err != nil {
@@ -100,7 +103,8 @@ func (f *Flags) launch(ctx context.Context, ginkgo string, ginkgoArgs, args []st
 	return report.ExitStatus, err
 }
 
-// prepare checks the flags. Unless the run is dry, it then asks for consent, and replaces earlier reports.
+// prepare parses and validates the flags. Except in Ginkgo's --dry-run, it then asks for consent to
+// change a cluster, and overwrites the report files of any earlier run (see job.begin).
 func (f *Flags) prepare(
 	ctx context.Context, ginkgoArgs, args []string,
 ) (j *job, ginkgoFlags launcher.Flags, _ error) {

@@ -23,10 +23,13 @@ type Options struct {
 	Builtin string
 	// Fixtures are directories with more cases, each with its own list of behaviors.
 	Fixtures []string
-	// Exact also requires the wording, the optional behaviors and the known faults of kube-apiserver.
+	// Exact requires the server to behave exactly like kube-apiserver: it must have the same
+	// wording in its messages, the optional behaviors, and even the known faults of its release.
 	Exact bool
-	// LongWaits is for an existing cluster with several API servers: each case waits seconds for its changes to
-	// take effect on all of them. A mismatch is then a failure at once.
+	// LongWaits is for an existing cluster with several API servers: each case waits some seconds
+	// for its changes to take effect on all of them. A wrong decision then fails the case at once.
+	// Without LongWaits, the case first runs again, because the request may have reached a server
+	// that lagged behind.
 	LongWaits bool
 
 	// Selection selects the cases to run.
@@ -34,7 +37,8 @@ type Options struct {
 	// Procs is the number of cases that Run runs at the same time. The default depends on the target
 	// and the machine.
 	Procs int
-	// Failures is the directory that gets the requests of each failed case, or "".
+	// Failures is the directory in which to save the requests of each failed case. If it is "",
+	// nothing is saved.
 	Failures string
 
 	// Reports says where to write junit.xml and the other reports. The zero value writes none.
@@ -42,7 +46,8 @@ type Options struct {
 	reports.Reporting
 }
 
-// load returns the cases in all directories. Of the built-in ones, it may leave out those that are not in a focus.
+// load returns the built-in cases and the cases in o.Fixtures. To save time, it may leave out
+// built-in cases that do not match focus, the regular expression of --focus.
 func (o Options) load(focus string) (set *format.Set, err error) {
 	switch {
 	case o.Builtin != "":

@@ -12,31 +12,39 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
-// This file decides when a case runs again, and what excuses it. A wrong answer that a run has seen ends as
-// a failure, a warning or a gap. Only an optional behavior, or a known fault of fakeapi, ends as a note.
+// This file decides when a case runs again, and which outcome its runs add up to. Here, a run is
+// one execution of one case. Once a run has seen a wrong response, the case cannot pass: it ends as
+// a failure, a warning or a gap. Only an optional behavior, or a known fault of fakeapi, ends as a
+// note.
 
 const (
-	// passesAfterFailure is how often a case must pass after a wrong answer to count as unstable, not as failed.
+	// passesAfterFailure is how many times a case must pass after a wrong response to count as
+	// flaky rather than failed.
 	passesAfterFailure = 3
-	// A case ends after maxOutages runs with an outage, or after maxOthers other runs that are void or doubtful.
+	// A case is not run again after maxOutages runs during which the cluster had an outage. Outside
+	// of outages, the limit is maxOthers runs without a response, or maxOthers inconclusive runs.
 	maxOutages, maxOthers = 3, 2
-	// maxConfirmed is the number of repeated failures after which a server is known to be broken.
+	// maxConfirmed is the number of cases that must fail again when repeated before the suite
+	// considers the server broken. From then on, one wrong decision fails a case, which saves the
+	// slow repetitions.
 	maxConfirmed = 100
 )
 
-// conditions are the facts about a run on which the outcomes of its cases depend.
+// conditions are the facts about the server and the options that affect the outcome of a case.
 type conditions struct {
 	target  reports.TargetInfo
 	isExact bool
 	// isCluster means that the server is an existing cluster, which may have several API servers.
 	isCluster bool
-	// hasLongWaits means that each run of a case waits for all API servers, also the first one.
+	// hasLongWaits is Options.LongWaits: even the first run of a case waits until its changes are
+	// in effect on all API servers. Otherwise, only repeated runs do.
 	hasLongWaits bool
-	// confirmed counts the cases that have failed in two runs.
+	// confirmed counts the cases so far that failed although they were run again; see maxConfirmed.
 	confirmed int
 }
 
-// runCase runs a case until its outcome is known. The error says why no other case can run either.
+// runCase runs a case, repeatedly if necessary, until its outcome is known. If fatal is not nil,
+// the server is gone or rejects the suite's credentials, so no other case can run either.
 func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.Case, fatal error) {
 	h := history{c: c, known: s.conditions}
 	h.known.confirmed = int(s.confirmed.Load())
@@ -62,26 +70,27 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 	}
 }
 
-// history has the runs of a case so far.
+// history holds the runs of one case so far.
 type history struct {
 	c     *format.LoadedCase
 	known conditions
 	runs  []runner.Observation
-	// isCutOff means that the suite was interrupted, or has lost the server or its rights.
+	// isCutOff means that the case cannot run again: the suite was interrupted, the server is gone,
+	// or the suite's user lost its permissions.
 	isCutOff bool
 }
 
-// value is what one run says about the server.
-type value int
+// runClass classifies one run of a case by what it shows about the server.
+type runClass int
 
 const (
-	noResponse   value = iota // nothing
-	correct                   // it has the behavior
-	wrong                     // it lacks the behavior, or has crashed
-	inconclusive              // something has gone wrong, but that may not be its fault
+	noResponse   runClass = iota // the run shows nothing about the server
+	correct                      // the server behaved as expected
+	wrong                        // the server behaved otherwise, or crashed
+	inconclusive                 // something went wrong, but the server may not be the cause
 )
 
-func (h history) valueOf(run runner.Observation) value {
+func (h history) classOf(run runner.Observation) runClass {
 	switch {
 	case run.Outcome == reports.NotRun, run.Ending == runner.NoResponse:
 		return noResponse
@@ -97,7 +106,8 @@ func (h history) valueOf(run runner.Observation) value {
 	return wrong
 }
 
-// dropsAt counts the runs in which the server has dropped the request of a step.
+// dropsAt counts the runs that ended as runner.Dropped at this step. A single drop can be a network
+// problem, so only repeated drops count against the server.
 func (h history) dropsAt(step string) (count int) {
 	for _, run := range h.runs {
 		if run.Ending == runner.Dropped && run.Failures[0].Step == step {
@@ -107,25 +117,29 @@ func (h history) dropsAt(step string) (count int) {
 	return count
 }
 
-// tally is the summary of some runs.
+// tally summarizes the runs of a case by their runClass.
 type tally struct {
-	// wrong has the indexes of the wrong runs, and suspect also those of the doubtful ones.
+	// wrong holds the indexes in history.runs of the wrong runs. suspect holds the indexes of the
+	// runs that are either wrong or inconclusive.
 	wrong, suspect []int
-	// correct counts the right runs, and rightSince those after the last suspect one.
+	// correct counts all correct runs. correctSince counts the correct runs after the last wrong or
+	// inconclusive one.
 	correct, correctSince int
-	// isWaived means that each suspect run has an excuse. Otherwise, those that have one count as right.
+	// isWaived means that no run is inconclusive, and that every wrong run is waived because it
+	// shows a known fault or tests an optional behavior. If it is false, the waived runs count as
+	// correct, so that the other runs decide the outcome.
 	isWaived bool
 }
 
 func (h history) tally() (t tally) {
 	hasWaiver := func(run runner.Observation) bool {
-		return h.valueOf(run) == wrong && h.applyWaivers(run).Outcome != reports.Fail
+		return h.classOf(run) == wrong && h.applyWaivers(run).Outcome != reports.Fail
 	}
 	t.isWaived = !slices.ContainsFunc(h.runs, func(run runner.Observation) bool {
-		return (h.valueOf(run) == wrong || h.valueOf(run) == inconclusive) && !hasWaiver(run)
+		return (h.classOf(run) == wrong || h.classOf(run) == inconclusive) && !hasWaiver(run)
 	})
 	for i, run := range h.runs {
-		switch v := h.valueOf(run); {
+		switch v := h.classOf(run); {
 		case v == correct, hasWaiver(run) && !t.isWaived:
 			t.correct, t.correctSince = t.correct+1, t.correctSince+1
 		case v == wrong:
@@ -137,7 +151,8 @@ func (h history) tally() (t tally) {
 	return t
 }
 
-// outcome returns the result of the case, unless it must run again. The first row that fits decides.
+// outcome returns the result of the case, given its runs so far. If isFinal is false, the case must
+// run again. The order of the switch's branches matters.
 func (h history) outcome() (_ reports.Case, isFinal bool) {
 	t, last, isOver := h.tally(), len(h.runs)-1, h.isOver()
 	needsRecurrence := t.isWaived && h.known.mayLag()
@@ -156,20 +171,22 @@ func (h history) outcome() (_ reports.Case, isFinal bool) {
 	case answered >= 0 && h.isCutOff:
 		return asGap(h.runs[t.suspect[answered]], reports.CauseUnconfirmed), true
 	case len(t.wrong) == 1 && isDecisionOrPanic(h.runs[t.wrong[0]]) && t.correct == 0 && !needsRecurrence:
-		// One reset stream can come from the network, and one 500 from the storage.
+		// Only a decision or a panic fails the case without a second wrong run: a single reset
+		// stream can come from the network, and a single 500 from the storage.
 		return h.failure(t.wrong[0]), true
 	}
 	return h.undecided(), true
 }
 
-// isOver reports whether the case cannot run again, or has had enough runs that confirm nothing.
+// isOver reports whether to stop repeating the case: it cannot run again, or too many of its runs
+// had an outage, got no response or were inconclusive.
 func (h history) isOver() bool {
-	outages, others := 0, map[value]int{}
+	outages, others := 0, map[runClass]int{}
 	for _, run := range h.runs {
 		if run.HasSeenOutage {
 			outages++
 		} else {
-			others[h.valueOf(run)]++
+			others[h.classOf(run)]++
 		}
 	}
 	last := h.runs[len(h.runs)-1]
@@ -177,7 +194,8 @@ func (h history) isOver() bool {
 	return cannotRun || outages >= maxOutages || others[noResponse] >= maxOthers || others[inconclusive] >= maxOthers
 }
 
-// isDecision reports whether a wrong run shows a decision of the server, and not an error.
+// isDecision reports whether a run failed because the server decided otherwise than expected, for
+// example by allowing a request that it must deny, and not because of a 5xx or a lost connection.
 func isDecision(run runner.Observation) bool {
 	return run.Ending == runner.Mismatch && run.ErrorCode < http.StatusInternalServerError
 }
@@ -186,7 +204,8 @@ func isDecisionOrPanic(run runner.Observation) bool {
 	return isDecision(run) || run.Ending == runner.Panic
 }
 
-// isCertain reports whether a wrong run needs no repetition.
+// isCertain reports whether a single wrong run is enough to fail the case, without running it
+// again.
 func (known conditions) isCertain(run runner.Observation) bool {
 	return isDecision(run) && !run.HasSeenOutage && (!known.mayLag() || known.confirmed >= maxConfirmed)
 }
@@ -194,7 +213,8 @@ func (known conditions) isCertain(run runner.Observation) bool {
 // mayLag reports whether a request may reach an API server on which a change is not in effect yet.
 func (known conditions) mayLag() bool { return known.isCluster && !known.hasLongWaits }
 
-// applyWaivers returns the result of a wrong run, with the outcome that its evidence allows.
+// applyWaivers returns the result of a wrong run. Its outcome is Fail, unless the failure is waived
+// because it is a known fault of this release or the behavior is optional.
 func (h history) applyWaivers(run runner.Observation) reports.Case {
 	result := run.Case
 	switch {
@@ -208,8 +228,9 @@ func (h history) applyWaivers(run runner.Observation) reports.Case {
 	return result
 }
 
-// showsFault reports whether a run has failed only where its known fault shows. A mismatch without a path has
-// occurred before the request, as for a kind that is not served.
+// showsFault reports whether all failures of a run are at the places that the case lists for its
+// known fault. A mismatch without a path never counts: it occurred before the request was sent, for
+// example because a kind is not served.
 func showsFault(c *format.LoadedCase, run runner.Observation) bool {
 	return !slices.ContainsFunc(run.Failures, func(f reports.Failure) bool {
 		isBeforeRequest := isDecision(run) && f.Path == ""
@@ -217,12 +238,14 @@ func showsFault(c *format.LoadedCase, run runner.Observation) bool {
 	})
 }
 
-// failure returns the result of the wrong run at an index, which is confirmed.
+// failure returns the final result of a case, based on the wrong run h.runs[index]. The failure may
+// still be waived; see applyWaivers.
 func (h history) failure(index int) reports.Case {
 	return h.withRetries(withFix(h.c, h.applyWaivers(h.runs[index]), h.known), index)
 }
 
-// pass returns the result of the right run at an index. With --exact, a case must show its known fault.
+// pass returns the final result of a case, based on the correct run h.runs[index]. With --exact,
+// the case fails instead if this release should have shown the case's known fault.
 func (h history) pass(index int) reports.Case {
 	result := h.withRetries(h.runs[index].Case, index)
 	if fault := h.c.Fault; h.known.isExact && fault != nil && h.known.target.Affects(*fault) {
@@ -235,7 +258,9 @@ func (h history) pass(index int) reports.Case {
 	return result
 }
 
-// undecided returns an error or a gap, with all that the runs have seen.
+// undecided returns the result of a case whose runs prove neither a pass nor a failure. The outcome
+// is Error, or NotRun if that is the outcome of the last run. Retries lists the failures of the
+// earlier runs.
 func (h history) undecided() reports.Case {
 	result := h.runs[len(h.runs)-1].Case
 	if result.Outcome != reports.NotRun {
@@ -247,17 +272,19 @@ func (h history) undecided() reports.Case {
 	return result
 }
 
-// withRetries adds the void runs before an index to a result.
+// withRetries adds to result.Retries the errors of the runs before index that got no response, so
+// that the report mentions them.
 func (h history) withRetries(result reports.Case, index int) reports.Case {
 	for _, earlier := range slices.Backward(h.runs[:index]) {
-		if h.valueOf(earlier) == noResponse {
+		if h.classOf(earlier) == noResponse {
 			result.Retries = slices.Concat(earlier.Retries, earlier.Failures, result.Retries)
 		}
 	}
 	return result
 }
 
-// flaky returns the result of a case that has passed after a suspect run.
+// flaky returns the gap for a case that passed after a wrong or inconclusive run, first. If a
+// lagging API server can explain that run, the gap's cause is that the waits were too short.
 func (h history) flaky(first runner.Observation) reports.Case {
 	if first.Ending == runner.Mismatch && h.known.mayLag() && first.HasWaited && !first.HasSeenOutage {
 		return asGap(first, reports.CauseShortWaits)
@@ -265,14 +292,17 @@ func (h history) flaky(first runner.Observation) reports.Case {
 	return asGap(first, reports.CauseFlaky)
 }
 
-// asGap returns a result whose evidence is a suspect run.
+// asGap turns a wrong or inconclusive run into a gap: a result with the outcome NotRun, whose
+// reason is the run's first failure.
 func asGap(run runner.Observation, cause reports.NotRunCause) reports.Case {
 	result := run.Case
 	result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, run.Failures[0].String()
 	return result
 }
 
-// withFix adds advice to a failure that the cluster's rules or short waits may have caused.
+// withFix adds a fix to a failure that may not be a bug of the server: the cluster's own mutating
+// webhooks and policies may have changed the object, or the suite may not have waited long enough
+// for a change.
 func withFix(c *format.LoadedCase, result reports.Case, known conditions) reports.Case {
 	if result.Outcome != reports.Fail || result.Failures[0].Fix != "" {
 		return result
@@ -280,8 +310,9 @@ func withFix(c *format.LoadedCase, result reports.Case, known conditions) report
 	const maxNames = 3
 	result.Failures = slices.Clone(result.Failures)
 	if mutating := known.target.Cluster.Mutating; len(mutating) > 0 && c.Origin == format.OriginBuiltin {
-		result.Failures[0].Fix = fmt.Sprintf("if one of the cluster's mutating rules (%s) has changed the object, "+
-			"exempt the namespaces with the label %s from it", reports.Some(mutating, maxNames), RunLabel)
+		result.Failures[0].Fix = fmt.Sprintf("if one of the cluster's own webhooks and policies (%s) "+
+			"changed the object, exempt the namespaces with the label %s from it",
+			reports.Some(mutating, maxNames), RunLabel)
 	} else if known.mayLag() && known.confirmed >= maxConfirmed {
 		result.Failures[0].Fix = fmt.Sprintf("after %d failures, cases no longer run again with long waits: "+
 			"if the cluster applies changes late, add --long-waits", maxConfirmed)

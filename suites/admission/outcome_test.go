@@ -30,7 +30,7 @@ func with(o runner.Observation, change func(*runner.Observation)) runner.Observa
 	return o
 }
 
-// TestDecide has a row for each excuse, and below it the nearest real bugs.
+// TestDecide has a row for each waiver, and below it the nearest real bugs.
 func TestDecide(t *testing.T) {
 	type runs = []runner.Observation
 	var (
@@ -51,7 +51,7 @@ func TestDecide(t *testing.T) {
 		outage     = with(noResponse, inOutage)
 		noStorage  = with(internal, inOutage)
 		notFound   = with(ended(runner.Mismatch, 404, "steps[1] expect"), inOutage)
-		cutOff     = runner.Observation{} // not a run: after the last one, the suite is interrupted or loses the cluster
+		cutOff     = runner.Observation{} // not a run: the suite is then interrupted, or loses the cluster
 		twice      = with(mismatch, func(o *runner.Observation) {
 			o.Failures = append(o.Failures, reports.Failure{Step: "steps[1]", Path: "expect.stored"})
 		})
@@ -76,8 +76,8 @@ func TestDecide(t *testing.T) {
 		runs  runs
 		want  string
 	}{
-		{"no answer, then a pass", plain, own, runs{noResponse, pass}, "pass with a note"},
-		{"  no answer twice", plain, own, runs{noResponse, noResponse}, "error with a note"},
+		{"no response, then a pass", plain, own, runs{noResponse, pass}, "pass with a note"},
+		{"  no response twice", plain, own, runs{noResponse, noResponse}, "error with a note"},
 		{"  but only with the configurations", plain, own, runs{dropped, dropped}, "fail"},
 		{"a dropped request, then a pass", plain, own, runs{dropped, pass}, "pass with a note"},
 		{"another step is dropped", plain, own, runs{dropped, ended(runner.Dropped, 0, "steps[0]")}, "error with a note"},
@@ -88,15 +88,15 @@ func TestDecide(t *testing.T) {
 		{"a reset, then passes", plain, own, runs{reset, pass, pass, pass}, "not-run unstable"},
 		{"another error, then passes", plain, own, runs{other, pass, pass, pass}, "not-run unstable"},
 		{"  a 500 again", plain, own, runs{internal, pass, pass, internal}, "fail"},
-		{"a 500, no answer, then passes", plain, own, runs{internal, noResponse, pass, pass, pass}, "not-run unstable"},
-		{"a 500, a pass, then no answer", plain, own, runs{internal, pass, noResponse, noResponse}, "not-run unstable"},
-		{"a 500, then never an answer", plain, own, runs{internal, noResponse, noResponse}, "error with a note"},
-		{"a failed call, then never an answer", plain, own, runs{call, noResponse, noResponse}, "error with a note"},
+		{"a 500, no response, then passes", plain, own, runs{internal, noResponse, pass, pass, pass}, "not-run unstable"},
+		{"a 500, a pass, then no response", plain, own, runs{internal, pass, noResponse, noResponse}, "not-run unstable"},
+		{"a 500, then never a response", plain, own, runs{internal, noResponse, noResponse}, "error with a note"},
+		{"a failed call, then never a response", plain, own, runs{call, noResponse, noResponse}, "error with a note"},
 		{"a 500, then no write works", plain, cluster, runs{internal, other, other}, "error with a note"},
 		{"a 500, then restarts", plain, cluster, runs{internal, outage, outage, outage}, "error with a note"},
-		{"  a panic, then never an answer", plain, own, runs{panicked, noResponse, noResponse}, "fail"},
-		{"  a decision, then never an answer", plain, cluster, runs{mismatch, noResponse, noResponse}, "fail"},
-		{"  a reset, then never an answer", plain, own, runs{reset, noResponse, noResponse}, "error with a note"},
+		{"  a panic, then never a response", plain, own, runs{panicked, noResponse, noResponse}, "fail"},
+		{"  a decision, then never a response", plain, cluster, runs{mismatch, noResponse, noResponse}, "fail"},
+		{"  a reset, then never a response", plain, own, runs{reset, noResponse, noResponse}, "error with a note"},
 		{"  a reset again", plain, own, runs{reset, pass, reset}, "fail"},
 		{"  also without the configurations", plain, own, runs{other, other}, "error with a note"},
 
@@ -115,7 +115,7 @@ func TestDecide(t *testing.T) {
 		{"two outages", plain, cluster, runs{outage, outage, pass}, "pass with a note"},
 		{"two outages with a 500", plain, cluster, runs{noStorage, noStorage, pass, pass, pass}, "not-run unstable"},
 		{"two outages with a 404", plain, cluster, runs{notFound, notFound, pass, pass, pass}, "not-run unstable"},
-		{"a late answer and two outages", plain, cluster, runs{mismatch, outage, outage, pass, pass, pass},
+		{"a late response and two outages", plain, cluster, runs{mismatch, outage, outage, pass, pass, pass},
 			"not-run short-waits"},
 		{"three outages", plain, cluster, runs{noStorage, outage, noStorage}, "error with a note"},
 
@@ -173,7 +173,7 @@ func TestDecide(t *testing.T) {
 			t.Errorf("%s: got %q (final: %t), want %q", tt.name, got, isFinal, tt.want)
 		}
 		if result.IsFlaky() && result.Failures[0] != tt.runs[0].Failures[0] {
-			t.Errorf("%s: the evidence is %v, want the first answer", tt.name, result.Failures[0])
+			t.Errorf("%s: the evidence is %v, want the first response", tt.name, result.Failures[0])
 		}
 	}
 }

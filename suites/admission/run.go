@@ -33,8 +33,8 @@ func Run(ctx context.Context, o Options) (reports.Report, error) {
 	return j.report(ctx, j.run)
 }
 
-// List writes a line with the id and the title of each selected case. It uses no API server. Its errors for the options
-// are those of [Run].
+// List writes a line with the id and the title of each selected case. It uses no API server. Like
+// [Run], it returns a *reports.InputError for invalid options.
 func List(w io.Writer, o Options) error {
 	j, err := newJob(o)
 	if err != nil {
@@ -99,7 +99,7 @@ func schedule(
 		}
 	}
 	parallel := slices.DeleteFunc(slices.Clone(cases), func(c *format.LoadedCase) bool { return c.Serial })
-	order := rand.New(rand.NewPCG(1, 1)).Perm(len(parallel)) // or the cases that wait would run together
+	order := rand.New(rand.NewPCG(1, 1)).Perm(len(parallel)) // spreads the slow cases over the run
 	workqueue.ParallelizeUntil(ctx, procs, len(parallel), func(i int) { runUnlessStopped(parallel[order[i]]) })
 	for _, c := range cases {
 		if c.Serial {

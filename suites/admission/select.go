@@ -36,7 +36,7 @@ func newSelector(s reports.Selection) (*selector, error) {
 		return nil, fmt.Errorf("--skip: %w", err)
 	}
 	if result.labels, err = types.ParseLabelFilter(s.Labels); err != nil {
-		if problem := (types.GinkgoError{}); errors.As(err, &problem) { // its text has colors
+		if problem := (types.GinkgoError{}); errors.As(err, &problem) { // its full text contains color codes
 			err = errors.New(problem.Message[strings.LastIndexByte(problem.Message, '\n')+1:])
 		}
 		return nil, fmt.Errorf("--labels is %q: %w", s.Labels, err)
@@ -70,13 +70,15 @@ func (s *selector) selectCases(set *format.Set) ([]*format.LoadedCase, error) {
 	return selected, nil
 }
 
-// inFocus returns a set without the cases that are not in the focus. A report does not list them.
+// inFocus returns a copy of set with only the cases that match --focus. Reports do not list the
+// other cases, not even as skipped.
 func (s *selector) inFocus(set *format.Set) *format.Set {
 	isOutside := func(c *format.LoadedCase) bool { return !runner.InFocus(s.focus, c) }
 	return &format.Set{BehaviorList: set.BehaviorList, Cases: slices.DeleteFunc(slices.Clone(set.Cases), isOutside)}
 }
 
-// nearestCase suggests an id for a --focus that selects no case.
+// nearestCase returns a "did you mean" suggestion for a --focus that matches no case. It returns ""
+// if another flag may be the reason why nothing is selected.
 func (s *selector) nearestCase(set *format.Set, selected int) string {
 	if s.selection.Focus == "" || s.selection.Labels+s.selection.Skip != "" || selected > 0 {
 		return ""

@@ -22,9 +22,8 @@ import (
 )
 
 // groupByServer divides cases into groups that can share one server of the named target. Only
-// fakeapi can need more than one server:
-// one serves the removed API versions, the other does not. No group is empty, and the cases keep
-// their order.
+// fakeapi can need two servers: one that serves the API versions that Kubernetes has removed, and
+// one that does not. No group is empty, and the cases keep their order.
 func groupByServer(name string, cases []*format.LoadedCase) [][]*format.LoadedCase {
 	var current, old []*format.LoadedCase
 	for _, c := range cases {
@@ -45,25 +44,28 @@ func groupByServer(name string, cases []*format.LoadedCase) [][]*format.LoadedCa
 
 // servers are the API servers on which one process runs cases.
 type servers struct {
-	// target is one of them. They differ only in the API versions that they serve.
+	// target is the server that was opened last. It stands for all of them, because they differ
+	// only in the API versions that they serve.
 	target  target.Target
 	runners map[*format.LoadedCase]*runner.Runner
-	// ownerOf returns the rules that the server has of its own.
+	// ownerOf returns the runner.Owner for a case, which recognizes the effects of the cluster's
+	// own webhooks and policies.
 	ownerOf func(*format.LoadedCase) runner.Owner
 	stops   []func() error
 	listen  func(network, address string) (net.Listener, error)
 
 	conditions conditions
-	// confirmed counts the cases that have failed in two runs.
+	// confirmed counts the cases so far that failed although they were run again; see maxConfirmed.
 	confirmed atomic.Int32
 
 	mu sync.Mutex
-	// incidents are complete after close.
+	// incidents lists the outages, resent requests and server panics. Read it only after close,
+	// because the cleanup can add more.
 	incidents []reports.Incident
 }
 
-// openServers starts the servers for the selected cases, or connects to them. The caller must call close.
-// announce gets a line when the run begins to wait for a cluster.
+// openServers starts the servers for the selected cases, or connects to them. The caller must call
+// close. announce is called with a message for the user whenever an outage of the cluster begins.
 func (j *job) openServers(ctx context.Context, announce func(string)) (*servers, error) {
 	s, o := &servers{runners: map[*format.LoadedCase]*runner.Runner{}, listen: j.listen}, j.Options
 	o.Target.OnIncident = func(incident reports.Incident) {
@@ -127,8 +129,9 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 	return nil
 }
 
-// openPool returns the pool for the webhook servers, or nil if the target cannot call them. It comes
-// before the target, because an API server reads the ports in its credentials when it starts.
+// openPool returns the pool for the webhook servers, or nil if the target cannot call them. Open
+// the pool before the target: an API server reads its webhook credentials at startup, and they name
+// the webhook's port.
 func (s *servers) openPool(o target.Options) (*webhookserver.Pool, error) {
 	address := "127.0.0.1"
 	if o.Name == target.Kubeconfig {
@@ -146,7 +149,7 @@ func (s *servers) openPool(o target.Options) (*webhookserver.Pool, error) {
 	return pool, nil
 }
 
-// mechanismsOf returns the mechanisms that some cases need.
+// mechanismsOf returns the admission mechanisms, such as validating webhooks, that the cases use.
 func mechanismsOf(cases []*format.LoadedCase) []model.Mechanism {
 	needed := sets.New[model.Mechanism]()
 	for _, c := range cases {
@@ -155,8 +158,9 @@ func mechanismsOf(cases []*format.LoadedCase) []model.Mechanism {
 	return sets.List(needed)
 }
 
-// checkVersion returns an error if a server is older than the cases. Those about removed API versions can be
-// selected, to compare them with a real server of that time.
+// checkVersion returns an error if the server is older than format.OldestVersion. An older server
+// is accepted if all cases are about removed API versions, so that these cases can be verified
+// against a release that still served them.
 func checkVersion(server reports.TargetInfo, cases []*format.LoadedCase) error {
 	release, err := server.Release()
 	if err != nil {

@@ -46,7 +46,8 @@ func Specs(o Options) bool {
 	return true
 }
 
-// specs implements Specs. The link is nil unless make has started the suite.
+// specs implements Specs. link is the connection to the launcher if "make conformance" started the
+// suite, and otherwise nil.
 func specs(o Options, link *launcher.Link) error {
 	j, err := newJob(o)
 	if err != nil {
@@ -116,7 +117,8 @@ func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
 // sharesServer reports whether all processes use one API server.
 func (s *suite) sharesServer() bool { return s.Target.Name != target.FakeAPI }
 
-// start opens the servers of the first process, and returns what the others need to join it.
+// start runs in Ginkgo's first process. It opens the servers, and returns the connection details
+// that Ginkgo passes to join in every process.
 func (s *suite) start(ctx context.Context) []byte {
 	s.open(ctx)
 	mustSucceed(s.link.Send(launcher.Event{Target: new(s.servers.target.Info())}))
@@ -125,7 +127,8 @@ func (s *suite) start(ctx context.Context) []byte {
 	return shared
 }
 
-// join opens the servers of the other processes.
+// join runs in every Ginkgo process, with the result of start. It opens the servers of this
+// process, unless start already did.
 func (s *suite) join(ctx context.Context, shared []byte) {
 	if s.servers == nil {
 		mustSucceed(json.Unmarshal(shared, &s.Target.Shared))
@@ -144,14 +147,17 @@ func (s *suite) open(ctx context.Context) {
 	mustSucceed(cmp.Or(context.Cause(ctx), err))
 }
 
-// leave closes the servers of the other processes.
+// leave closes the servers of this process, except in Ginkgo's first process, which must wait until
+// all others have finished.
 func (s *suite) leave() {
 	if ginkgo.GinkgoParallelProcess() > 1 {
 		s.stop()
 	}
 }
 
-// stop closes the servers. The first process calls it last, and thereby removes the objects of the run.
+// stop closes the servers of this process, and adds their incidents to Ginkgo's report. Ginkgo's
+// first process stops last, because closing its servers also deletes the remaining objects of the
+// run.
 func (s *suite) stop() {
 	if s.servers != nil {
 		err := s.servers.close()
@@ -162,7 +168,8 @@ func (s *suite) stop() {
 	}
 }
 
-// print shows a line at once. Ginkgo would keep it until the end of the spec.
+// print shows a line to the user immediately. It bypasses Ginkgo, which would buffer the line until
+// the end of the spec.
 func (s *suite) print(line string) {
 	line = output.Escape(line)
 	if s.link == nil || s.link.Send(launcher.Event{Line: line}) != nil {
@@ -170,7 +177,8 @@ func (s *suite) print(line string) {
 	}
 }
 
-// mustSucceed fails a node of the suite with only the text of an error, which the reports get too.
+// mustSucceed fails the current Ginkgo node if err is not nil. Unlike a Gomega assertion, it uses
+// only the error's text as the message, because that message also appears in Gatehouse's reports.
 func mustSucceed(err error) {
 	if err != nil {
 		ginkgo.Fail(output.Escape(err.Error()), 1)

@@ -20,7 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// This file turns Ginkgo's report, which has the specs of all processes, into ours.
+// This file converts Ginkgo's report, which lists the specs of all processes, into a Gatehouse
+// report.
 
 // The names of our entries in Ginkgo's report, whose values are JSON.
 const (
@@ -39,7 +40,8 @@ func addEntry(name string, value any) {
 	ginkgo.AddReportEntry(name, string(data), ginkgo.ReportEntryVisibilityNever)
 }
 
-// describe explains a case that has not passed as the program does, with its behaviors and its command.
+// describe returns the text that "gatehouse conformance" would print for a case that did not pass,
+// including the case's behaviors and the command to run it again.
 func (j *job) describe(c reports.Case) string {
 	result := reports.Result{Command: j.Command, Conformance: &reports.Conformance{}}
 	for _, id := range c.Behaviors {
@@ -50,7 +52,8 @@ func (j *job) describe(c reports.Case) string {
 	return output.Findings(reports.New(result), func(reports.Finding) bool { return true })
 }
 
-// announce says that the run begins.
+// announce runs before the first spec. It writes the placeholder reports (see job.begin), and tells
+// the launcher how many specs will run.
 func (s *suite) announce(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {
 		return
@@ -63,12 +66,15 @@ func planOf(all ginkgo.Report) launcher.Plan {
 	return launcher.Plan{Specs: all.PreRunStats.SpecsThatWillRun, Filters: filtersOf(all)}
 }
 
-// begin writes reports that say that the run has not ended.
+// begin writes placeholder reports that mark the run as unfinished, so that a killed run does not
+// leave the reports of an earlier run behind.
 func (j *job) begin(files output.Files) error {
 	return files.Begin(reports.New(driver.Unfinished(j.driverOptions())))
 }
 
-// conclude fails the suite if the verdict does and no spec has. It prints the verdict, unless a launcher does.
+// conclude runs after the last spec and computes the verdict. If the verdict is a failure although
+// no spec failed, as for a gap with --strict, it fails the suite. It prints the verdict only if
+// there is no launcher to do that.
 func (s *suite) conclude(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {
 		return
@@ -81,7 +87,7 @@ func (s *suite) conclude(all ginkgo.Report) {
 		record.End.Error = err.Error()
 	}
 	isSelection := 0 < record.Plan.Specs && record.Plan.Specs < all.PreRunStats.TotalSpecs
-	if isSelection && len(record.Cases) == 0 && record.End.Error == "" && s.link == nil { // of the user's own specs
+	if isSelection && len(record.Cases) == 0 && record.End.Error == "" && s.link == nil { // only the user's specs ran
 		driver.RemoveReports(s.Reports)
 		return
 	}
@@ -101,7 +107,7 @@ func (s *suite) conclude(all ginkgo.Report) {
 	}
 }
 
-// reportOn returns the verdict on what Ginkgo's processes have done.
+// reportOn builds the report from the results that Ginkgo's processes have collected.
 func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report, error) {
 	o := outcome{start: start, target: record.Target, results: worstResults(record.Cases)}
 	j.Selection.Ginkgo = record.Plan.Filters
@@ -116,7 +122,7 @@ func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report,
 	case record.End.Error != "":
 		o.err = errors.New(record.End.Error)
 	case len(o.results) < len(j.selected) && j.Selection.Ginkgo == "":
-		o.err = errors.New("some specs have ended without the result of their case")
+		o.err = errors.New("some specs ended without reporting the result of their case")
 	case j.Selection.Ginkgo != "":
 		j.selected = slices.DeleteFunc(j.selected, func(c *format.LoadedCase) bool { return o.results[c.ID].ID == "" })
 	}
@@ -129,7 +135,7 @@ func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report,
 
 var errProcessLost = errors.New("a Ginkgo process was killed, or has crashed")
 
-// entriesIn returns the values of the entries with a name, from all attempts of all specs.
+// entriesIn decodes all Ginkgo report entries with this name, from all attempts of all specs.
 func entriesIn[T any](all ginkgo.Report, name string) (values []T) {
 	for _, spec := range all.SpecReports {
 		for _, entry := range spec.ReportEntries {
@@ -144,8 +150,8 @@ func entriesIn[T any](all ginkgo.Report, name string) (values []T) {
 	return values
 }
 
-// worstResults returns the results of the cases by id. If Ginkgo has repeated a spec, a later pass takes
-// nothing back.
+// worstResults returns one result for each case, by id. If Ginkgo repeated a spec, as with
+// --flake-attempts, a later pass does not replace an earlier failure.
 func worstResults(all []reports.Case) map[string]reports.Case {
 	results := map[string]reports.Case{}
 	for _, result := range all {
@@ -171,14 +177,15 @@ func whyIncomplete(all ginkgo.Report) error {
 	}
 	switch {
 	case len(all.SpecialSuiteFailureReasons) > 0:
-		return errors.New("the run has ended early: " + all.SpecialSuiteFailureReasons[0])
+		return errors.New("the run ended early: " + all.SpecialSuiteFailureReasons[0])
 	case started < all.PreRunStats.SpecsThatWillRun:
-		return errors.New("the run has ended early, after a failure")
+		return errors.New("the run ended early, after a failure")
 	}
 	return nil
 }
 
-// filtersOf returns the flags with which Ginkgo has left out specs, or "".
+// filtersOf returns the Ginkgo flags, such as --focus, that excluded specs from the run. It returns
+// "" if all specs were selected.
 func filtersOf(all ginkgo.Report) string {
 	if all.PreRunStats.SpecsThatWillRun == all.PreRunStats.TotalSpecs {
 		return ""

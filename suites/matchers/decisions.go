@@ -12,10 +12,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
-// HaveCalledWebhook succeeds if fakeapi has called the admission webhook with this name for a request,
-// whatever the webhook has answered. The actual value is a decision.Record, or a slice of them from
-// fakeapi.Server.DecisionsOn or Decisions. An empty slice is an error, also with NotTo, because it shows
-// nothing about the webhook. NotTo also succeeds for a misspelled name, so use the name with To as well.
+// HaveCalledWebhook succeeds if fakeapi called the admission webhook with this name for a request,
+// whatever the response was. The actual value is a decision.Record, or a slice of them from
+// fakeapi.Server.DecisionsOn or Decisions. An empty slice is an error, even with NotTo, because it
+// shows nothing about the webhook. NotTo also succeeds for a misspelled name, so use the name with
+// To as well.
 func HaveCalledWebhook(name string) types.GomegaMatcher { return called(name) }
 
 type called string
@@ -31,13 +32,13 @@ func (name called) isCalledFor(r decision.Record) bool {
 
 func (name called) FailureMessage(actual any) string {
 	records, _ := recordsOf(actual) // Match has accepted it
-	return fmt.Sprintf("Expected a call of the webhook %q, but the server has decided:\n%s", name, explain(records))
+	return fmt.Sprintf("Expected a call of the webhook %q, but the server decided:\n%s", name, explain(records))
 }
 
 func (name called) NegatedFailureMessage(actual any) string {
 	records, _ := recordsOf(actual)
 	records = slices.DeleteFunc(slices.Clone(records), func(r decision.Record) bool { return !name.isCalledFor(r) })
-	return fmt.Sprintf("Expected no call of the webhook %q, but the server has decided:\n%s", name, explain(records))
+	return fmt.Sprintf("Expected no call of the webhook %q, but the server decided:\n%s", name, explain(records))
 }
 
 func recordsOf(actual any) ([]decision.Record, error) {
@@ -54,7 +55,7 @@ func recordsOf(actual any) ([]decision.Record, error) {
 	return nil, fmt.Errorf("want a decision.Record or a slice of them, got\n%s", format.Object(actual, 1))
 }
 
-// explain explains the last decisions.
+// explain formats the last three admission decisions for a failure message.
 func explain(records []decision.Record) string {
 	const shown = 3
 	var texts []string

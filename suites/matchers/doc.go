@@ -1,4 +1,4 @@
-// Package matchers has Gomega matchers for tests of admission.
+// Package matchers provides Gomega matchers for tests of admission.
 //
 // [BeDeniedBy] and [HaveInvalidField] match the error of a client, with any API server:
 //
@@ -7,7 +7,7 @@
 //	Expect(err).To(HaveInvalidField("spec.securityContext.runAsUser"))
 //
 // [HaveCalledWebhook] matches the decisions that fakeapi records. If the match fails, it says why the
-// server has called the webhook, or why it has not:
+// server called the webhook, or why it did not:
 //
 //	Expect(server.DecisionsOn("Pod", "default", "web")).To(HaveCalledWebhook("mpod.kb.io"))
 //

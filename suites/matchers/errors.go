@@ -15,10 +15,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 )
 
-// BeDeniedBy succeeds if the actual value is an error that says that an admission webhook or an admission
-// policy has denied a request. name is the name of the webhook (not of its configuration), of the
-// policy, or of the policy's binding. A webhook that could not be called has not denied the request, and
-// neither has a policy whose expression has ended in an error.
+// BeDeniedBy succeeds if the actual value is an error that says that an admission webhook or an
+// admission policy denied a request. name is the name of the webhook (not of its configuration), of
+// the policy, or of the policy's binding. A failed call of a webhook does not count as a denial,
+// and neither does an error in the expression of a policy.
 func BeDeniedBy(name string) ErrorMatcher {
 	return ErrorMatcher{
 		description: fmt.Sprintf("be denied by %q", name),
@@ -32,8 +32,9 @@ func BeDeniedBy(name string) ErrorMatcher {
 	}
 }
 
-// denial matches the message of a denial, which is the only place where an API server names its source.
-// The groups are the webhook, the policy, the binding, and their message.
+// denial matches the message of a denial, which is the only place where an API server says who
+// denied the request. The submatches are the names of the webhook, the policy and the binding, and
+// the reason that they gave.
 var denial = regexp.MustCompile(`(?s)(?:admission webhook "([^"]+)" denied the request|` +
 	`(?:ValidatingAdmissionPolicy|policy) ['"]([^'"]+)['"](?: with binding '([^']+)')? denied request)(?:: (.*))?`)
 
@@ -106,7 +107,7 @@ func (m ErrorMatcher) messages(actual any) []string {
 // FailureMessage implements types.GomegaMatcher.
 func (m ErrorMatcher) FailureMessage(actual any) string {
 	if actual == nil {
-		return "Expected the request to " + m.description + ", but it has succeeded"
+		return "Expected the request to " + m.description + ", but it succeeded"
 	}
 	text := fmt.Sprintf("Expected the request to %s, but its error is\n%s", m.description, indent(actual))
 	if messages := m.messages(actual); len(messages) > 0 && m.message != nil {

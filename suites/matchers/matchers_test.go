@@ -48,7 +48,7 @@ func TestMatchers(t *testing.T) {
 		"a binding": {policy, BeDeniedBy("b"), ""},
 		"a failed policy": {status("ValidatingAdmissionPolicy 'p' denied request: expression 'a' resulted in error: b"),
 			BeDeniedBy("p"), "resulted in error"},
-		"no error":          {nil, BeDeniedBy("p"), "but it has succeeded"},
+		"no error":          {nil, BeDeniedBy("p"), "but it succeeded"},
 		"no status":         {errors.New(webhook.Error()), BeDeniedBy("v.kb.io"), "but its error is"},
 		"not an error":      {"text", Not(BeDeniedBy("p")), "want the error of a request"},
 		"not denied":        {policy, Not(BeDeniedBy("p")), `not to be denied by "p"`},

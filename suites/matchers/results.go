@@ -9,8 +9,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// HavePassed succeeds if the actual value is the reports.Case of a case that has passed. Its failure
-// message is the explanation that the reports have.
+// HavePassed succeeds if the actual value is a reports.Case that passed. Its failure message
+// describes the case in the same way as Gatehouse's reports.
 func HavePassed() types.GomegaMatcher { return passed{} }
 
 type passed struct{}

@@ -9,7 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
-var mistakes = map[string]struct {
+var bugs = map[string]struct {
 	// good is an object that the corrected manifest allows.
 	manifest, good string
 	// want has the line, the rule and a part of the message of each warning.
@@ -134,13 +134,13 @@ spec: {policyName: p, validationActions: [Deny]}`,
 	},
 }
 
-// TestMistakes checks that each mistake gets its warnings, and that its correction gets none.
-func TestMistakes(t *testing.T) {
+// TestBugs checks that each bug gets its warnings, and that its correction gets none.
+func TestBugs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it sends many inputs")
 	}
 	t.Parallel()
-	for name, tt := range mistakes {
+	for name, tt := range bugs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test := func(isRight bool) reports.Report {

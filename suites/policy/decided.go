@@ -35,8 +35,9 @@ func decided(c *format.LoadedCase, at string, record decision.Record) []reports.
 	return all
 }
 
-// explain explains decisions with only the steps that matter: those that have rejected or changed the request or
-// have found a violation, or else those that have allowed it, or else all.
+// explain describes admission decisions in words. It shows only the most important admission steps:
+// those that rejected or changed the request or found a violation. If there are none, it shows the
+// steps that allowed the request, and failing that, the remaining steps.
 func explain(records []decision.Record) string {
 	const maxSteps = 3
 	var lines []string
@@ -67,8 +68,9 @@ func explain(records []decision.Record) string {
 	return strings.Join(lines, "\n")
 }
 
-// importance returns 0 for a step that did not apply and for a built-in plugin that allowed the request, 1 for
-// another step that had no effect, and else 2.
+// importance ranks an admission step for explain. It returns 0 if the step was skipped or is a
+// built-in plugin that allowed the request, 1 if a policy or a webhook allowed the request
+// unchanged, and 2 otherwise.
 func importance(step decision.Step) int {
 	if step.Configuration == "" && step.Outcome == decision.Allowed {
 		return 0

@@ -13,15 +13,16 @@ import (
 func orderRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.order", Level: reports.LevelWarning, Source: readme,
-		Statement: "A case also passes if the mutating policies, their bindings and their params run in the reverse order.",
+		Statement: "A case also passes if the mutating policies and their bindings run in the reverse order.",
 		Effect:    "kube-apiserver does not sort them, so the result in a cluster changes from time to time.",
 		Fix: "Put mutations that need an order into one policy, or set a default only if the field is absent. " +
 			"If the order does not matter to you, do not expect the fields that depend on it.",
 	}
 }
 
-// hasSeveralMutations reports whether the order of mutating policies can matter for a request. One whose match
-// conditions are false counts too, because they see the changes of the others.
+// hasSeveralMutations reports whether the order of mutating policies can matter for a request. A
+// policy whose match conditions were false counts too, because the conditions see the changes of
+// earlier policies.
 func hasSeveralMutations(record decision.Record) bool {
 	count := 0
 	for _, step := range record.Steps {
@@ -32,7 +33,8 @@ func hasSeveralMutations(record decision.Record) bool {
 	return count > 1
 }
 
-// runInReverse runs the unordered cases of a group on a server with the other order, and warns about those that fail.
+// runInReverse runs the cases in g.unordered again, on a server that applies mutating policies in
+// reverse order. It adds a warning for each case that fails there.
 func (r *run) runInReverse(ctx context.Context, g *group) (err error) {
 	s := r.newInstaller()
 	s.Options.ReverseMutatingPolicies = true

@@ -1,7 +1,7 @@
 // Package policy tests admission policies and the validation rules of custom resources, without a cluster.
 //
-// [Test] runs tables of cases, reports which expression has decided each case and which expressions no
-// case covers, and looks for mistakes in the manifests. [Specs] does the same in a Ginkgo suite.
+// [Test] runs tables of cases, reports which expression decided each case and which expressions no
+// case covers, and looks for bugs in the manifests. [Specs] does the same in a Ginkgo suite.
 // README.md explains the format of tables.
 package policy
 
@@ -30,14 +30,16 @@ import (
 type Options struct {
 	// Paths are the files and directories with tables and manifests.
 	Paths []string
-	// Manifests are used instead of those beside the tables: files, directories, kustomizations, or "-" for
-	// Stdin. Objects that the policies do not need are ignored.
+	// Manifests, if set, replace the manifests in the directories of the tables. Each is a file, a
+	// directory, a kustomization, or "-" for Stdin. Objects that the policies do not need are
+	// ignored.
 	Manifests []string
 	Stdin     io.Reader
 	// Sandbox, if not nil, reads the files. Without it, they are trusted: they can name any other file, and
 	// a kustomization can fetch a URL and start git.
 	Sandbox *source.Sandbox
-	// Bind binds the policies that have no binding. Otherwise, they are an error.
+	// Bind creates a binding for each policy that has none. Without Bind, such a policy is an
+	// error.
 	Bind bool
 	// CRDs means that the cases test CustomResourceDefinitions instead of policies.
 	CRDs bool
@@ -147,8 +149,9 @@ func (j *job) driverOptions() driver.Options {
 	}
 }
 
-// wouldFind reports whether the run would have found a key of the baseline. A case that fails
-// may not have made all of its requests.
+// wouldFind reports whether the run was complete enough to produce the finding with this baseline
+// key, so that its absence means that the entry is obsolete. That is not so after a failed case,
+// which may not have sent all of its requests.
 func (j *job) wouldFind(r reports.Result, key string) bool {
 	hasPassed := func(c reports.Case) bool { return c.Outcome == reports.Pass }
 	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
@@ -167,7 +170,7 @@ func casesOf(all []*tables.Table) []*format.LoadedCase {
 	return cases
 }
 
-// underTest returns the CRDs among the manifests, or else the policies.
+// underTest returns the CRDs among the manifests if testsCRDs is set, and otherwise the policies.
 func underTest(manifests []*manifest.Object, testsCRDs bool) []*manifest.Object {
 	return slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool {
 		return !((testsCRDs && m.IsCRD()) || (!testsCRDs && m.IsPolicy()))

@@ -55,7 +55,7 @@ func minimumRule() reports.Rule {
 	}
 }
 
-// The kinds of the items that only these tests have.
+// The kinds of checklist items that are specific to policy and CRD tests.
 const (
 	kindTable    reports.ItemKind = "table"
 	kindPolicy   reports.ItemKind = "policy"
@@ -63,12 +63,14 @@ const (
 	kindManifest reports.ItemKind = "other manifest"
 )
 
-// tested returns the policies or the CRDs that the user has given.
+// tested returns the manifests under test: the CRDs if Options.CRDs is set, and otherwise the
+// policies.
 func (j *job) tested() []*manifest.Object {
 	return slices.DeleteFunc(underTest(j.set.Manifests, j.CRDs), isPatch)
 }
 
-// isPatch reports whether a manifest is the patch of a kustomization for a CRD.
+// isPatch reports whether a manifest is a CRD without versions, which is assumed to be a kustomize
+// patch.
 func isPatch(m *manifest.Object) bool {
 	return m.IsCRD() && len(rules.CRDOf(m).Spec.Versions) == 0
 }
@@ -83,11 +85,13 @@ func manifestItem(m *manifest.Object) reports.Item {
 	return reports.Item{Kind: kindManifest, Name: m.GetKind() + " " + m.GetName(), Position: m.Position}
 }
 
-// report adds the cases, the findings and the checklist to a result. isComplete says whether the run has ended.
+// report adds the cases, the findings and the checklist to a result. isComplete is false if an
+// error or an interruption ended the run early.
 func (r *run) report(result *reports.Result, isComplete bool) {
 	result.Target = r.info
 	driver.AddInvalid(result, r.redactedInvalid()...)
-	result.AddCases(runner.AllResults(r.set.Cases, casesOf(r.selected), r.results, result.Selection, "the run has ended early"))
+	result.AddCases(runner.AllResults(r.set.Cases, casesOf(r.selected), r.results, result.Selection,
+		"the run ended early"))
 	for _, c := range result.Cases {
 		result.Explanations = append(result.Explanations, r.explanations[c.ID]...)
 	}
@@ -123,12 +127,13 @@ func (r *run) listTables(list *reports.Checklist) {
 		if slices.ContainsFunc(table.Cases, r.hasRun) {
 			list.Check(item)
 		} else if r.Focus == "" {
-			list.Add(item, reports.Gap{Reason: "no case of the table has run"})
+			list.Add(item, reports.Gap{Reason: "no case of the table ran"})
 		}
 	}
 }
 
-// listTested lists the policies or the CRDs, and the webhooks that were not called.
+// listTested adds the policies or CRDs under test to the checklist, and a gap for each webhook that
+// was not called.
 func (r *run) listTested(list *reports.Checklist) {
 	const seeWebhook = "Check it with gatehouse webhook, and accept the gap in a baseline."
 	for _, m := range r.tested() {
@@ -143,7 +148,7 @@ func (r *run) listTested(list *reports.Checklist) {
 		case r.Focus != "":
 		case r.Target.Name != target.FakeAPI:
 			list.Add(item, reports.Gap{
-				Key: "decisions", Reason: "this API server does not record what applies to a request",
+				Key: "decisions", Reason: "this API server does not record which policies or CRDs apply to a request",
 				Fix: "Run the tests with --target fakeapi too.",
 			})
 		default:
@@ -164,7 +169,9 @@ func (r *run) listTested(list *reports.Checklist) {
 	}
 }
 
-// listExpressions lists the validations and the mutations of all that has applied to a request.
+// listExpressions adds to the checklist the validations and mutations of each policy or CRD that
+// applied to a request. A validation is checked once it was false, and a mutation once it changed
+// an object.
 func (r *run) listExpressions(list *reports.Checklist) {
 	tested := r.tested()
 	for i, p := range r.coverage.Policies() {
@@ -175,8 +182,8 @@ func (r *run) listExpressions(list *reports.Checklist) {
 			}
 			list.Add(expressionItem(p, e), reports.Gap{
 				Key:    fmt.Sprint(reports.KindExpression, " ", p.Name, " ", e.Path),
-				Reason: "no case has made the validation false, or has let the mutation change an object",
-				Fix:    "Add a case that it rejects or changes. If that is impossible, correct the expression.",
+				Reason: "the validation was never false, or the mutation never changed an object",
+				Fix:    "Add a case that the expression rejects or changes. If that is impossible, correct it.",
 			})
 			if e.False > 0 || (x.IsMutation() && e.Values > 0) {
 				list.Check(expressionItem(p, e))
@@ -192,7 +199,8 @@ func expressionItem(p reports.PolicyCoverage, e reports.ExpressionCoverage) repo
 	}
 }
 
-// listOthers accounts for the files and the objects that are not under test.
+// listOthers reports on the files and objects that are not under test, such as params, unused
+// manifests, and bindings whose policy is missing.
 func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	installed, isTested := sets.New[*manifest.Object](), sets.New(r.tested()...)
 	for _, table := range r.set.Tables {
@@ -224,7 +232,8 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	driver.ListSkipped(list, r.set.Skipped...)
 }
 
-// listRules adds a test for each rule and each policy or CRD, and lists the rules that were checked.
+// listRules adds a JUnit test for each combination of a Gatehouse rule and a policy or CRD, and
+// adds the rules that were checked to the checklist.
 func (r *run) listRules(result *reports.Result, list *reports.Checklist) {
 	linted := map[*manifest.Object]error{}
 	for _, g := range r.groups {
@@ -258,7 +267,7 @@ func (r *run) listRules(result *reports.Result, list *reports.Checklist) {
 	}
 }
 
-// addWarnings adds a warning for each cause, and the notes about cases.
+// addWarnings adds the warnings and notes of all groups to a result, without duplicates.
 func (r *run) addWarnings(result *reports.Result) {
 	var all []warning
 	for _, g := range r.groups {
@@ -274,19 +283,20 @@ func (r *run) addWarnings(result *reports.Result) {
 	}
 }
 
-// isEvaluated reports whether a case has reached the expressions of a policy. Those of a CRD
-// need only an object with their field.
+// isEvaluated reports whether any case evaluated an expression of a policy. It is always true for a
+// CRD, whose validation rules run for any object that sets their field.
 func isEvaluated(p reports.PolicyCoverage) bool {
 	return p.Kind == reports.CRD || slices.ContainsFunc(p.Expressions, func(e reports.ExpressionCoverage) bool {
 		return e.True+e.False+e.Values+e.Unchanged+e.Errors > 0
 	})
 }
 
-// addCoverage adds a note for each expression that is not covered, and a failure if too few are.
+// addCoverage adds a note for each expression that is not fully covered, and a failure if the
+// coverage is below Options.CoverageMin.
 func (r *run) addCoverage(result *reports.Result) {
 	const maxLength = 80
 	for _, p := range result.Coverage {
-		if !isEvaluated(p) { // it is a gap, or invalid
+		if !isEvaluated(p) { // the policy is already reported as a gap or as invalid
 			continue
 		}
 		for _, e := range p.Expressions {
@@ -317,7 +327,8 @@ func (r *run) addCoverage(result *reports.Result) {
 	}
 }
 
-// describeOrphan says that the policy of a binding is missing, and which one it may mean.
+// describeOrphan returns the message for a binding whose policy is missing. The message suggests a
+// policy that the author may have meant.
 func describeOrphan(binding *manifest.Object, all []*manifest.Object) string {
 	text := fmt.Sprintf("the binding %s names the policy %s, which is not among the manifests", binding.GetName(),
 		rules.SpecOf(binding).PolicyName)

@@ -30,7 +30,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// run is the state of a job that runs.
+// run holds the state and the results of a job while its cases run.
 type run struct {
 	*job
 	groups    []*group
@@ -46,7 +46,8 @@ type run struct {
 	applied map[*manifest.Object]int
 	// invalid are the manifests that the API server rejects.
 	invalid []*manifest.InvalidError
-	// uncalled are the webhooks that match requests, by name.
+	// uncalled holds the names of the webhooks in the manifests that were skipped instead of
+	// called. Each is reported as a gap.
 	uncalled     sets.Set[string]
 	explanations map[string][]reports.Evidence // by the id of the case
 }
@@ -57,9 +58,11 @@ type group struct {
 	warnings []warning
 	// rejected has the errors of the manifests that the API server rejects.
 	rejected []*manifest.InvalidError
-	// linted has the error of rules.Linter for each manifest that it has checked.
+	// linted has an entry for each manifest that rules.Linter checked. The value is the error from
+	// Lint, or nil.
 	linted map[*manifest.Object]error
-	// unordered are the cases that have passed with several mutations in one request.
+	// unordered lists the passed cases whose result may depend on the order of mutating policies.
+	// runInReverse runs them again.
 	unordered []*format.LoadedCase
 }
 
@@ -146,7 +149,7 @@ func (r *run) runGroup(ctx context.Context, s *installer.Installer, g *group) er
 		if ctx.Err() != nil {
 			return nil
 		}
-		if r.resultOf(c).ID != "" { // its spec has run it
+		if r.resultOf(c).ID != "" { // the case already ran as a Ginkgo spec
 			continue
 		}
 		if err := r.installAndRun(ctx, s, g, c); err != nil {
@@ -274,7 +277,8 @@ func (r *run) runCase(
 	return result, err
 }
 
-// count records what a request of a case has evaluated. Only a step counts as a test of a policy.
+// count adds the evaluations for one request to the coverage. isStep is false for the requests that
+// set up a case, which do not count in r.applied.
 func (r *run) count(c *format.LoadedCase, record decision.Record, isStep bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -295,7 +299,8 @@ func (r *run) count(c *format.LoadedCase, record decision.Record, isStep bool) {
 	}
 }
 
-// manifestOf returns the manifest that a part of a case creates, or nil.
+// manifestOf returns the manifest that was created in the named part of a case, or nil. The runner
+// names such a part after the manifest's position.
 func manifestOf(c *format.LoadedCase, part string) *manifest.Object {
 	for _, m := range c.Manifests {
 		if m.Position.String() == part {
@@ -305,7 +310,8 @@ func manifestOf(c *format.LoadedCase, part string) *manifest.Object {
 	return nil
 }
 
-// rejectedManifest returns the error if a case has failed because of one of its manifests, or nil.
+// rejectedManifest returns the API server's error if a case failed because one of its manifests was
+// rejected, and otherwise nil.
 func rejectedManifest(c *format.LoadedCase, result reports.Case) *manifest.InvalidError {
 	if result.Outcome != reports.Fail {
 		return nil
@@ -324,7 +330,8 @@ func withoutManifest(c *format.LoadedCase, rejected *manifest.InvalidError) repo
 	return result
 }
 
-// validateUntested asks an API server about the policies and the CRDs that no case has installed.
+// validateUntested sends the policies and CRDs that no case installed to an API server in a dry
+// run, and records those that it rejects.
 func (r *run) validateUntested(ctx context.Context) (err error) {
 	s := installer.Installer{Options: r.Target}
 	defer func() { err = errors.Join(err, s.Stop()) }()
@@ -349,7 +356,8 @@ func (r *run) validateUntested(ctx context.Context) (err error) {
 	return nil
 }
 
-// mayBePatch reports whether a manifest is beside a kustomization and has the name of an earlier or later one.
+// mayBePatch reports whether a manifest may be a kustomize patch and not a complete object: its
+// directory contains a kustomization, and another manifest has the same kind and name.
 func (r *run) mayBePatch(m *manifest.Object) bool {
 	isSame := func(other *manifest.Object) bool {
 		return other != m && other.ID().GroupKind == m.ID().GroupKind && other.GetName() == m.GetName()

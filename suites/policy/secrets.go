@@ -7,8 +7,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// redactedInvalid returns the errors of the rejected manifests without the values of Secrets. Policies
-// and CRDs are installed outside a case, so the runner does not know the Secrets beside them.
+// redactedInvalid returns the errors for the rejected manifests, with the values of Secrets
+// redacted. The runner redacts only within a case, and policies and CRDs are installed before the
+// cases.
 func (r *run) redactedInvalid() (all []*manifest.InvalidError) {
 	var objects []map[string]any
 	for _, m := range r.set.Manifests {

@@ -14,10 +14,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
 )
 
-// Specs adds a container to a Ginkgo suite. It has a table for each table of the options, with an entry that
-// runs each case, and a last spec that fails exactly if gatehouse policy test would. That spec runs the cases
-// that a filter has left out, and shows the warnings and the gaps. The suite also fails if it runs no spec at
-// all. Call Specs at the top level; it returns true, as Describe does.
+// Specs adds a container to a Ginkgo suite, with a DescribeTable for each table and an entry for
+// each case. A final spec fails if and only if gatehouse policy test would fail. That spec runs the
+// cases that a Ginkgo filter left out, and shows the warnings and the gaps. The suite also fails if
+// it runs no spec at all. Call Specs at the top level; it returns true, as Describe does.
 func Specs(o Options) bool {
 	return driver.Describe("policies", o.Reports, func() {
 		j := newJob(o)

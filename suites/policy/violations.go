@@ -23,8 +23,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// A binding that only warns or audits allows each request. This file finds the violations of its policy in the
-// warnings and the audit events, which each API server has, so that a case can still fail.
+// A binding with only the actions Warn and Audit never denies a request. So that a case can still
+// fail, this file finds the violations of such a policy in the warnings and the audit events, which
+// are available on both fakeapi and envtest.
 
 func violationRule() reports.Rule {
 	return reports.Rule{
@@ -44,11 +45,12 @@ const violationsKey = "validation.policy.admission.k8s.io/validation_failure"
 var violationWarning = regexp.MustCompile(
 	`(?s)^Validation failed for ValidatingAdmissionPolicy '([^']*)' with binding '[^']*': (.*)`)
 
-// violation is a validation that has failed. It has the fields of an item of violationsKey.
+// violation is a failed validation of a policy. It can be decoded from an entry in the audit
+// annotation violationsKey.
 type violation struct {
 	Policy  string `json:"policy"`
 	Message string `json:"message"`
-	// isCut means that Message may be only the beginning.
+	// isCut means that the API server may have truncated Message.
 	isCut bool
 }
 
@@ -57,8 +59,9 @@ func (v violation) isSame(other violation) bool {
 	return v.Policy == other.Policy && (v.Message == other.Message || isBeginning(v, other) || isBeginning(other, v))
 }
 
-// checkAllowed returns a failure if a step expects a good request, but has violated a policy under test. It only
-// warns if the step has no expect, or is about another violation or about a skipped policy.
+// checkAllowed returns a failure if an allowed request violated a policy under test, and the step
+// does not expect that violation. It adds a warning instead if the step has no expect field,
+// expects another violation, or expects a policy to be skipped.
 func (g *group) checkAllowed(ctx context.Context, t target.Target, step runner.Allowed) ([]reports.Failure, error) {
 	c := step.Case
 	unexpected, expected, err := violationsOf(ctx, t, step)
@@ -78,7 +81,8 @@ func (g *group) checkAllowed(ctx context.Context, t target.Target, step runner.A
 	return nil, nil
 }
 
-// violationsOf returns the violations of a step that has met its expectations.
+// violationsOf returns the policy violations of an allowed request, split by whether the step
+// expects them as warnings or audit annotations.
 func violationsOf(
 	ctx context.Context, t target.Target, step runner.Allowed,
 ) (unexpected, expected []violation, _ error) {
@@ -99,7 +103,7 @@ func violationsOf(
 	return slices.DeleteFunc(all, isExpected), expected, err
 }
 
-// readsWarnings reports whether a condition of assert uses the variable warnings.
+// readsWarnings reports whether a CEL condition from expect.assert uses the variable "warnings".
 func readsWarnings(condition string) (found bool) {
 	ast.PreOrderVisit(rules.Parse(condition), ast.NewExprVisitor(func(e ast.Expr) {
 		found = found || e.AsIdent() == "warnings"
@@ -108,7 +112,7 @@ func readsWarnings(condition string) (found bool) {
 }
 
 func warnedViolations(warnings ...string) (all []violation) {
-	const cutLength = 256 // of each warning, if all together are too long
+	const cutLength = 256 // API servers truncate each warning to this length if the total is too long
 	for _, text := range warnings {
 		if match := violationWarning.FindStringSubmatch(text); match != nil {
 			isCut := utf8.RuneCountInString(text) == cutLength
@@ -118,8 +122,9 @@ func warnedViolations(warnings ...string) (all []violation) {
 	return all
 }
 
-// recordedViolations returns those that fakeapi has tried to warn about. An API server drops a warning with a
-// control character, such as the line break in an expression.
+// recordedViolations returns the violations in fakeapi's decision records, or nil on other targets.
+// The response may lack some of them, because an API server drops a warning that contains a control
+// character, such as a line break in a quoted expression.
 func recordedViolations(t target.Target, auditID string) (all []violation) {
 	recorder, hasRecords := t.(runner.DecisionRecorder)
 	if !hasRecords {
@@ -133,7 +138,9 @@ func recordedViolations(t target.Target, auditID string) (all []violation) {
 	return all
 }
 
-// noteDroppedWarnings adds a note for each policy whose violations only recordedViolations may find.
+// noteDroppedWarnings adds a note for each policy whose violations can go unnoticed on envtest: its
+// binding only warns, and its spec contains a control character, such as a line break.
+// kube-apiserver drops warnings with such characters.
 func (g *group) noteDroppedWarnings(table *tables.Table) {
 	for _, binding := range table.Manifests {
 		name, _, _ := unstructured.NestedString(binding.Object, "spec", "policyName")

@@ -21,9 +21,10 @@ import (
 type warning struct {
 	reports.Finding
 	rule reports.Rule
-	// expression is the text of the expression, and fault is rules.Finding.Fault.
+	// expression is the text of the expression, and causePart is rules.Finding.CausePart.
+	// withCauses groups warnings by these fields and by place.
 	expression, causePart string
-	// place names the policy, or the CRD and the field.
+	// place identifies the policy, or the field of a CRD's schema, that the warning is about.
 	place string
 }
 
@@ -56,7 +57,7 @@ func (r *run) lint(ctx context.Context, s *installer.Installer, g *group) error 
 	return nil
 }
 
-// addErrors adds a warning for each expression that has failed in a case.
+// addErrors adds a warning for each expression whose evaluation ended in an error in a case.
 func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step) {
 	for _, step := range steps {
 		for _, f := range rules.Errors(step, path.Base(c.ID)) {
@@ -86,14 +87,15 @@ func newWarning(f rules.Finding, owner *manifest.Object) warning {
 		const limit = 120
 		w.Message += "; the expression: " + rules.Brief(w.expression, limit)
 	}
-	if f.Level == reports.LevelNote { // its one line has room for only the position
+	if f.Level == reports.LevelNote { // a note is printed on one line, which fits only the position
 		w.Item = reports.Item{}
 	}
 	return w
 }
 
-// withCauses returns each warning once, and gives the same cause to those with the same fault in the same
-// expression or place. If there is such a warning, it needs no note.
+// withCauses removes duplicate warnings, and sets Cause so that the warnings for one bug are shown
+// together: those with the same rule and causePart, and the same expression or place. It drops a
+// note if a warning already reports the same bug.
 func withCauses(all []warning) (kept []warning) {
 	isNote := func(w warning) bool { return w.Level == reports.LevelNote }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(all), isNote),
@@ -118,7 +120,7 @@ func withCauses(all []warning) (kept []warning) {
 	return kept
 }
 
-// noteUnapplied adds a note if a case has passed only because no policy has applied to its requests.
+// noteUnapplied adds a note if a case passed only because no policy applied to its requests.
 func (g *group) noteUnapplied(c *format.LoadedCase, result reports.Case) {
 	hasApplied := func(d reports.Decided) bool { return d.Ruling != reports.RulingSkipped }
 	if len(result.Decided) == 0 || slices.ContainsFunc(result.Decided, hasApplied) || !tables.ExpectsAdmission(c) {
@@ -127,6 +129,6 @@ func (g *group) noteUnapplied(c *format.LoadedCase, result reports.Case) {
 	last := result.Decided[len(result.Decided)-1]
 	g.warnings = append(g.warnings, warning{rule: notAppliedRule(), causePart: c.ID, Finding: reports.Finding{
 		Key: c.ID, Item: result.Item(), Position: c.Position,
-		Message: fmt.Sprintf("the request is allowed, but no policy has applied to it: %s: %s", last.Policy, last.Reason),
+		Message: fmt.Sprintf("the request is allowed, but no policy applied to it: %s: %s", last.Policy, last.Reason),
 	}})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
-// In these manifests, <<wrong|||right>> marks a mistake and its correction.
+// In these manifests, <<wrong|||right>> marks a bug and its correction.
 const (
 	validating = `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -110,10 +110,10 @@ func TestErrorInCase(t *testing.T) {
 // TestPoliciesWithOneName checks that each of them has a warning with its own key.
 func TestPoliciesWithOneName(t *testing.T) {
 	t.Parallel()
-	mistake, files := mistakes["misspelled field in a variable"], map[string]string{}
+	bug, files := bugs["misspelled field in a variable"], map[string]string{}
 	for _, dir := range []string{"a/", "b/"} {
-		files[dir+"manifest.yaml"] = strings.Replace(version(mistake.manifest, false), `imutable)`, `imutable) && '`+dir+`' != ''`, 1)
-		files[dir+"test.yaml"] = "cases: [{name: a, create: " + mistake.good + "}]"
+		files[dir+"manifest.yaml"] = strings.Replace(version(bug.manifest, false), `imutable)`, `imutable) && '`+dir+`' != ''`, 1)
+		files[dir+"test.yaml"] = "cases: [{name: a, create: " + bug.good + "}]"
 	}
 	report := run(t, policy.Options{Paths: []string{writeFiles(t, files)}, Bind: true})
 	if got := warningsOf(report); len(got) != 2 || got[0].Key == got[1].Key {
@@ -165,10 +165,10 @@ func TestExpressionsWithoutEffect(t *testing.T) {
 
 func TestBaseline(t *testing.T) {
 	t.Parallel()
-	mistake := mistakes["misspelled field in a variable"]
+	bug := bugs["misspelled field in a variable"]
 	dir := writeFiles(t, map[string]string{
-		"manifest.yaml": version(mistake.manifest, false),
-		"test.yaml":     "cases: [{name: a, create: " + mistake.good + "}]",
+		"manifest.yaml": version(bug.manifest, false),
+		"test.yaml":     "cases: [{name: a, create: " + bug.good + "}]",
 		"baseline":      "- key: policy.error p gone\n",
 	})
 	options := policy.Options{Paths: []string{dir}, Bind: true,

@@ -18,7 +18,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// applier sends the manifests as the user. It remembers what earlier manifests mean for later ones.
+// applier applies the manifests as the user. It keeps the facts about earlier manifests that affect
+// later ones, such as which CRDs were rejected.
 type applier struct {
 	plan        *plan
 	initial     initialState
@@ -27,11 +28,11 @@ type applier struct {
 	missing     *missingReferences
 	interpreter *interpreter
 
-	// last has the last manifest with each ID.
+	// last maps an ID to the latest manifest with that ID, to find duplicates.
 	last map[manifest.ID]manifest.Object
 	// rejectedKinds are those whose CRD the API server has rejected.
 	rejectedKinds sets.Set[schema.GroupKind]
-	// isLacking has the results of plan.lacksGroup.
+	// isLacking caches the results of plan.lacksGroup, by API group.
 	isLacking map[string]bool
 }
 
@@ -80,14 +81,15 @@ func (ap *applier) checkUnique(s *submission) {
 	ap.last[s.ID()] = s.Object
 }
 
-// isConflict reports whether it is a mistake that two objects have one name. Different inputs often
-// share an object, such as their namespace.
+// isConflict reports whether two manifests with the same ID deserve a warning. Identical copies in
+// different files do not, because inputs often share an object, such as their namespace.
 func isConflict(a, b manifest.Object) bool {
 	isCopy := a.File != b.File && reflect.DeepEqual(a.Object, b.Object)
 	return a.GetName() != "" && !a.IsReplaced && !b.IsReplaced && !isCopy
 }
 
-// skipsRequest decides on an object that is not sent, and reports whether it is one.
+// skipsRequest reports whether an object must not be sent, for example because its CRD was
+// rejected. If so, it records the finding or the gap in s.
 func (ap *applier) skipsRequest(s *submission) bool {
 	switch {
 	case ap.initial.isLeftUnchanged(s.Object):
@@ -109,8 +111,8 @@ func (ap *applier) skipsRequest(s *submission) bool {
 	return false
 }
 
-// needsRejectedKind reports whether the CRD of an object is rejected, or for a binding that of its
-// params.
+// needsRejectedKind reports whether an object depends on a CRD that the API server rejected: the
+// CRD of its own kind or, for a policy binding, the CRD of the params.
 func (ap *applier) needsRejectedKind(o manifest.Object) bool {
 	if ap.rejectedKinds.Len() > 0 && strings.HasSuffix(o.GetKind(), "AdmissionPolicyBinding") {
 		for kind, bindings := range manifest.ParamsOf(ap.plan.manifests) {
@@ -138,8 +140,8 @@ func (ap *applier) apply(ctx context.Context, s *submission) (result manifest.Re
 	return result, last
 }
 
-// isInconclusive reports whether the cluster may answer differently for an object. It then decides
-// on the object.
+// isInconclusive reports whether the real cluster might not return the error in a response, for
+// example because it has a CRD that the input lacks. If so, it records a gap or a finding in s.
 func (ap *applier) isInconclusive(s *submission, a response) bool {
 	switch {
 	case errors.Is(a.err, manifest.ErrNoCRD):
@@ -147,7 +149,7 @@ func (ap *applier) isInconclusive(s *submission, a response) bool {
 	case errors.Is(a.err, manifest.ErrNotServed) && ap.plan.isOnlyInCluster(s.GroupVersionKind()):
 		s.setGap(reports.Gap{
 			Key:    "version " + s.GetAPIVersion(),
-			Reason: "the cluster serves this version, but the server of the check does not",
+			Reason: "the cluster serves this version, but the fake API server does not",
 		})
 	case a.err != nil && ap.plan.input.encrypted.Has(s.Object) &&
 		strings.Contains(fmt.Sprint(s.Unstructured.Object), ciphertext):
@@ -161,19 +163,21 @@ func (ap *applier) isInconclusive(s *submission, a response) bool {
 	return true
 }
 
-// findOmissions adds what the cluster would ask about an object, but the check cannot.
+// findOmissions records the checks that a real cluster would make for an object, but that preflight
+// cannot: calling a conversion webhook, and whether a storage class allows resizing.
 func (ap *applier) findOmissions(s *submission) {
 	kind := s.GroupVersionKind()
 	if version, ok := ap.inventory.converted[kind.GroupKind()]; ok && version != kind.Version {
 		s.omitConversion(ap.initial.replaced[s.ID()])
 	}
 	if kind.Kind == "PersistentVolumeClaim" && !ap.plan.describesCluster() && ap.initial.isResized(s.Object) {
-		s.omit(kindCondition, "allowVolumeExpansion", "a claim changes its size, but the storage classes are unknown",
+		s.omit(kindCondition, "allowVolumeExpansion", "a volume claim is resized, but the storage classes are unknown",
 			"Describe the cluster with --cluster.")
 	}
 }
 
-// continueWithout keeps a rejected object from causing more findings.
+// continueWithout keeps a rejected CRD or namespace from causing a failure for each object that
+// depends on it.
 func (ap *applier) continueWithout(ctx context.Context, o manifest.Object) {
 	if kind, isCRD := definedKind(o); isCRD {
 		ap.rejectedKinds.Insert(kind)
@@ -181,7 +185,8 @@ func (ap *applier) continueWithout(ctx context.Context, o manifest.Object) {
 	ap.inventory.ensureNamespace(ctx, ap.api, o)
 }
 
-// followAdmitted does what the controllers do with a stored object.
+// followAdmitted records an admitted object, and does what controllers would do next: it updates
+// the quota usage, and sends the children of a workload.
 func (ap *applier) followAdmitted(ctx context.Context, s *submission, result manifest.Result) error {
 	stored, err := ap.inventory.register(ctx, ap.api, s.Object, result)
 	if err != nil {
@@ -202,8 +207,8 @@ func (ap *applier) followAdmitted(ctx context.Context, s *submission, result man
 	return controllers.admitChildren(ctx, s, stored.typed, 1)
 }
 
-// evaluateUnknown decides on an object whose kind has no CRD: it fails if the cluster is known to
-// lack one, and else it is a gap.
+// evaluateUnknown handles an object whose kind has no CRD. It records a failure if the snapshot
+// proves that the cluster lacks the API group too, and otherwise a gap.
 func (ap *applier) evaluateUnknown(s *submission) {
 	kind := s.GroupVersionKind()
 	if _, isKnown := ap.isLacking[kind.Group]; !isKnown {

@@ -42,11 +42,11 @@ type api struct {
 	// serviceAddresses has the addresses of the webhooks that the server calls.
 	serviceAddresses map[string]string
 
-	// transport is that of the loader.
+	// transport carries the loader's requests; see RoundTrip.
 	transport http.RoundTripper
-	// user sends the requests of the loader. The zero value is the administrator.
+	// user is impersonated in the loader's requests. The zero value means the administrator.
 	user transport.ImpersonationConfig
-	// auditID is that of the last write.
+	// auditID is the Audit-ID of the loader's last write request.
 	auditID string
 }
 
@@ -95,7 +95,7 @@ func (a *api) RoundTrip(req *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// response is what the API server says about a write.
+// response is the API server's response to a write request, with its admission decision.
 type response struct {
 	err      error
 	warnings []string
@@ -103,7 +103,8 @@ type response struct {
 	record decision.Record
 }
 
-// environmentError returns the error if the API server has not answered, or not in time.
+// environmentError returns a.err if the request timed out or got no response, and otherwise nil.
+// Such an error is not caused by the manifest.
 func (a response) environmentError() error {
 	_, hasNoResponse := errors.AsType[*url.Error](a.err)
 	if hasNoResponse || apierrors.IsTimeout(a.err) || apierrors.IsServerTimeout(a.err) {
@@ -118,16 +119,19 @@ func (a *api) load(ctx context.Context, o manifest.Object, method manifest.Metho
 	return a.loader.Load(ctx, o)
 }
 
-// as returns the answer to the last write that a function sends as a user.
-func (a *api) as(user transport.ImpersonationConfig, send func() (manifest.Result, error)) (manifest.Result, response) {
+// as calls send while the loader impersonates user. It returns the result of send, and the response
+// to its last write request.
+func (a *api) as(
+	user transport.ImpersonationConfig, send func() (manifest.Result, error),
+) (manifest.Result, response) {
 	a.user, a.auditID = user, ""
 	defer func() { a.user = transport.ImpersonationConfig{} }()
 	result, err := send()
 	return result, response{err: err, warnings: result.Warnings, record: a.recordOf(a.auditID)}
 }
 
-// create creates a child in a dry run, as its controller. It returns the admitted object, or else a
-// copy of the child.
+// create sends a dry-run request to create a child, such as a pod, as the service account of its
+// controller. It returns the admitted object, or a copy of the child if the request fails.
 func (a *api) create(ctx context.Context, c workloads.Child) (workloads.Object, response) {
 	object := c.Object.DeepCopyObject().(workloads.Object)
 	encoder := protobuf.NewSerializer(scheme.Scheme, scheme.Scheme)
@@ -172,7 +176,7 @@ func (a *api) store(ctx context.Context, object any) error {
 	return a.server.StoreRaw(ctx, data)
 }
 
-// storeUnchecked stores an object without validation and admission.
+// storeUnchecked is like store for a manifest, and returns a result as load does.
 func (a *api) storeUnchecked(ctx context.Context, o manifest.Object) (result manifest.Result, err error) {
 	if result.Resource, err = a.loader.Locate(ctx, o); err != nil {
 		return result, err
@@ -180,7 +184,7 @@ func (a *api) storeUnchecked(ctx context.Context, o manifest.Object) (result man
 	content := o.DeepCopy()
 	content.SetResourceVersion("")
 	if o.GetKind() == "ResourceQuota" {
-		delete(content.Object, "status") // it takes effect after all existing objects
+		delete(content.Object, "status") // so the quota cannot deny existing objects; see startBudgets
 	}
 	if result.JSON, err = json.Marshal(content); err != nil {
 		return result, err
@@ -188,7 +192,7 @@ func (a *api) storeUnchecked(ctx context.Context, o manifest.Object) (result man
 	return result, a.server.StoreRaw(ctx, result.JSON)
 }
 
-// bind marks a claim as bound, because only such a claim can grow.
+// bind marks a PersistentVolumeClaim as bound, because only a bound claim can be resized.
 func (a *api) bind(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
 	claim.ResourceVersion = ""
 	claim.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim"))

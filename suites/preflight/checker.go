@@ -13,7 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// checker checks one part: it runs the steps, and keeps their results for the report.
+// checker checks the manifests for one API server. It runs the steps, and keeps their results.
 //
 // The steps are:
 //   - installer stores what the cluster already has, and returns the initialState.
@@ -32,11 +32,11 @@ type checker struct {
 	shown     *progress.Display
 	inventory *inventory
 
-	// version is that of the API server, or "" if it has not started.
+	// version is the Kubernetes version of the API server, or "" if the server has not started.
 	version string
 	initial initialState
-	// submissions has one for each manifest, and deletions one for each object that the upgrade
-	// deletes.
+	// submissions holds the results for each manifest, and deletions the results for each object
+	// that the upgrade deletes.
 	submissions, deletions []*submission
 }
 
@@ -73,8 +73,8 @@ func (c *checker) check(ctx context.Context) error {
 	return lintWebhooks(c.submissions, redactor)
 }
 
-// admitManifests applies the manifests, and prunes before the main phase. It returns an error only
-// if the check cannot continue.
+// admitManifests applies the manifests. It prunes old objects after Helm's pre- hooks and before
+// the ordinary objects. It returns an error only if the check cannot continue.
 func (c *checker) admitManifests(ctx context.Context, api *api, redactor secrets.Redactor) error {
 	ordered, late := c.plan.inOrder(c.initial.existing)
 	missing := newMissingReferences(api, c.plan.describesCluster())

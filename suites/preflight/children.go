@@ -25,8 +25,9 @@ type controllers struct {
 	keepsPods bool
 }
 
-// admitHookPods sends the pods of a Job that is a hook. They end before the next step, and those of
-// an early hook run before the other pods exist.
+// admitHookPods sends the pods of a Job that is a Helm hook. They finish before Helm continues, so
+// their quota usage is released afterwards. Only the pods of a post- hook must fit into the quotas
+// together with the other pods.
 func (c controllers) admitHookPods(ctx context.Context, s *submission) error {
 	defer s.stored.releaseChildren()
 	if strings.Contains(s.GetAnnotations()["helm.sh/hook"], "post-") {
@@ -35,7 +36,9 @@ func (c controllers) admitHookPods(ctx context.Context, s *submission) error {
 	return c.admitChildren(ctx, s, s.stored.typed, 0)
 }
 
-// admitChildren sends one of each kind of child, and charges quotas for all of them.
+// admitChildren sends one sample of each object that a controller would create for parent, and
+// counts all replicas against the quotas. parents is the number of copies of parent. If it is 0, a
+// child only has to fit into the empty quotas.
 func (c controllers) admitChildren(ctx context.Context, s *submission, parent runtime.Object, parents int) error {
 	budget := s.stored.budget
 	for _, child := range workloads.Children(ctx, parent) {
@@ -67,9 +70,9 @@ func (c controllers) admitChildren(ctx context.Context, s *submission, parent ru
 			s.keepPod(created.(*corev1.Pod))
 		}
 		all := newCharge(c.api.evaluators, child.Resource.GroupResource(), created, count)
-		fitting, _ := budget.room(all)
+		fitting, _ := budget.countFitting(all)
 		s.stored.addCharge(all.times(fitting))
-		if fitting < count { // let the API server say why
+		if fitting < count { // send one more, to get the API server's quota error
 			if err := budget.store(ctx, c.api, currentUsage); err != nil {
 				return err
 			}
@@ -83,8 +86,8 @@ func (c controllers) admitChildren(ctx context.Context, s *submission, parent ru
 	return nil
 }
 
-// checkRollingUpdates warns of workloads whose quotas have no room for the additional pods of an
-// update.
+// checkRollingUpdates warns about workloads whose additional pods during a rolling update
+// (maxSurge) would exceed a quota.
 func checkRollingUpdates(submissions []*submission, replaced map[manifest.ID]*storedObject, inventory *inventory) {
 	for _, s := range submissions {
 		b, old := inventory.budgetOf(s.GetNamespace()), replaced[s.ID()]
@@ -93,7 +96,7 @@ func checkRollingUpdates(submissions []*submission, replaced map[manifest.ID]*st
 		}
 		stored := s.stored
 		surge, hash := workloads.Surge(stored.typed)
-		states := [][]charge{stored.charges} // the update must fit at its end, and at its start
+		states := [][]charge{stored.charges} // the surge must fit beside both the new and the old pods
 		if old != nil {
 			if _, oldHash := workloads.Surge(old.typed); oldHash == hash {
 				continue
@@ -104,7 +107,7 @@ func checkRollingUpdates(submissions []*submission, replaced map[manifest.ID]*st
 		for _, charges := range states {
 			if surge > 0 {
 				b.setCharges(stored.chargeID, charges...)
-				_, name := b.room(stored.charges[slices.IndexFunc(stored.charges, charge.isForPods)].times(surge))
+				_, name := b.countFitting(stored.charges[slices.IndexFunc(stored.charges, charge.isForPods)].times(surge))
 				limiting = cmp.Or(limiting, name)
 			}
 		}

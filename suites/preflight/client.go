@@ -6,10 +6,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// This file has what kubectl and Helm would be told, but what the requests of the check do not
-// show: the check creates missing namespaces, and sends no uid.
+// This file reports errors that kubectl or Helm would run into, but that preflight's own requests
+// avoid: preflight creates missing namespaces, and never sends metadata.uid.
 
-// checkAsClient adds these findings for an object whose kind is served.
+// checkAsClient adds findings for the errors that only kubectl or Helm would get for an object,
+// such as a missing namespace. The API server must serve the object's kind.
 func checkAsClient(s *submission, p *plan, initial initialState, inventory *inventory) {
 	p.release.check(s, initial, inventory)
 	checkNamespace(s, p, initial.createdNamespaces)
@@ -19,7 +20,7 @@ func checkAsClient(s *submission, p *plan, initial initialState, inventory *inve
 	}
 	if s.GetUID() != "" && p.methodOf(s.Object) == manifest.ServerSide && !initial.existsWithUID(s.Object) {
 		s.deny(ruleObjects, "metadata.uid", "it is rejected: metadata.uid: no existing object has this uid")
-		s.advise("Remove the fields that an API server has added, or add the object to --cluster.")
+		s.setFix("Remove the fields that an API server has added, or add the object to --cluster.")
 	}
 }
 
@@ -31,10 +32,10 @@ func checkNamespace(s *submission, p *plan, created []string) {
 	case name == "":
 	case wanted != "" && name != wanted && !isFromHelm(s.Object):
 		s.deny(ruleObjects, field, "%s is %q, but --namespace is %q, so kubectl rejects it", field, name, wanted)
-		s.advise("Correct one of them, or leave out --namespace.")
+		s.setFix("Use the same namespace in both places, or leave out --namespace.")
 	case isMissing && isFromHelm(s.Object) && name == p.options.namespace():
 		s.warn(ruleReferences, field, "the cluster lacks the namespace %s", name)
-		s.advise("Create it, or install the chart with --create-namespace.")
+		s.setFix("Create it, or install the chart with --create-namespace.")
 		s.shareCause("namespace " + name)
 	case isMissing:
 		s.deny(ruleObjects, field, "it is rejected: %s: neither the cluster nor the manifests have %q", field, name)

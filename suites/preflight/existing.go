@@ -12,11 +12,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// This file selects what the manifests need of the cluster. To install all of a large cluster
-// would take most of the time of a check.
+// This file selects the cluster's objects that can affect the manifests. Installing all objects of
+// a large cluster would take most of the time of a check.
 
-// ids is a set of objects. Until a Loader has located them, those of kinds without namespaces have
-// a wrong one.
+// ids is a set of object IDs. It holds each ID with and without its namespace, because a
+// cluster-scoped object has the default namespace until Loader.Locate removes it.
 type ids sets.Set[manifest.ID]
 
 func idsOf(objects []manifest.Object) ids {
@@ -27,11 +27,12 @@ func idsOf(objects []manifest.Object) ids {
 	return all
 }
 
-// has reports whether the set has an object, which a Loader should have located.
+// has reports whether the set contains an object. Loader.Locate should already have corrected the
+// object's namespace.
 func (all ids) has(o manifest.Object) bool { return sets.Set[manifest.ID](all).Has(sharedID(o)) }
 
-// sharedID returns the ID of an object, without a namespace if it is of a shared kind that has
-// none.
+// sharedID returns the ID of an object. For the cluster-scoped kinds that isShared accepts, such as
+// PriorityClass, it removes the namespace.
 func sharedID(o manifest.Object) manifest.ID {
 	if isShared(o) && o.GetKind() != "ServiceAccount" {
 		return withoutNamespace(o.ID())
@@ -44,7 +45,7 @@ func withoutNamespace(id manifest.ID) manifest.ID {
 	return id
 }
 
-// isShared reports whether other objects may need an object to exist.
+// isShared reports whether other objects can depend on an object, as pods do on a ServiceAccount.
 func isShared(o manifest.Object) bool {
 	return o.HoldsObjects() || slices.Contains([]string{
 		"ServiceAccount", "PriorityClass.scheduling.k8s.io", "RuntimeClass.node.k8s.io", "StorageClass.storage.k8s.io",
@@ -72,7 +73,7 @@ func selectExisting(p *plan) ([]manifest.Object, error) {
 		isRole := o.ID().Group == rbacv1.GroupName
 		switch {
 		case o.GetUID() == "" || params.Has(o) || isOwn.has(o) || isOwn.has(newObject(withoutNamespace(o.ID()), nil)):
-			return true // also what somebody has written, whose mistakes are errors
+			return true // handwritten objects (no uid) are always installed, to report their errors
 		case isRole:
 			return needsRoles
 		case engineOf(o.ID().GroupKind) != "":
@@ -85,7 +86,7 @@ func selectExisting(p *plan) ([]manifest.Object, error) {
 	isCRD := func(o manifest.Object) bool { return o.GetKind() == "CustomResourceDefinition" }
 	existing := only(without(p.input.cluster, isCRD), isNeeded)
 
-	kinds := sets.New[string]() // in lower case, so that advice can name the right spelling
+	kinds := sets.New[string]() // in lower case, so that an error can suggest the correct capitalization
 	for _, o := range slices.Concat(own, existing) {
 		kinds.Insert(strings.ToLower(o.ID().GroupKind.String()))
 	}

@@ -18,14 +18,16 @@ import (
 
 // This file finds the field of a finding, and the file in which it is written.
 
-// locator finds the place of a finding. It remembers where the charts are.
+// locator finds the file and line that a finding is about. It caches the directories of charts.
 type locator struct {
 	options Options
-	// charts has the directories of charts by their names, or is nil until they are needed.
+	// charts maps the name of a chart to the directories that contain such a chart. It is nil until
+	// first use.
 	charts map[string][]string
 }
 
-// locate returns the place to change for a finding, and what was generated from it.
+// locate returns the position that the user must edit to fix a finding. If a tool generated the
+// object, generated names the other end, such as the kustomization or the line in Helm's output.
 func (l *locator) locate(o manifest.Object, f finding) (at manifest.Position, generated string) {
 	at = o.Position
 	if path := fieldOf(o, f); path != nil || source.Kustomization(o) != "" {
@@ -40,8 +42,8 @@ func (l *locator) locate(o manifest.Object, f finding) (at manifest.Position, ge
 	return at, o.Origin.File()
 }
 
-// locateTemplate is like locate for the output of Helm. A template in an archive has the position
-// of the chart.
+// locateTemplate is like locate for the output of Helm. If the template is not a file on disk, as
+// in a packaged subchart, it returns the position of Chart.yaml.
 func (l *locator) locateTemplate(
 	o manifest.Object, rendered manifest.Position,
 ) (at manifest.Position, generated string) {
@@ -57,8 +59,8 @@ func (l *locator) locateTemplate(
 	return manifest.Position{File: file}, generated
 }
 
-// directoryOf returns the directory of the only chart with a name, or "". Options.Charts come
-// first.
+// directoryOf returns the directory of the chart with this name, or "" if there is not exactly one.
+// Options.Charts takes precedence over charts near the working directory.
 func (l *locator) directoryOf(chart string) string {
 	if l.charts == nil {
 		var nearby []string
@@ -95,14 +97,14 @@ var (
 	itemKey = regexp.MustCompile(`(\w+)="?([^",\]]*)`)
 )
 
-// fieldOf returns the path of the field in an object that a finding is about, or nil. Only an error
-// without causes, such as that of a decoder, needs a search in its message.
+// fieldOf returns the path of the field that a finding is about, or nil. If f.field is empty, as
+// for a decoding error, it searches the message for the longest path that exists in the object.
 func fieldOf(o manifest.Object, f finding) (longest []string) {
 	texts := []string{f.field}
 	if f.field == "" {
 		texts = fieldPath.FindAllString(f.message, -1)
 	}
-	var start []string // the errors for pods name the fields of the template
+	var start []string // paths in the errors for a pod are relative to the pod template
 	if f.rule == rulePods {
 		start, _ = workloads.TemplatePath(o.ID().GroupKind)
 	}
@@ -119,8 +121,8 @@ func fieldOf(o manifest.Object, f finding) (longest []string) {
 	return longest
 }
 
-// follow returns the part of a path that a value has. In the errors of a decoder, the path lacks
-// the indexes of lists, and has the names of Go types.
+// follow returns the longest prefix of a path that exists in value. It also accepts the paths in
+// JSON decoding errors, which omit list indexes and include the names of Go types.
 func follow(value any, steps []string) []string {
 	if len(steps) == 0 {
 		return nil
@@ -155,7 +157,8 @@ func followItems(items []any, steps []string) []string {
 	return nil
 }
 
-// hasKeys reports whether an item has the first of the keys in a text.
+// hasKeys reports whether a list item matches the first key in text, which identifies an item as
+// server-side apply does, such as containerPort=80,protocol="TCP".
 func hasKeys(item any, text string) bool {
 	key := itemKey.FindStringSubmatch(text)
 	return key != nil && fmt.Sprint(edit.Path{key[1]}.Get(item)) == key[2]

@@ -26,23 +26,24 @@ import (
 type interpreter struct {
 	plan      *plan
 	inventory *inventory
-	// replaced has the objects that the manifests update.
+	// replaced holds the existing objects that the manifests update.
 	replaced map[manifest.ID]*storedObject
 	redactor secrets.Redactor
 }
 
-// evaluate adds the findings in an answer to a submission, and reports whether the request was
-// admitted. what begins a message, such as "its pods are".
+// evaluate turns the warnings and denials in a response into findings of s, and reports whether the
+// request was admitted. The parameter what is the beginning of a message, such as "its pods are".
 func (in *interpreter) evaluate(s *submission, rule, what string, a response) bool {
-	original := a.record // for keys, which have no values
+	original := a.record // baseline keys contain no values, so they need no redaction
 	a.record = in.redactor.Record(a.record)
 	if in.plan.options.Explain && a.record.AuditID != "" {
 		s.keepDecision(a.record)
 	}
 	s.addWebhooks(a.record)
 	for _, warning := range a.warnings {
-		text := in.redactor.Text(warning) // a policy or a webhook may have written it
-		// The warning about a pod is the end of that about its template.
+		text := in.redactor.Text(warning) // a policy or a webhook may quote a Secret
+		// Skip duplicates: the warning for a pod is a suffix of the warning for its workload's pod
+		// template.
 		if !slices.ContainsFunc(s.findings, func(f finding) bool { return strings.HasSuffix(f.message, text) }) {
 			s.warn(ruleWarnings, sourceOf(warning, original), "%s", text)
 		}
@@ -53,9 +54,9 @@ func (in *interpreter) evaluate(s *submission, rule, what string, a response) bo
 	in.inventory.budgetOf(s.GetNamespace()).markOutdated() // the server may have charged the denied object
 	denied := denials(a.record)
 	for i, step := range denied {
-		cause, description := in.inventory.culpritOf(denials(original)[i], s.GetNamespace())
-		cause += " " + violatedParts(denials(original)[i])
-		s.deny(rule, cause, "%s denied by %s: %s", what, description, reasonOf(step))
+		keyPart, description := in.inventory.culpritOf(denials(original)[i], s.GetNamespace())
+		keyPart += " " + violatedParts(denials(original)[i])
+		s.deny(rule, keyPart, "%s denied by %s: %s", what, description, reasonOf(step))
 		if step.Plugin == "PodSecurity" { // its warning about the workload says the same
 			level, _, _ := strings.Cut(strings.TrimPrefix(reasonOf(step), "violates "), ": ")
 			s.dropWarnings("would violate " + level)
@@ -69,12 +70,14 @@ func (in *interpreter) evaluate(s *submission, rule, what string, a response) bo
 
 // problem is a reason for which the API server itself rejects a request.
 type problem struct {
-	// cause is a field, or the reason of a status without fields.
+	// cause is the path of the invalid field if isField is set, and otherwise the reason of the
+	// Status, such as BadRequest.
 	cause, message string
 	isField        bool
 }
 
-// problemsOf returns the problems in an error.
+// problemsOf returns one problem for each invalid field that an error lists, or a single problem if
+// it lists none.
 func problemsOf(err error, redact func(metav1.Status) metav1.Status) (problems []problem) {
 	failure, isStatus := errors.AsType[*apierrors.StatusError](err)
 	if !isStatus {
@@ -111,19 +114,19 @@ func (in *interpreter) addRejection(s *submission, rule, what string, err error)
 		s.setField(first)
 	}
 	if in.plan.methodOf(s.Object) == manifest.ClientSide && rule == ruleObjects && isTooLargeToRecord(s.Object) {
-		s.advise("kubectl apply copies the object into an annotation. Apply it with --server-side, and check " +
+		s.setFix("kubectl apply copies the object into an annotation. Apply it with --server-side, and check " +
 			"it with --apply server-side.")
 	}
 }
 
-// describeProblem returns the message of a problem with a field, without a long value. For an
-// update, it says what changes in the field instead.
+// describeProblem returns the message for an invalid field. It leaves out the field's value if that
+// is long. For an update, it replaces the value with a list of the changes in the field.
 func (in *interpreter) describeProblem(s *submission, rule string, p problem) string {
 	const maxValue, maxChanges = 100, 3
 	message, _, _ := strings.Cut(p.message, "\n") // a diff may follow
 	var value json.RawMessage
 	_, rest, _ := strings.Cut(message, ": ")
-	_ = json.NewDecoder(strings.NewReader(rest)).Decode(&value) // not each message has a value
+	_ = json.NewDecoder(strings.NewReader(rest)).Decode(&value) // not every message has a value
 	detail, hasValue := strings.CutPrefix(rest, string(value)+": ")
 	changes := in.changesIn(s, p)
 	if rule != ruleObjects {
@@ -138,10 +141,12 @@ func (in *interpreter) describeProblem(s *submission, rule string, p problem) st
 	return message + " (" + reports.Some(changes, maxChanges) + ")"
 }
 
-// changesIn describes how the field of a problem differs from that in the old manifest.
+// changesIn describes how the invalid field differs between the old and the new manifest. It
+// returns nil for a Secret, and if the old object was exported from a cluster, because its defaults
+// would show up as changes.
 func (in *interpreter) changesIn(s *submission, p problem) (changes []string) {
 	old := in.replaced[s.ID()]
-	if old == nil || old.GetUID() != "" || secrets.Is(old.Unstructured.Object) { // an API server has added defaults
+	if old == nil || old.GetUID() != "" || secrets.Is(old.Unstructured.Object) {
 		return nil
 	}
 	var others []string
@@ -150,7 +155,8 @@ func (in *interpreter) changesIn(s *submission, p problem) (changes []string) {
 		if !isInside || !strings.ContainsAny(inside[:min(1, len(inside))], ".[") {
 			continue
 		}
-		// Some messages list the fields that may change.
+		// Some messages, such as the one for a StatefulSet, list the fields that may change. Show
+		// changes of these fields only if there are no others.
 		if name := pathStep.FindString(inside); name != "" && strings.Contains(p.message, "'"+name+"'") {
 			others = append(others, change.String())
 		} else {
@@ -164,15 +170,15 @@ func (in *interpreter) changesIn(s *submission, p problem) (changes []string) {
 }
 
 func isTooLargeToRecord(o manifest.Object) bool {
-	data, _ := o.MarshalJSON() // it comes from JSON
+	data, _ := o.MarshalJSON() // cannot fail: the object was decoded from JSON
 	return len(data) > apivalidation.TotalAnnotationSizeLimitB
 }
 
 // warnedField matches the path with which the API server begins a warning about a field.
 var warnedField = regexp.MustCompile(`^(metadata|spec)\.\S+?: `)
 
-// sourceOf returns what distinguishes a warning in a baseline: the step of admission that has sent
-// it, or else its field.
+// sourceOf returns the part of the baseline key that identifies a warning: the webhook, binding or
+// plugin that sent the warning, or else the field that it names.
 func sourceOf(warning string, record decision.Record) string {
 	for _, step := range record.Steps {
 		if slices.Contains(step.Warnings, warning) {
@@ -186,8 +192,9 @@ func sourceOf(warning string, record decision.Record) string {
 // (hostPID=true)".
 var podSecurityDetails = regexp.MustCompile(` \([^()]*\)`)
 
-// violatedParts returns the validations of a policy that are false, or the checks of Pod Security
-// that fail. So the entry of a baseline for one of them does not accept another.
+// violatedParts returns the validations of a policy that were false, or the Pod Security checks
+// that failed. They are part of the baseline key, so that accepting one violation does not accept
+// others.
 func violatedParts(step decision.Step) string {
 	if step.Plugin == "PodSecurity" {
 		_, checks, _ := strings.Cut(strings.Join(append([]string{step.Reason}, step.Warnings...), " "), `": `)
@@ -206,7 +213,7 @@ func violatedParts(step decision.Step) string {
 func denials(record decision.Record) []decision.Step {
 	return slices.DeleteFunc(slices.Clone(record.Steps), func(step decision.Step) bool {
 		return (step.Outcome != decision.Denied && step.Outcome != decision.Failed) ||
-			step.Plugin == "CustomResourceDefinition" // the error of the request has each field
+			step.Plugin == "CustomResourceDefinition" // addRejection reports these errors by field
 	})
 }
 
@@ -228,8 +235,8 @@ func place(o manifest.Object) string {
 	return manifest.Position{File: at.File, Line: at.Line}.String()
 }
 
-// lintWebhooks adds the findings that a webhook check has for the manifests of webhooks. They are
-// all warnings, because the cluster admits these manifests.
+// lintWebhooks runs the static checks of gatehouse webhook on the webhook configurations among the
+// manifests. All findings are warnings, because the cluster admits these manifests.
 func lintWebhooks(submissions []*submission, redactor secrets.Redactor) error {
 	var objects []manifest.Object
 	configurations := map[manifest.Position]*submission{}
@@ -250,7 +257,7 @@ func lintWebhooks(submissions []*submission, redactor secrets.Redactor) error {
 	}
 	for _, f := range lint.Check(set, time.Now()) {
 		configurations[f.Position].add(finding{
-			rule: f.Rule, cause: f.Path, field: f.Path, level: reports.LevelWarning,
+			rule: f.Rule, keyPart: f.Path, field: f.Path, level: reports.LevelWarning,
 			message: f.Path + ": " + redactor.ServerText(f.Message),
 		})
 	}

@@ -18,22 +18,24 @@ import (
 // This file has the order in which Helm installs a chart. See
 // https://helm.sh/docs/topics/charts_hooks/.
 
-// phase is a part of an installation or an upgrade.
+// phase is a stage of a Helm installation or upgrade. phaseBefore and phaseAfter contain the pre-
+// and post- hooks, and phaseMain the ordinary objects.
 type phase int
 
 const (
-	// phaseFirst has what exists before Helm runs a hook.
+	// phaseFirst contains the objects that exist before Helm runs any hook, such as the CRDs in
+	// crds/.
 	phaseFirst phase = iota
 	phaseBefore
 	phaseMain
 	phaseAfter
-	// phaseLast has the hooks for other commands, such as tests.
+	// phaseLast contains the hooks for other Helm commands, such as helm test.
 	phaseLast
 )
 
 func isFromHelm(o manifest.Object) bool { return source.Template(o) != "" }
 
-// chartOf returns the name of the chart whose output has an object.
+// chartOf returns the name of the chart from which an object was rendered.
 func chartOf(o manifest.Object) string {
 	name, _, _ := strings.Cut(source.Template(o), "/")
 	return name
@@ -46,12 +48,12 @@ func isKeptByHelm(o manifest.Object) bool {
 	return o.IsReplaced || source.IsInCRDs(o) || strings.EqualFold(policy, "keep")
 }
 
-// release says when Helm creates each manifest of a part. It does not change.
+// release determines the order in which Helm creates the manifests. It is immutable.
 type release struct {
 	manifests []manifest.Object
 	isUpgrade bool
-	// knowsCRDs means that the input says what an earlier installation took from crds/. The
-	// manifest of a release lacks that.
+	// knowsCRDs means that the input shows which CRDs an earlier installation created from crds/.
+	// The output of helm get manifest does not include them.
 	knowsCRDs bool
 }
 
@@ -62,7 +64,8 @@ func newRelease(manifests, old []manifest.Object, snapshot snapshotInfo) release
 	}
 }
 
-// phaseOf returns when Helm creates an object. Other objects are in the main phase.
+// phaseOf returns the phase in which Helm creates an object. Objects that do not come from Helm are
+// in the main phase.
 func (r release) phaseOf(o manifest.Object) phase {
 	if source.IsInCRDs(o) {
 		return phaseFirst
@@ -80,7 +83,7 @@ func (r release) phaseOf(o manifest.Object) phase {
 		return phaseBefore
 	case slices.Contains(events, "post-"+command):
 		return phaseAfter
-	case slices.Contains(events, "pre-install") && !workloads.Is(o.ID().GroupKind): // it is left from the installation
+	case slices.Contains(events, "pre-install") && !workloads.Is(o.ID().GroupKind): // left over from helm install
 		return phaseFirst
 	}
 	return phaseLast
@@ -99,8 +102,9 @@ func (r release) compare(a, b manifest.Object) int {
 	return cmp.Or(cmp.Compare(weight(a), weight(b)), cmp.Compare(a.GetName(), b.GetName()))
 }
 
-// inOrder moves the hooks among sorted objects to their places. Namespaces and CRDs stay first: see
-// release.check. It also returns the objects that may come too late for a hook that needs them.
+// inOrder reorders sorted objects so that hooks come where Helm runs them. Namespaces and CRDs stay
+// first; release.check reports those that Helm would create too late. late lists the objects, such
+// as service accounts, that may be created only after a hook that needs them.
 func (r release) inOrder(sorted []manifest.Object) (ordered, late []manifest.Object) {
 	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsReplaced }) {
 		return sorted, nil
@@ -111,7 +115,8 @@ func (r release) inOrder(sorted []manifest.Object) (ordered, late []manifest.Obj
 	return slices.Concat(only(sorted, isFirst), others), only(others, isShared)
 }
 
-// check adds what depends on the order of Helm, but what the order of the check does not show.
+// check adds findings if Helm would create an object before its CRD or its namespace. The API
+// server cannot report these problems, because inOrder always puts CRDs and namespaces first.
 func (r release) check(s *submission, initial initialState, inventory *inventory) {
 	r.checkCRD(s, initial.definedKinds)
 	if source.IsInCRDs(s.Object) && r.isUpgrade && !r.knowsCRDs {
@@ -127,8 +132,9 @@ func (r release) check(s *submission, initial initialState, inventory *inventory
 	}
 }
 
-// checkCRD denies a custom resource if Helm needs its CRD before it creates that. Helm looks up
-// the kinds of all ordinary objects first, and those of a hook when it runs.
+// checkCRD adds a failure for a custom resource if Helm looks up its kind before the CRD exists.
+// Helm looks up the kinds of all ordinary objects before it creates any of them, and the kind of a
+// hook when it runs the hook.
 func (r release) checkCRD(s *submission, definedKinds sets.Set[schema.GroupKind]) {
 	kind := s.ID().GroupKind
 	if !isFromHelm(s.Object) || definedKinds.Has(kind) || scheme.Scheme.IsGroupRegistered(kind.Group) {
@@ -153,10 +159,10 @@ func (r release) checkCRD(s *submission, definedKinds sets.Set[schema.GroupKind]
 	case len(crds) == 0 || slices.ContainsFunc(crds, isInTime):
 	case source.IsInCRDs(crds[0]):
 		s.deny(ruleCRDs, "", "its CRD is new in crds/, which Helm does not install in an upgrade")
-		s.advise("Apply the CRD before the upgrade.")
+		s.setFix("Apply the CRD before the upgrade.")
 	default:
 		s.deny(ruleCRDs, "", "Helm must know the kind of this object before it creates the CRD in %s",
 			source.Template(crds[0]))
-		s.advise("Move the CRD to crds/, or make the object a hook that runs after the installation.")
+		s.setFix("Move the CRD to crds/, or make the object a hook that runs after the installation.")
 	}
 }

@@ -18,14 +18,14 @@ import (
 
 // This file reads the files that the options name.
 
-// input is their content.
+// input is the content of the files that the options name.
 type input struct {
 	// parts has the manifests for each API server.
 	parts        []part
 	old, cluster []manifest.Object
 	snapshot     snapshotInfo
-	// invalid are the mistakes in the files of the manifests. skipped also has what --from and
-	// --cluster skip.
+	// invalid lists the errors in the files of Options.Manifests. skipped lists the paths that were
+	// not read, such as unrendered charts, including those in Options.From and Options.Cluster.
 	invalid []*manifest.InvalidError
 	skipped []*source.SkippedError
 	// encrypted has the objects that SOPS has encrypted.
@@ -33,13 +33,13 @@ type input struct {
 	focus     *regexp.Regexp
 }
 
-// part has manifests that are applied to one API server.
+// part holds the manifests that are applied to one API server.
 type part struct {
-	// name is the path for Options.Each, or else "".
+	// name is the path from Options.Manifests if Options.Each is set, and otherwise "".
 	name string
 	source.Content
-	// isComplete means that all files for this server were read, so what they lack is really
-	// missing.
+	// isComplete means that no input file was skipped or invalid. Only then is it certain that an
+	// object that was not found, such as a CRD, is missing.
 	isComplete bool
 }
 
@@ -67,8 +67,8 @@ func readInput(o Options) (*input, error) {
 		source.Options{Parser: manifest.Parser{OmitsSchemas: true}, Command: command + " ... --cluster"}, o.Cluster)
 	invalid, err := manifest.Extract[*manifest.InvalidError](errors.Join(oldErr, clusterErr))
 	problems = append(problems, err)
-	for _, mistake := range invalid { // these files are not under test
-		problems = append(problems, errors.New(mistake.Error()))
+	for _, problem := range invalid { // input errors, not findings: these files are not under test
+		problems = append(problems, errors.New(problem.Error()))
 	}
 	for i, p := range in.parts {
 		in.parts[i].isComplete = p.isComplete && old.isComplete && cluster.isComplete
@@ -96,8 +96,8 @@ func (in *input) collect(o Options, options source.Options, paths []string) (par
 		return part{}, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
 	}
 	for _, object := range content.Objects {
-		_ = object.DefaultNamespace(o.namespace()) // its request gets the same error
-		if decrypt(object) {
+		_ = object.DefaultNamespace(o.namespace()) // applying the object reports the same error
+		if stripSOPS(object) {
 			in.encrypted.Insert(object)
 		}
 	}
@@ -106,8 +106,8 @@ func (in *input) collect(o Options, options source.Options, paths []string) (par
 	return part{Content: content, isComplete: err == nil && len(skipped) == 0}, err
 }
 
-// readSchemas returns the CRD at an index of cluster with its schemas. It keeps the result for the
-// other parts.
+// readSchemas returns the CRD in.cluster[index] with its schemas, which readInput skipped to save
+// time. It stores the result, so that the schemas are parsed only once.
 func (in *input) readSchemas(index int) (manifest.Object, error) {
 	whole, err := in.cluster[index].WithSchemas()
 	if err != nil {
@@ -127,9 +127,9 @@ func (in *input) allManifests() (all []manifest.Object) {
 // ciphertext begins each value that SOPS has encrypted.
 const ciphertext = "ENC["
 
-// decrypt removes the metadata of SOPS from an object, and reports whether it had them. It gives a
-// Secret values that are valid for each type.
-func decrypt(o manifest.Object) bool {
+// stripSOPS removes the SOPS metadata from an object, and reports whether there was any. In a
+// Secret, it replaces each encrypted value with "{}", which is valid for every Secret type.
+func stripSOPS(o manifest.Object) bool {
 	if _, isEncrypted := o.Object["sops"].(map[string]any); !isEncrypted {
 		return false
 	}

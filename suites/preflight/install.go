@@ -29,17 +29,20 @@ import (
 type initialState struct {
 	// existing are the objects of the cluster that the manifests need.
 	existing []manifest.Object
-	// createdNamespaces are those that no file contains.
+	// createdNamespaces lists the namespaces that the installer created because objects use them
+	// but no file defines them.
 	createdNamespaces []string
 	// definedKinds are the custom kinds that the API server serves.
 	definedKinds sets.Set[schema.GroupKind]
-	// replaced has the objects that the manifests update.
+	// replaced holds the existing objects that the manifests update.
 	replaced map[manifest.ID]*storedObject
-	// omissions are where the API server differs from the cluster.
+	// omissions lists the parts of the real cluster that could not be reproduced, such as an object
+	// that failed to install.
 	omissions []omission
 }
 
-// isLeftUnchanged reports whether an object is in crds/ and exists, so that Helm does not apply it.
+// isLeftUnchanged reports whether an object is a CRD from a chart's crds/ directory that the
+// cluster already has. Helm does not update such a CRD.
 func (initial initialState) isLeftUnchanged(o manifest.Object) bool {
 	kind, _ := definedKind(o)
 	return source.IsInCRDs(o) && initial.definedKinds.Has(kind)
@@ -77,8 +80,8 @@ func newInstaller(p *plan, api *api, inventory *inventory, redactor secrets.Reda
 	}
 }
 
-// run installs objects of the cluster and the old manifests. With an error, it returns the state so
-// far, which the report needs.
+// run installs the cluster's existing objects and the old manifests. If it fails, it still returns
+// the state so far, which the report needs.
 func (in *installer) run(
 	ctx context.Context, existing []manifest.Object, showProgress func(what string, done, total int),
 ) (initialState, error) {
@@ -94,7 +97,8 @@ func (in *installer) run(
 	objects := slices.Concat(existing, in.plan.input.old)
 	isOld, isApplied := sets.New(in.plan.input.old...), idsOf(in.plan.manifests)
 	manifest.Sort(objects)
-	// Existing objects can be older than the policies that would deny them.
+	// Install validating policy bindings and webhook configurations last, because an existing
+	// object can be older than a policy that would deny it.
 	objects = slices.Concat(without(objects, isValidating), only(objects, isValidating))
 	var problems []error
 	var quotas []*storedObject
@@ -139,18 +143,19 @@ type provenance int
 const (
 	// handwritten is an object that somebody has written to describe the cluster.
 	handwritten provenance = iota
-	// exported is an object that an API server has validated.
+	// exported is an object that was read from a real cluster, and so is known to be valid. It is
+	// recognized by its uid.
 	exported
 	// oldManifest is an object of Options.From.
 	oldManifest
 )
 
-// notInstalled returns an error for a handwritten object that is invalid. Another one becomes a
-// gap.
+// notInstalled handles an existing object that could not be installed. For a handwritten object it
+// returns an error, because the user can correct the file. For any other object it returns a gap.
 func (in *installer) notInstalled(
 	ctx context.Context, o manifest.Object, from provenance, err error,
 ) ([]omission, error) {
-	if errors.Is(err, manifest.ErrNoCRD) { // a manifest of its kind is a gap
+	if errors.Is(err, manifest.ErrNoCRD) { // each new manifest of this kind reports the missing CRD
 		return nil, nil
 	}
 	if from == handwritten {
@@ -213,7 +218,8 @@ func (in *installer) installNamespaces(ctx context.Context, existing []manifest.
 	return created, nil
 }
 
-// authorizeUser gives the user all permissions, unless the cluster says which permissions it has.
+// authorizeUser binds the user to cluster-admin, unless Options.User is set and the role bindings
+// in Options.Cluster define its permissions.
 func (in *installer) authorizeUser(ctx context.Context) ([]omission, error) {
 	if in.plan.hasPermissionsOfUser() {
 		return nil, nil
@@ -255,18 +261,22 @@ func (in *installer) install(ctx context.Context, o manifest.Object, from proven
 	return stored, nil
 }
 
-// storeExisting tries the ways in which an object can have come into the cluster.
+// storeExisting stores an object that already exists in the cluster. It applies the object if
+// possible, and bypasses validation and admission if the object was exported, or may be older than
+// the policy or CRD schema that rejects it.
 func (in *installer) storeExisting(ctx context.Context, o manifest.Object, from provenance) (manifest.Result, error) {
-	if from == exported { // to validate it again would take long for a CRD
+	if from == exported { // it is valid, and validating a CRD is slow
 		return in.api.storeUnchecked(ctx, o)
 	}
 	if from == oldManifest && in.plan.methodOf(o) == manifest.ServerSide {
-		if result, err := in.api.load(ctx, o, manifest.ServerSide); err == nil { // or an earlier tool has applied it
+		// If this fails, an older tool may have applied the object client-side, so try that next.
+		if result, err := in.api.load(ctx, o, manifest.ServerSide); err == nil {
 			return result, nil
 		}
 	}
 	result, err := in.api.load(ctx, o, manifest.ThreeWay)
-	// No cluster has an invalid object of a built-in kind.
+	// A custom resource can be invalid because its CRD changed later. An invalid object of a
+	// built-in kind cannot have been installed.
 	mayBeOlderThanSchema := from == oldManifest && in.definedKinds.Has(o.ID().GroupKind)
 	if apierrors.IsForbidden(err) || (err != nil && mayBeOlderThanSchema) {
 		return in.api.storeUnchecked(ctx, o)
@@ -274,10 +284,11 @@ func (in *installer) storeExisting(ctx context.Context, o manifest.Object, from 
 	return result, err
 }
 
-// chargeChildren charges what controllers have created for an existing workload.
+// chargeChildren adds the quota usage of the objects that controllers created for an existing
+// workload, such as its pods.
 func (in *installer) chargeChildren(ctx context.Context, o *storedObject, parent runtime.Object, parents int) {
 	for _, child := range workloads.Children(ctx, parent) {
-		object, _ := in.api.create(ctx, child) // the pods can run although new ones are denied
+		object, _ := in.api.create(ctx, child) // existing pods count even if new ones are denied
 		o.addCharge(newCharge(in.api.evaluators, child.Resource.GroupResource(), object, parents*child.Count))
 		in.chargeChildren(ctx, o, object, parents*child.Count)
 	}
@@ -288,7 +299,7 @@ func (in *installer) chargeChildren(ctx context.Context, o *storedObject, parent
 func startBudgets(quotas []*storedObject, replaced map[manifest.ID]*storedObject) {
 	for _, o := range quotas {
 		var reported corev1.ResourceQuota
-		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Unstructured.Object, &reported) // it is stored
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Unstructured.Object, &reported) // it is valid
 		o.budget.setQuota(o.typed.(*corev1.ResourceQuota), reported.Status.Used)
 	}
 	for _, o := range replaced {

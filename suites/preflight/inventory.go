@@ -21,14 +21,16 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// inventory records the objects that the API server has stored, and what follows from them.
+// inventory records the objects that the API server has stored, and facts derived from them, such
+// as the quota usage in each namespace.
 type inventory struct {
-	// manifests are those of the objects on the API server.
+	// manifests holds the manifest of each stored object.
 	manifests map[manifest.ID]manifest.Object
-	// limitRanges and budgets are by namespace.
+	// limitRanges and budgets are keyed by namespace.
 	limitRanges map[string][]manifest.ID
 	budgets     map[string]*budget
-	// converted has the storage versions of the kinds whose conversion webhook is not called.
+	// converted maps each custom kind whose conversion webhook skipConversion removed to its
+	// storage version.
 	converted map[schema.GroupKind]string
 	// withPods are the custom kinds whose schema has a pod template.
 	withPods sets.Set[schema.GroupVersionKind]
@@ -94,7 +96,8 @@ func (inv *inventory) findPodTemplates(crd manifest.Object) {
 	}
 }
 
-// skipConversion removes the conversion webhook from a stored CRD, unless it has an address.
+// skipConversion removes the conversion webhook from a stored CRD, unless Options.ServiceAddresses
+// says where to call the webhook.
 func (inv *inventory) skipConversion(ctx context.Context, api *api, o manifest.Object, stored []byte) error {
 	strategy, _, _ := unstructured.NestedString(o.Object, "spec", "conversion", "strategy")
 	if strategy != string(apiextensionsv1.WebhookConverter) {
@@ -117,15 +120,16 @@ func (inv *inventory) skipConversion(ctx context.Context, api *api, o manifest.O
 	return api.store(ctx, crd)
 }
 
-// ensureNamespace stores a plain namespace if an object is one that the API server has rejected, so
-// that the objects in it are checked.
+// ensureNamespace handles an object that the API server rejected. If the object is a Namespace, it
+// stores a namespace with only that name, so that the objects in it can still be checked.
 func (inv *inventory) ensureNamespace(ctx context.Context, api *api, o manifest.Object) {
 	if _, exists := inv.manifests[o.ID()]; o.GetKind() == "Namespace" && !exists {
 		_ = api.store(ctx, newObject(coreID("Namespace", "", o.GetName()), nil)) // fails without a name
 	}
 }
 
-// culpritOf returns what has denied a request: a name, and a description with the position of its
+// culpritOf identifies the plugin, policy or webhook that denied a request. name is for the
+// baseline key. description is for the message, and includes the position of the responsible
 // manifest.
 func (inv *inventory) culpritOf(step decision.Step, namespace string) (name, description string) {
 	configuration := func(kind string) manifest.ID {
@@ -140,7 +144,7 @@ func (inv *inventory) culpritOf(step decision.Step, namespace string) (name, des
 		return "webhook " + step.Name, "webhook " + step.Name + " of " + inv.describe(id)
 	case "ValidatingAdmissionPolicy", "MutatingAdmissionPolicy":
 		return step.Plugin + " " + step.Configuration, inv.describe(configuration(step.Plugin))
-	case "LimitRanger": // its message does not say which of them
+	case "LimitRanger": // its message does not name the LimitRange, so list all
 		ids = inv.limitRanges[namespace]
 	case "ResourceQuota":
 		for _, quota := range slices.Sorted(maps.Keys(inv.budgetOf(namespace).quotas)) {

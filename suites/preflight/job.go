@@ -28,9 +28,9 @@ import (
 type job struct {
 	Options
 	*input
-	// checkers has one for each part.
+	// checkers holds one checker for each element of input.parts.
 	checkers []*checker
-	// version is that of the API servers.
+	// version is the Kubernetes version of the fake API servers.
 	version string
 }
 
@@ -91,7 +91,7 @@ func (j *job) report(result *reports.Result) {
 	result.Target.Version, result.Statistics = j.version, j.statistics()
 }
 
-// reportPart adds the findings and the items of a part.
+// reportPart adds the findings of one checker to result, and its objects to the checklist.
 func (j *job) reportPart(
 	c *checker, locator *locator, result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule,
 ) {
@@ -110,7 +110,7 @@ func (j *job) reportPart(
 		result.Tests = append(result.Tests, reports.Test{Item: item})
 		for _, f := range s.findings {
 			reported := reports.Finding{
-				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Fix: f.change,
+				Level: f.level, Key: s.ID().String() + " " + f.keyPart, Item: item, Message: f.message, Fix: f.fix,
 				Cause: f.shared,
 			}
 			if j.Each {
@@ -126,8 +126,8 @@ func (j *job) reportPart(
 	}
 }
 
-// kindsOfOperators returns the kinds of the manifests that stand for other manifests, or have a pod
-// template.
+// kindsOfOperators returns the kinds in the manifests from which an operator creates more objects:
+// kinds such as HelmRelease, and custom kinds whose schema contains a pod template.
 func (j *job) kindsOfOperators() []string {
 	kinds := sets.New[string]()
 	for _, c := range j.checkers {
@@ -140,7 +140,8 @@ func (j *job) kindsOfOperators() []string {
 	return sets.List(kinds)
 }
 
-// statistics say how the manifests were applied.
+// statistics returns a line for the report that says how the manifests were applied, such as
+// "applied server-side".
 func (j *job) statistics() []string {
 	ways := sets.New[string]()
 	for _, c := range j.checkers {
@@ -176,7 +177,8 @@ func objectItem(o manifest.Object) reports.Item {
 	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
 }
 
-// listFiles puts the files on a list.
+// listFiles adds the input files to the checklist, and reports those that are unused, skipped or
+// invalid.
 func (j *job) listFiles(result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule) {
 	inFocus := func(files []string) (items []reports.Item) {
 		for _, file := range files {
@@ -212,7 +214,8 @@ func (j *job) listFiles(result *reports.Result, list *reports.Checklist, rules m
 	driver.AddInvalid(result, slices.DeleteFunc(slices.Clone(j.invalid), isLeftOut)...)
 }
 
-// listConditions puts on a list what the cluster has, but the check does not evaluate.
+// listConditions adds a gap for each thing that could deny objects in the real cluster but is not
+// evaluated: Kyverno and Gatekeeper policies, and everything that the snapshot omitted.
 func (j *job) listConditions(list *reports.Checklist) {
 	for _, o := range slices.Concat(j.cluster, j.old, j.allManifests()) {
 		if engine := engineOf(o.ID().GroupKind); engine != "" {
@@ -243,7 +246,7 @@ func (j *job) assumptions() (notes []reports.Finding) {
 	for _, c := range j.checkers {
 		created, staying = append(created, c.initial.createdNamespaces...), append(staying, c.plan.staying()...)
 	}
-	if len(j.Cluster) > 0 && len(created) > 0 && !j.snapshot.hasAll("namespaces") { // or else they are findings
+	if len(j.Cluster) > 0 && len(created) > 0 && !j.snapshot.hasAll("namespaces") { // else see checkNamespace
 		message := "these namespaces are in no file, and were created without labels: " +
 			reports.Some(sets.List(sets.New(created...)), maxNames)
 		notes = append(notes, reports.Finding{Key: "namespaces", Message: message})
@@ -298,7 +301,7 @@ func (j *job) writeObjects() error {
 	}
 	for name, documents := range map[string][]any{"objects.yaml": objects, "pods.yaml": pods} {
 		write := func(w io.Writer) error { return writeYAML(w, documents) }
-		errs = append(errs, reports.WriteBelow(j.WriteDir, name, 0o600, write)) // it can have Secrets
+		errs = append(errs, reports.WriteBelow(j.WriteDir, name, 0o600, write)) // the file can contain Secrets
 	}
 	return cmp.Or(errs...)
 }

@@ -26,7 +26,7 @@ import (
 type plan struct {
 	options Options
 	input   *input
-	// name, manifests and isComplete are those of the part.
+	// name, manifests and isComplete are copied from the part that the plan is for.
 	name       string
 	manifests  []manifest.Object
 	isComplete bool
@@ -63,7 +63,8 @@ func (p *plan) serverOptions() fakeapi.Options {
 		InMemory: true, History: 16, ServiceAddresses: p.options.ServiceAddresses,
 		Admission: fakeapi.Admission{
 			EnablePlugins: []string{"ServiceAccount"},
-			// Without a controller, its finalizer would keep a claim that a hook replaces.
+			// This plugin adds a finalizer to PersistentVolumeClaims that no controller here
+			// removes, so a claim that is a Helm hook could not be deleted and created again.
 			DisablePlugins:       []string{"StorageObjectInUseProtection"},
 			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !p.options.Explain,
 			TraceExpressions: p.options.Explain,
@@ -75,15 +76,15 @@ func (p *plan) serverOptions() fakeapi.Options {
 	if !p.describesCluster() { // the storage classes are unknown
 		options.Admission.DisablePlugins = append(options.Admission.DisablePlugins, "PersistentVolumeClaimResize")
 	}
-	if !p.needsRoles() { // to authorize and to aggregate takes longer with each role
+	if !p.needsRoles() { // RBAC and ClusterRole aggregation get slower with each role
 		options.Access.Authorizer = authorizerfactory.NewAlwaysAllowAuthorizer()
 		options.API.WithoutControllerManager = true
 	}
 	return options
 }
 
-// serviceRanges returns the ranges of cluster IPs. Those of the cluster are unknown, so these
-// contain the addresses that Services ask for.
+// serviceRanges returns the Service IP ranges for the API server. The ranges of the real cluster
+// are unknown, so it chooses ranges around the spec.clusterIP values in the manifests.
 func serviceRanges(manifests []manifest.Object) []net.IPNet {
 	ranges := []net.IPNet{
 		{IP: net.IP{10, 96, 0, 0}, Mask: net.CIDRMask(12, 32)},
@@ -114,8 +115,8 @@ func (p *plan) hasPermissionsOfUser() bool {
 	return p.options.User != "" && slices.ContainsFunc(p.input.cluster, isBinding)
 }
 
-// needsRoles reports whether roles can affect a request: they limit the user, or an expression can
-// ask for permissions.
+// needsRoles reports whether RBAC roles can affect a request: either they limit the user who
+// applies the manifests, or a CEL expression may use the authorizer variable.
 func (p *plan) needsRoles() bool {
 	usesAuthorizer := func(o manifest.Object) bool {
 		return o.ID().Group == admissionregistrationv1.GroupName &&
@@ -124,12 +125,13 @@ func (p *plan) needsRoles() bool {
 	return p.hasPermissionsOfUser() || slices.ContainsFunc(p.allObjects(), usesAuthorizer)
 }
 
-// inOrder returns the manifests in the order in which they are applied. It also returns the objects
-// that may come too late for a hook of Helm.
+// inOrder returns the manifests in the order in which they are applied. late lists the objects,
+// such as service accounts, that Helm may create only after a hook that needs them.
 func (p *plan) inOrder(existing []manifest.Object) (ordered, late []manifest.Object) {
 	ordered = slices.Clone(p.manifests)
 	manifest.Sort(ordered, slices.Concat(existing, p.input.old)...)
-	// Webhooks apply to all other objects, as they do from the second installation on.
+	// Put webhook configurations directly after the namespaces and CRDs, so that they apply to all
+	// other objects. In a real cluster they do whenever the manifests are applied again.
 	afterCRDs := len(only(ordered, manifest.Object.HoldsObjects))
 	webhooks := only(ordered, manifest.Object.IsWebhookConfiguration)
 	others := without(ordered, manifest.Object.IsWebhookConfiguration)
@@ -161,7 +163,8 @@ func (p *plan) dropped() (objects []manifest.Object) {
 
 func (p *plan) isPruned(o manifest.Object) bool { return p.options.Prune || isFromHelm(o) }
 
-// staying returns the names of the objects that only Options.Prune would delete.
+// staying returns the names of the objects that were removed from the manifests, but stay in the
+// cluster because Options.Prune is not set.
 func (p *plan) staying() (names []string) {
 	for _, o := range without(p.dropped(), p.isPruned) {
 		names = append(names, o.ID().String())
@@ -169,8 +172,8 @@ func (p *plan) staying() (names []string) {
 	return names
 }
 
-// lacksVersion reports whether the cluster of a snapshot does not serve the version of an object,
-// and no CRD may add it.
+// lacksVersion reports whether the snapshot shows that the cluster does not serve an object's
+// apiVersion, and no CRD could add that version.
 func (p *plan) lacksVersion(o manifest.Object) bool {
 	kind, snapshot := o.GroupVersionKind(), p.input.snapshot
 	served := snapshot.versionsOf(kind.Group)
@@ -197,8 +200,8 @@ func (p *plan) lacksGroup(group string) bool {
 	return !slices.ContainsFunc(p.allObjects(), mayDefine)
 }
 
-// isOnlyInCluster reports whether the cluster serves the version of a built-in kind, which is off
-// in the check.
+// isOnlyInCluster reports whether kind is an alpha or beta version of a built-in kind that the real
+// cluster serves. Call it for a kind that the fake API server does not serve.
 func (p *plan) isOnlyInCluster(kind schema.GroupVersionKind) bool {
 	isStable := !strings.Contains(kind.Version, "alpha") && !strings.Contains(kind.Version, "beta")
 	return !isStable && scheme.Scheme.Recognizes(kind) &&

@@ -1,9 +1,17 @@
 // Package preflight answers whether a cluster will admit a set of manifests, and the pods of their
 // workloads, without that cluster.
 //
-// [Check] starts a fake API server, and installs what the cluster already has.
-// It applies the manifests, sends what controllers would create for them, and reports each
-// denial with its position. [Snapshot] reads from a real cluster what Check needs to know about it.
+// [Check] starts a fake API server, and installs what the cluster already has. It applies the
+// manifests, sends what controllers would create for them, and reports each denial with its
+// position. [Snapshot] reads from a real cluster what Check needs to know about it.
+//
+// The package uses these terms:
+//   - The old manifests are the installed version that an upgrade starts from (Options.From).
+//   - A part is the set of manifests for one API server. Only Options.Each makes several parts.
+//   - A submission is one manifest, with the results of its requests.
+//   - A child is an object that a controller creates for a workload, such as a ReplicaSet or a pod.
+//   - A charge is the quota usage of some objects, and a budget adds up the charges in a namespace.
+//   - A hook is a Helm hook, never a webhook.
 //
 // Start reading at checker.check in checker.go. It runs the steps for one API server. The comment
 // of checker introduces the other types.
@@ -41,22 +49,27 @@ const (
 // Options configure a check. Only Manifests is required.
 type Options struct {
 	// Manifests are the files, directories and kustomizations to check. The path "-" means Stdin.
-	// All are applied to one API server. A kustomization or a chart below a directory is a gap.
+	// All are applied to one API server. A kustomization or a chart in a subdirectory is not
+	// rendered, and is reported as a gap.
 	Manifests []string
 	// Each gives each path of Manifests its own API server, with the same Cluster. From must be empty.
 	Each bool
 	// Exclude has patterns for the files and directories to leave out, as for path.Match. A pattern can match
 	// any part of a path.
 	Exclude []string
-	// Charts are the directories of the charts whose output Manifests has. Those in the working directory
-	// and two levels below it are found without it.
+	// Charts are the directories of the Helm charts from which Manifests were rendered, so that
+	// findings can point to the templates. Charts in the working directory and up to two levels
+	// below it are found automatically.
 	Charts []string
-	// Cluster has the objects that the cluster already has, such as the output of [Snapshot]. They are
-	// not checked. Without it, a missing ServiceAccount, PriorityClass or RuntimeClass is only a warning.
+	// Cluster lists files with the objects that already exist in the cluster, such as the output of
+	// [Snapshot]. These objects are not checked. If Cluster is empty, a missing ServiceAccount,
+	// PriorityClass or RuntimeClass is only a warning.
 	Cluster []string
-	// From has the manifests that are installed now. Manifests are applied over them.
+	// From lists the old manifests, which are installed now. Manifests are applied over them, as an
+	// upgrade.
 	From []string
-	// Prune deletes the objects that only From has. The output of Helm is always pruned.
+	// Prune deletes the objects that are in From but not in Manifests. The output of Helm is always
+	// pruned.
 	Prune bool
 	// Apply is ServerSide or ClientSide. The default is ServerSide for the output of Helm,
 	// and else ClientSide.
@@ -77,8 +90,9 @@ type Options struct {
 	// ServiceAddresses has the addresses of the webhooks to call, as in fakeapi.Options. Other webhooks
 	// are matched, but not called.
 	ServiceAddresses map[string]string
-	// UseVersion, if not nil, gets the Kubernetes version of a snapshot before the API server starts. It
-	// can select this version, which applies to all fake API servers of the process.
+	// UseVersion, if not nil, is called with the Kubernetes version of a snapshot before the API
+	// server starts. The caller can then make fakeapi emulate that version. Check does not do so
+	// itself, because the setting affects all fake API servers in the process.
 	UseVersion func(version string) error
 
 	// Focus is a regular expression that selects objects by their files, or by their kinds and names, such as
@@ -180,7 +194,8 @@ func (o Options) chartName(dir string) (string, error) {
 	return chart.Name, err
 }
 
-// begin records that the work on an object begins.
+// begin tells the sandbox which object is being processed, so that it can name the object if the
+// run exceeds its CPU time or memory limit.
 func (o Options) begin(object manifest.Object) (end func()) {
 	return o.Sandbox.Begin(fmt.Sprintf("%s (%s)", object.ID(), object.Position))
 }

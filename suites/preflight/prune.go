@@ -13,9 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// pruner deletes the objects that only the old manifests have. Tools do that after they have
-// applied the new ones. The check does it before, because each later pod meets the cluster without
-// these objects. A pruner has no state of its own.
+// pruner deletes the objects that are in the old manifests but not in the new ones. Helm and
+// kubectl prune after they apply. The pruner runs before, because pods that are created after the
+// upgrade must be admitted without these objects. A pruner has no state of its own.
 type pruner struct {
 	plan        *plan
 	api         *api
@@ -24,8 +24,8 @@ type pruner struct {
 	interpreter *interpreter
 }
 
-// run deletes the objects in the opposite order of their creation. It returns a submission for each
-// deletion that it tried, also with an error.
+// run deletes the objects in the reverse order of their creation. It returns a submission for each
+// deletion that it tried, even if it also returns an error.
 func (p *pruner) run(ctx context.Context) (deletions []*submission, _ error) {
 	objects := only(p.plan.dropped(), p.plan.isPruned)
 	manifest.Sort(objects)
@@ -51,7 +51,7 @@ func (p *pruner) admitDeletion(ctx context.Context, s *submission) error {
 		return err
 	}
 	s.reach(answered)
-	a.warnings = nil // nobody corrects an object that is gone
+	a.warnings = nil // warnings about a deleted object are of no use
 	if !p.interpreter.evaluate(s, ruleObjects, "its deletion is", a) {
 		return nil
 	}

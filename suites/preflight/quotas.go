@@ -20,20 +20,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// This file does the work of the quota controller: it adds up what objects use. The API server
-// compares each request with the status that results.
+// This file does the work of the quota controller: it adds up the resources that objects use, and
+// writes the sum to the status of each ResourceQuota. The API server checks requests against that
+// status.
 
-// charge is what a number of equal objects use.
+// charge is the quota usage of count identical objects, such as the pods of a Deployment.
 type charge struct {
 	evaluator quota.Evaluator
 	object    runtime.Object
 	count     int
 }
 
-// newEvaluators returns the evaluators for the kinds that have more in a quota than their number.
+// newEvaluators returns the quota evaluators for the kinds that use more of a quota than an object
+// count, such as pods, which use CPU and memory.
 func newEvaluators() (quota.Registry, error) {
 	evaluators, err := core.NewEvaluators(nil, nil, func(resource schema.GroupVersionResource) bool {
-		return resource.Group == corev1.GroupName // that for the devices of ResourceClaims needs informers
+		return resource.Group == corev1.GroupName // the evaluator for ResourceClaims would need informers
 	})
 	return generic.NewRegistry(evaluators), err
 }
@@ -50,8 +52,8 @@ func (c charge) times(count int) charge { return charge{c.evaluator, c.object, c
 
 func (c charge) isForPods() bool { return c.evaluator.GroupResource() == corev1.Resource("pods") }
 
-// usageIn returns what the objects use of a quota. The API server has checked that they can be
-// evaluated.
+// usageIn returns how much of a quota the objects use. It ignores the evaluator's errors, because
+// the API server has already validated the objects.
 func (c charge) usageIn(q *corev1.ResourceQuota) corev1.ResourceList {
 	if matches, _ := c.evaluator.Matches(q, c.object); !matches {
 		return nil
@@ -69,10 +71,11 @@ func (c charge) usageIn(q *corev1.ResourceQuota) corev1.ResourceList {
 // budget holds the quotas of a namespace, and what the objects in it use.
 type budget struct {
 	quotas map[string]*corev1.ResourceQuota
-	// unknown is what objects use that are not in the input, for each quota.
+	// unknown holds, by quota name, the part of the cluster's reported usage that no object in
+	// charges accounts for.
 	unknown map[string]corev1.ResourceList
-	// charges are those for each manifest: first for its object, then for what controllers create
-	// for it.
+	// charges holds the quota usage of each manifest: first of the object itself, then of the
+	// objects that controllers create for it.
 	charges map[manifest.ID][]charge
 	// isStored means that the API server has the current status of the quotas.
 	isStored bool
@@ -85,8 +88,9 @@ func newBudget() *budget {
 	}
 }
 
-// setQuota adds or replaces a quota. It includes the charges so far, so these are not added to the
-// usage that a cluster has reported.
+// setQuota adds or replaces a quota, and computes its status. reported is status.used from the real
+// cluster, or nil. It is assumed to include the charges recorded so far, which are therefore not
+// counted twice.
 func (b *budget) setQuota(q *corev1.ResourceQuota, reported corev1.ResourceList) {
 	q.Status = corev1.ResourceQuotaStatus{Hard: q.Spec.Hard, Used: zeros(q.Spec.Hard)}
 	for _, charges := range b.charges {
@@ -126,9 +130,9 @@ func (b *budget) remove(id manifest.ID) {
 	}
 }
 
-// room returns how many objects of a charge fit into the quotas. If not all do, it also returns the
-// name of the quota that is too small.
-func (b *budget) room(c charge) (count int, limiting string) {
+// countFitting returns how many of the objects in a charge fit into the quotas. If not all do, it
+// also returns the name of the quota that is too small.
+func (b *budget) countFitting(c charge) (count int, limiting string) {
 	count = c.count
 	for _, name := range slices.Sorted(maps.Keys(b.quotas)) {
 		q := b.quotas[name]
@@ -145,12 +149,13 @@ func (b *budget) room(c charge) (count int, limiting string) {
 	return count, limiting
 }
 
-// usage says what the status of a quota counts.
+// usage selects what budget.store writes to status.used of the quotas.
 type usage int
 
 const (
 	currentUsage usage = iota
-	// noUsage is for an object that is not needed yet, such as the pod of a suspended Job.
+	// noUsage writes zeros, so that an object only has to fit into the empty quota. It is for
+	// objects that do not run together with the others, such as the pod of a suspended Job.
 	noUsage
 )
 
@@ -173,19 +178,22 @@ func (b *budget) store(ctx context.Context, api *api, used usage) error {
 	return nil
 }
 
-// markOutdated records that the status on the API server may differ from the current one.
+// markOutdated records that the status of the quotas on the API server may differ from the budget,
+// so that the next call of store writes it.
 func (b *budget) markOutdated() { b.isStored = false }
 
-// storedObject is an object on the API server, with what it uses of quotas.
+// storedObject is an object on the API server, with its quota usage.
 type storedObject struct {
 	manifest.Object
-	// typed is the content on the server if the kind matters for quotas.
+	// typed is the stored object as a Go type, with defaults. It is nil unless isCharged is true
+	// for the kind.
 	typed runtime.Object
-	// budget is that of its namespace.
+	// budget is the budget of the object's namespace.
 	budget *budget
-	// charges are what the object uses of quotas, and then what its children use.
+	// charges holds the quota usage of the object itself, followed by the usage of its children.
 	charges []charge
-	// chargeID differs from the ID of the object if that has a generated name.
+	// chargeID is the object's key in budget.charges. It is the object's ID, with a number appended
+	// if the object has only a generateName.
 	chargeID manifest.ID
 }
 
@@ -212,7 +220,8 @@ func newStoredObject(
 	return stored, nil
 }
 
-// isCharged reports whether the content of a kind matters for quotas.
+// isCharged reports whether quota accounting needs the fields of a kind's objects, and not only
+// their number.
 func isCharged(kind schema.GroupKind) bool {
 	return workloads.Is(kind) ||
 		slices.Contains([]string{"Service", "PersistentVolumeClaim", "ResourceQuota"}, kind.String())
@@ -223,7 +232,8 @@ func (o *storedObject) addCharge(added charge) {
 	o.budget.setCharges(o.chargeID, o.charges...)
 }
 
-// releaseChildren leaves only the charge for the object itself in the budget.
+// releaseChildren removes the quota usage of the object's children, such as its pods, from the
+// budget. The object itself still counts.
 func (o *storedObject) releaseChildren() {
 	o.budget.setCharges(o.chargeID, o.charges[:min(1, len(o.charges))]...)
 }

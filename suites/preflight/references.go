@@ -16,11 +16,13 @@ import (
 type reference struct {
 	manifest.ID
 	resource string
-	// fields make an object that fits the pod.
+	// fields are set on the placeholder that is created if the object is missing, so that it agrees
+	// with the pod: for example, the value of a PriorityClass.
 	fields map[string]any
 }
 
-// referencesOf returns the references of a pod, by the admission plugin that looks them up.
+// referencesOf returns the objects that a pod refers to, keyed by the admission plugin that looks
+// each of them up.
 func referencesOf(pod *corev1.Pod, namespace string) map[string]reference {
 	spec := &pod.Spec
 	serviceAccount := cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount)
@@ -39,9 +41,11 @@ type missingReferences struct {
 	// isClusterKnown means that the input describes the cluster, so a missing object is a failure.
 	isClusterKnown bool
 
-	// assumed has the error for each object that a pod needs but that the input lacks.
+	// assumed maps each missing object for which sendPod created a placeholder to the error that
+	// the pod got without it.
 	assumed map[manifest.ID]string
-	// absent says why an object that the input has does not exist at this point.
+	// absent explains why an object from the input files does not exist at this point: it was
+	// pruned, or Helm creates it later.
 	absent map[manifest.ID]string
 }
 
@@ -51,20 +55,22 @@ func newMissingReferences(api *api, isClusterKnown bool) *missingReferences {
 	}
 }
 
-// setAbsent records why an object that the input has does not exist at this point.
+// setAbsent records why an object from the input files does not exist at this point, such as "only
+// the old manifests have it".
 func (m *missingReferences) setAbsent(id manifest.ID, reason string) { m.absent[id] = reason }
 
 // forget records that an object is no longer missing. Call it before the object is applied.
 func (m *missingReferences) forget(ctx context.Context, o manifest.Object) {
-	if m.assumed[o.ID()] != "" { // the real object replaces the one that a hook has needed
+	if m.assumed[o.ID()] != "" { // delete the placeholder that was created for an earlier Helm hook
 		_, _ = m.api.loader.Delete(ctx, o)
 	}
 	delete(m.assumed, o.ID())
 	delete(m.absent, o.ID())
 }
 
-// sendPod calls send, which may send the pod. If the pod needs objects that do not exist, it
-// reports and creates them and tries again, so that they do not hide other problems.
+// sendPod calls send and returns its last response. If pod is denied because it refers to a missing
+// object, sendPod adds a finding, creates a placeholder and tries again, so that this denial does
+// not mask other problems. If send sends another kind of object, pod is empty.
 func (m *missingReferences) sendPod(
 	ctx context.Context, s *submission, rule, what string, pod *corev1.Pod, send func() response,
 ) response {

@@ -4,7 +4,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// The rules.
+// The ids of the rules that Rules returns.
 const (
 	ruleObjects       = "preflight.objects"
 	rulePods          = "preflight.pods"
@@ -18,8 +18,8 @@ const (
 	ruleAssumptions   = "preflight.assumptions"
 )
 
-// Rules returns the rules of the check. It also has the rules of package webhook that need only
-// manifests, but as warnings.
+// Rules returns the rules of Check. In addition, Check applies those rules of package webhook that
+// need only manifests, and reports their findings as warnings.
 func Rules() []reports.Rule {
 	const docs = "https://kubernetes.io/docs/"
 	const admission = docs + "reference/access-authn-authz/admission-controllers/"
@@ -37,8 +37,9 @@ func Rules() []reports.Rule {
 		Fix:       "Correct the apiVersion, or install the CustomResourceDefinition first.",
 	}, {
 		ID: ruleReferences, Level: reports.LevelWarning, Source: admission,
-		Statement: "The manifests have the service accounts and the classes that their pods need.",
-		Fix:       "Add the object to the manifests, or describe the cluster with --cluster.",
+		Statement: "The manifests contain the service accounts, priority classes and runtime classes that " +
+			"their pods need.",
+		Fix: "Add the object to the manifests, or describe the cluster with --cluster.",
 	}, {
 		ID: ruleRollingUpdate, Level: reports.LevelWarning,
 		Source:    docs + "concepts/workloads/controllers/deployment/#max-surge",
@@ -65,10 +66,11 @@ func Rules() []reports.Rule {
 	}}
 }
 
-// The kinds of the items that only this check has.
+// The kinds of checklist items that are specific to preflight.
 const (
 	kindWorkload reports.ItemKind = "workload"
 	kindDeletion reports.ItemKind = "deletion"
-	// kindCondition is something in the cluster that can deny objects.
+	// kindCondition is a part of the cluster's state that can cause denials but is unknown, such as
+	// the user's permissions.
 	kindCondition reports.ItemKind = "cluster condition"
 )

@@ -30,10 +30,10 @@ type snapshotInfo struct {
 	metav1.TypeMeta `json:",inline"`
 	// Version is the Kubernetes version of the cluster.
 	Version string `json:"version"`
-	// APIVersions are those that the cluster serves, also without a CRD, such as apps/v1. In each group,
-	// the preferred one is first.
+	// APIVersions lists all API versions that the cluster serves, including built-in ones such as
+	// apps/v1. In each group, the preferred version is first.
 	APIVersions []string `json:"apiVersions,omitempty"`
-	// Omitted is what the snapshot lacks.
+	// Omitted lists what Snapshot had to leave out, for example for lack of permission.
 	Omitted []omitted `json:"omitted,omitempty"`
 }
 
@@ -62,7 +62,8 @@ func (s snapshotInfo) versionsOf(group string) (served []string) {
 
 const snapshotAPIVersion, snapshotKind = "gatehouse.dev/v1", "Snapshot"
 
-// snapshotKinds are the kinds in a snapshot, in addition to params and to the policies of other engines.
+// snapshotKinds are the kinds that Snapshot reads, in addition to those of
+// admissionregistration.k8s.io, the params of policies, and Kyverno and Gatekeeper policies.
 var snapshotKinds = sets.New(
 	"Namespace", "LimitRange", "ResourceQuota", "ServiceAccount", "CustomResourceDefinition.apiextensions.k8s.io",
 	"PriorityClass.scheduling.k8s.io", "RuntimeClass.node.k8s.io", "StorageClass.storage.k8s.io",
@@ -178,7 +179,8 @@ func (s *snapshot) read(ctx context.Context, lists []*metav1.APIResourceList) er
 	return nil
 }
 
-// list returns the objects of a kind, and whether it can read them.
+// list returns the objects of a kind. ok is false if the user may not list them, and for Secrets,
+// which are never read.
 func (s *snapshot) list(ctx context.Context, kind schema.GroupKind) (objects []manifest.Object, ok bool, err error) {
 	if kind.String() == "Secret" {
 		return nil, false, nil

@@ -14,17 +14,19 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// submission is a manifest with the results of its requests.
+// submission is a manifest under test, with the results of the requests that were sent for it and
+// for its children.
 type submission struct {
 	manifest.Object
 	// stored is nil until the object is admitted.
 	stored *storedObject
 
 	state state
-	// gap says why the state is unchecked or undefined.
+	// gap is reported if state does not reach answered. It says why the object was not checked.
 	gap      reports.Gap
 	findings []finding
-	// omissions are what else could deny the object or its children.
+	// omissions lists what could deny the object or its children in a real cluster but was not
+	// checked, such as a webhook that was not called.
 	omissions      []omission
 	calledWebhooks []string
 	// skippedMutation names a mutating webhook that was not called for the object or its children.
@@ -39,23 +41,24 @@ type submission struct {
 	pod       *corev1.Pod
 }
 
-// state says how far a submission has come. It is zero if the answer of the cluster is unknown.
-// Each state from answered on includes the one before it.
+// state says how far the check of a submission got. The zero value means that it is unknown how the
+// cluster would respond. podsAnswered implies admitted, and admitted implies answered.
 type state int
 
 const (
-	// undefined means that the answer is unknown because the kind has no CRD.
+	// undefined means that the object cannot be checked, because its kind has no CRD.
 	undefined state = iota + 1
-	// answered means that the API server has answered for the object, or that it is known what it
-	// would answer.
+	// answered means that the API server admitted or rejected the object, or that the outcome is
+	// known without a request.
 	answered
-	// admitted means that the API server has the object.
+	// admitted means that the API server admitted and stored the object.
 	admitted
-	// podsAnswered means that the API server has also answered for the pods of the workload.
+	// podsAnswered means that the API server also admitted or rejected a pod of the workload.
 	podsAnswered
 )
 
-// omission is an item that is not checked, and the reason.
+// omission is something that could not be checked, such as a webhook, with the gap to report for
+// it.
 type omission struct {
 	item reports.Item
 	gap  reports.Gap
@@ -64,30 +67,33 @@ type omission struct {
 // finding is a problem of a submission.
 type finding struct {
 	rule string
-	// cause distinguishes the findings of a rule in a baseline. It has only ids and paths.
-	cause   string
+	// keyPart follows the object's ID in the baseline key, to tell apart several findings of one
+	// rule. It contains only ids and paths, so that the key survives changes of values and
+	// messages.
+	keyPart string
 	message string
-	// field is the path of the field, as in the cause of a Status. Without it, the message may name
-	// one.
+	// field is the path of the offending field, as in metav1.StatusCause. If it is empty, fieldOf
+	// looks for a path in the message.
 	field string
-	// shared names a cause that the findings of other objects can have too.
+	// shared, if not empty, groups this finding with those of other objects that have the same
+	// cause, such as a missing namespace. It becomes reports.Finding.Cause.
 	shared string
-	// change replaces the advice of the rule.
-	change string
-	// level replaces that of the rule.
+	// fix, if not empty, overrides the Fix of the rule.
+	fix string
+	// level, if set, overrides the Level of the rule.
 	level reports.Level
 }
 
 func newSubmission(o manifest.Object) *submission {
-	return &submission{Object: o, gap: reports.Gap{Key: "run", Reason: "the run has ended early"}}
+	return &submission{Object: o, gap: reports.Gap{Key: "run", Reason: "the run ended early"}}
 }
 
-// reach records how far the submission has come.
+// reach records how far the check of the submission got.
 func (s *submission) reach(next state) { s.state = next }
 
 func (s *submission) setGap(gap reports.Gap) { s.gap = gap }
 
-// setAdmitted records that the API server has the object.
+// setAdmitted records that the API server admitted and stored the object.
 func (s *submission) setAdmitted(stored *storedObject) { s.state, s.stored = admitted, stored }
 
 func (s *submission) keepDecision(record decision.Record) { s.decisions = append(s.decisions, record) }
@@ -129,19 +135,19 @@ func (s *submission) addWebhooks(record decision.Record) {
 func (s *submission) add(f finding) { s.findings = append(s.findings, f) }
 
 // warn adds a finding of a rule with the level warning.
-func (s *submission) warn(rule, cause, format string, args ...any) {
-	s.add(finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)})
+func (s *submission) warn(rule, keyPart, format string, args ...any) {
+	s.add(finding{rule: rule, keyPart: keyPart, message: fmt.Sprintf(format, args...)})
 }
 
-// deny adds a failure. Few mutating webhooks repair an object, so one that was not called is only
-// named.
-func (s *submission) deny(rule, cause, format string, args ...any) {
-	f := finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)}
+// deny adds a failure. If a mutating webhook matched but was not called, the message says so. The
+// finding is still a failure, because few mutating webhooks would prevent a denial.
+func (s *submission) deny(rule, keyPart, format string, args ...any) {
+	f := finding{rule: rule, keyPart: keyPart, message: fmt.Sprintf(format, args...)}
 	if s.skippedMutation != "" {
 		f.message += " (the mutating webhook " + s.skippedMutation +
 			" was not called: if its changes prevent this denial, accept the finding in a baseline)"
 	}
-	if s.isUnconverted { // the cause may be the old object, which the cluster has in another form
+	if s.isUnconverted { // in a real cluster, the update would be compared with a converted old object
 		f.level = reports.LevelWarning
 		f.message += " (the conversion webhook was not called for the old object, and might change this)"
 	}
@@ -162,16 +168,18 @@ func (s *submission) isDenied() bool {
 
 func (s *submission) lastFinding() *finding { return &s.findings[len(s.findings)-1] }
 
-// advise sets the advice of the last finding.
-func (s *submission) advise(change string) { s.lastFinding().change = change }
+// setFix sets the fix of the last finding.
+func (s *submission) setFix(fix string) { s.lastFinding().fix = fix }
 
 // setField sets the field of the last finding.
 func (s *submission) setField(path string) { s.lastFinding().field = path }
 
-// shareCause names a cause of the last finding that the findings of other objects can have too.
+// shareCause groups the last finding with the findings of other objects that have the same cause,
+// such as "namespace shop" for a missing namespace.
 func (s *submission) shareCause(name string) { s.lastFinding().shared = name }
 
-// list puts an object, its pods and what could also deny them on a list.
+// list adds the object to the checklist, as listResponse does. For a workload, it also adds an item
+// for the pods.
 func (s *submission) list(list *reports.Checklist, object reports.Item) {
 	s.listResponse(list, object)
 	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
@@ -182,7 +190,8 @@ func (s *submission) list(list *reports.Checklist, object reports.Item) {
 	}
 }
 
-// listResponse puts the item of the request on a list, with what could also deny it.
+// listResponse adds item to the checklist: as checked if the API server's response is known, and
+// otherwise as a gap. It also adds the omissions and the webhooks that were called.
 func (s *submission) listResponse(list *reports.Checklist, item reports.Item) {
 	list.Add(item, s.gap)
 	if s.state >= answered {

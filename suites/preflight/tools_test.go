@@ -81,19 +81,21 @@ func TestHelmOrder(t *testing.T) {
 	plain, crds := definition("maximum: 5", ""), rendered("crds/a.yaml", definition("", ""))
 	const unchanged = "note: Helm does not upgrade what is in crds/"
 	runAll(t, map[string]scenario{
-		"a hook before its account": {manifests: chart(serviceAccount(""), job(before)), want: tooEarly},
-		"a hook after its account":  {manifests: chart(job(after), serviceAccount("")), want: passed},
-		"a test":                    {manifests: chart(job("helm.sh/hook: test"), serviceAccount(after)), want: passed},
+		"a hook before its service account": {manifests: chart(serviceAccount(""), job(before)), want: tooEarly},
+		"a hook after its service account":  {manifests: chart(job(after), serviceAccount("")), want: passed},
+		"a test": {manifests: chart(job("helm.sh/hook: test"), serviceAccount(after)),
+			want: passed},
 		"hooks by weight": {manifests: chart(job(before), serviceAccount(before+", helm.sh/hook-weight: '-1'")),
 			want: passed},
 		"hooks by name":        {manifests: chart(serviceAccount(before), job(before)), want: tooEarly},
 		"a hook of an upgrade": {manifests: chart(job("helm.sh/hook: pre-upgrade"), serviceAccount("")), want: passed},
-		"an upgrade with a new account": {
+		"an upgrade with a new service account": {
 			from:      chart(object("v1 ConfigMap", annotated("a", "helm.sh/resource-policy: keep"), "")),
 			manifests: chart(serviceAccount(""), job("helm.sh/hook: pre-upgrade")), want: tooEarly,
 		},
-		"an upgrade with the old account": {
-			from: chart(serviceAccount("")), manifests: chart(serviceAccount(""), job("helm.sh/hook: pre-upgrade")), want: passed,
+		"an upgrade with the old service account": {
+			from:      chart(serviceAccount("")),
+			manifests: chart(serviceAccount(""), job("helm.sh/hook: pre-upgrade")), want: passed,
 		},
 		"a CRD in templates": {manifests: chart(plain, widget("w", "")),
 			want: []string{"...Helm must know the kind of this object before it creates the CRD...", "failed: ..."}},

@@ -22,12 +22,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// Kustomize starts git and fetches URLs for many kinds of field, and it has no option against that. It
-// cannot be canceled either. So a Sandbox sends its builds to a child process, which has no PATH and no
-// HTTP transport, and which can be killed. This file has both sides.
+// Kustomize starts git and fetches URLs for many kinds of field, and has no option to turn that
+// off. It cannot be canceled either. So a Sandbox sends its builds to a child process, which has no
+// PATH and no HTTP transport, and which can be killed. This file contains the code of both the
+// parent and the child.
 
-// The limits of one build. A few small kustomizations that include each other can stand for millions of
-// objects.
+// The limits of one kustomize build. A few small kustomizations that include each other can expand
+// to millions of objects.
 const (
 	maxBuildTime   = time.Minute
 	maxBuildMemory = 2 << 30
@@ -37,40 +38,45 @@ const (
 var ErrBuilder = errors.New("start the process that builds kustomizations")
 
 // ErrBuildLimit means that a kustomization needs too much time or memory.
-var ErrBuildLimit = errors.New("the build has exceeded its limit")
+var ErrBuildLimit = errors.New("the build exceeded its limit")
 
 var errNoBuilder = errors.New("a kustomization can start git and fetch URLs, so it needs a child process: use the " +
 	`output of "kustomize build", or a source.Sandbox with a builder`)
 
 type buildRequest struct {
 	Directory string
-	// Confinement and Reach are those of the Sandbox.
+	// Confinement and Reach are copied from the parent's Sandbox. They say which files the build
+	// may read.
 	Confinement confinement
 	Reach       []string
 }
 
 type buildResponse struct {
 	YAML []byte
-	// Files were read, by their paths without links.
+	// Files are the paths of the files that the build read, with symbolic links resolved.
 	Files []string
-	// Origins has for each document the file from which it comes, relative to the directory, or "".
+	// Origins lists the source file of each document in YAML, relative to the kustomization's
+	// directory, or "" if it is unknown.
 	Origins []string
 	// IsUnrestricted means that the build needs --load-restrictor LoadRestrictionsNone.
 	IsUnrestricted bool
 	Problem        string
-	// Position is that of the Problem, or zero.
+	// Position is where the Problem is in the user's files, or zero if that is unknown.
 	Position manifest.Position
-	// IsRejected means that the Problem is the size of a file or the Sandbox, and not a mistake.
+	// IsRejected means that Gatehouse stopped the build, because a file is too large or outside the
+	// Sandbox. The kustomization itself may be valid.
 	IsRejected bool
 	// Remote is the URL or the repository that the build needs.
 	Remote string
-	// Flags are those with which kustomize would start a program that the build needs.
+	// Flags is set if the build needs Helm or a plugin. It holds the flags of kustomize that would
+	// allow that, such as --enable-helm.
 	Flags string
-	// Limit is the one that the build exceeds. The process must be replaced, because the build still runs.
+	// Limit describes the limit that the build exceeded, such as "60 seconds", or is "". The parent
+	// must then kill the child process, because the build cannot be canceled.
 	Limit string
 }
 
-// builder is the parent's side.
+// builder starts the child process that builds kustomizations, and sends requests to it.
 type builder struct {
 	ctx     context.Context
 	command []string
@@ -102,7 +108,7 @@ func (b *builder) build(request buildRequest) (buildResponse, error) {
 		err = b.responses.Decode(&response)
 	}
 	if err != nil { // such as after log.Fatal or a stack overflow
-		crash := fmt.Sprintf(`kustomize has crashed (%v): run "kustomize build %s" to see why`, b.stop(),
+		crash := fmt.Sprintf(`kustomize crashed (%v): run "kustomize build %s" to see why`, b.stop(),
 			argument(request.Directory))
 		return buildResponse{Problem: crash}, context.Cause(b.ctx)
 	}
@@ -202,7 +208,7 @@ func awaitBuild(built <-chan buildResponse, requests <-chan buildRequest) buildR
 }
 
 func serveBuild(request buildRequest, transport *offlineTransport) buildResponse {
-	if openapi.GetSchemaVersion() != kubernetesapi.DefaultOpenAPI { // that of an earlier kustomization
+	if openapi.GetSchemaVersion() != kubernetesapi.DefaultOpenAPI { // an earlier build set its own schema
 		openapi.ResetOpenAPI()
 	}
 	transport.rejected = ""
@@ -216,7 +222,7 @@ func serveBuild(request buildRequest, transport *offlineTransport) buildResponse
 	return response
 }
 
-// offlineTransport sends no requests.
+// offlineTransport fails all HTTP requests, so that kustomize cannot fetch anything.
 type offlineTransport struct {
 	rejected string // the last URL
 }

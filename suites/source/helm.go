@@ -7,7 +7,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// template is the origin of an object in the output of Helm.
+// template is the path of the file in a chart from which Helm rendered an object. It is stored in
+// the object's Origin.
 type template string
 
 func (t template) File() string { return string(t) }
@@ -25,8 +26,9 @@ func IsInCRDs(o manifest.Object) bool {
 	return strings.Contains(path, "/crds/") && !strings.Contains(path, "/templates/")
 }
 
-// withHelm sets the origins of the objects in a file that Helm has printed. Several hooks can have the same name,
-// because each replaces the one before it.
+// withHelm sets the Origin of objects from the "# Source:" comments that helm template prints. It
+// also sets IsReplaced for Helm hooks: several hooks can have the same name, because each replaces
+// the one before it.
 func withHelm(objects []manifest.Object) []manifest.Object {
 	for i := range objects {
 		o := &objects[i]

@@ -56,7 +56,8 @@ func (s *Sandbox) build(directory string) (built buildResponse, err error) {
 	return built, nil
 }
 
-// partsOf returns the directories that some kustomizations include, by their paths without links.
+// partsOf returns the set of paths, such as bases and components, that the kustomizations in some
+// directories include. Symbolic links are resolved.
 func (s *Sandbox) partsOf(directories []string) map[string]bool {
 	isPart := map[string]bool{}
 	for _, directory := range directories {
@@ -67,12 +68,13 @@ func (s *Sandbox) partsOf(directories []string) map[string]bool {
 	return isPart
 }
 
-// referencesOf returns the entries of a kustomization that can be other ones.
+// referencesOf returns the entries of a kustomization that can refer to other kustomizations.
 func referencesOf(k types.Kustomization) []string {
 	return slices.Concat(k.Resources, k.Components, k.Generators, k.Transformers, k.Validators)
 }
 
-// beside returns a path without links in the form that the path of a directory has.
+// beside rewrites a resolved, absolute path so that it starts from directory as the user wrote it.
+// For the directory overlays/prod in /repo, /repo/base/app.yaml becomes base/app.yaml.
 func beside(directory, path string) string {
 	inside, err := filepath.Rel(identityOf(directory), path)
 	if err != nil {
@@ -81,7 +83,8 @@ func beside(directory, path string) string {
 	return filepath.Join(directory, inside)
 }
 
-// identityOf returns the same text for all paths of a file.
+// identityOf returns the absolute path of a file with symbolic links resolved, so that different
+// paths to the same file compare equal.
 func identityOf(path string) string {
 	resolved, _ := withoutLinks(path) // reading the file reports the error
 	return cmp.Or(resolved, path)
@@ -107,7 +110,8 @@ func (s *Sandbox) kustomizationFile(directory string) string {
 	return ""
 }
 
-// readKustomization returns the zero value for an invalid file, because its build reports the mistake.
+// readKustomization parses a kustomization file. It returns the zero value for an invalid file,
+// because building it reports the error.
 func (s *Sandbox) readKustomization(file string) types.Kustomization {
 	var k types.Kustomization
 	data, err := (&buildFiles{sandbox: s}).ReadFile(file)
@@ -155,7 +159,7 @@ func runKustomize(
 ) (built buildResponse, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
-			err = fmt.Errorf("kustomize has crashed, probably because of a mistake in this file: %v", reason)
+			err = fmt.Errorf("kustomize crashed, probably because of an error in this file: %v", reason)
 		}
 	}()
 	directory, err = absolute(directory) // a relative path can look like a repository
@@ -187,23 +191,27 @@ func runKustomize(
 	return built, err
 }
 
-// buildFiles is the file system of one build. It reads through a Sandbox, and limits aliases.
+// buildFiles is the file system that kustomize uses for one build. It reads through a Sandbox, and
+// rejects files whose YAML aliases expand too much.
 type buildFiles struct {
-	// FileSystem has the methods that only remote bases and plugins use.
+	// FileSystem provides the methods that buildFiles does not override. Only remote bases and
+	// plugins use them.
 	filesys.FileSystem
 	sandbox *Sandbox
 
-	// rejection is the error about a limit or the Sandbox. Kustomize would report some such files as missing.
+	// rejection is the error for a file that is too large or outside the Sandbox. It is kept here
+	// because kustomize would report some such files as missing.
 	rejection error
-	// kustomizations are the paths of those that the build has read, in order.
+	// kustomizations are the paths of the kustomization files that the build read, in order.
 	kustomizations []string
-	// read has all files that the build has read, by their paths without links.
+	// read lists all files that the build read, with symbolic links resolved.
 	read []string
-	// pathErrors are those for the paths that the build could not use, in order.
+	// pathErrors are the errors for the paths that the build could not read or resolve, in order.
 	pathErrors []error
 	// hasCharts means that a kustomization needs Helm.
 	hasCharts bool
-	// wantsOrigins means that the first kustomization itself asks for the annotations with origins.
+	// wantsOrigins means that the top-level kustomization itself has originAnnotations in its
+	// buildMetadata, so these annotations stay in the output.
 	wantsOrigins bool
 }
 
@@ -231,7 +239,9 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 	return f.adapt(data)
 }
 
-// adapt returns the content of a kustomization for the build.
+// adapt adds originAnnotations to the buildMetadata of the top-level kustomization, so that
+// kustomize records the source file of each object. It returns other kustomizations unchanged. It
+// also notes whether a kustomization needs Helm.
 func (f *buildFiles) adapt(data []byte) ([]byte, error) {
 	var k types.Kustomization
 	if f.FileSystem == nil || k.Unmarshal(data) != nil || k.CheckEmpty() != nil { // no build, or one that fails
@@ -263,7 +273,8 @@ func (f *buildFiles) fail(path string, err error) error {
 	return err
 }
 
-// isInline reports whether an entry of a kustomization is YAML. Kustomize also tries these as paths.
+// isInline reports whether an entry of a kustomization is inline YAML rather than a path. Kustomize
+// also tries to open such entries as files.
 func isInline(entry string) bool {
 	return strings.ContainsAny(entry, "\n\"") || strings.Contains(entry, ": ")
 }
@@ -276,8 +287,8 @@ func (f *buildFiles) check(path string) error {
 	return f.fail(path, err)
 }
 
-// remoteBase returns the remote base for which a build has looked for git, or "" if it has failed for
-// another reason. Kustomize's error does not always name the base.
+// remoteBase returns the remote base that made a build fail because git is not available, or "" if
+// the build failed for another reason. Kustomize's error does not always name the base.
 func (f *buildFiles) remoteBase(failure string) string {
 	if !strings.Contains(failure, exec.ErrNotFound.Error()) { // kustomize does not wrap it
 		return ""

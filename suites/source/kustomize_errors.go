@@ -15,10 +15,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// describe returns the kind of mistake for a message of kustomize, without quoting it.
+// describe returns a general description of an error message of kustomize. It does not quote the
+// message, which could contain the value of a Secret.
 func describe(text string) string {
-	for _, mistake := range []struct{ pattern, message string }{
-		{`kustomize has crashed`, "kustomize has crashed"},
+	for _, known := range []struct{ pattern, message string }{
+		{`kustomize crashed`, "kustomize crashed"},
 		{`cycle detected`, "kustomizations include each other"},
 		{`loading KV pairs|illegally repeats`, "a generator is invalid: want KEY=VALUE, and each key once"},
 		{`already registered id|behavior must be merge|ID conflict`, "two objects have the same kind and name"},
@@ -33,21 +34,24 @@ func describe(text string) string {
 		{`cannot unmarshal|wrong node kind`, "a field has the wrong type"},
 		{`replacement`, "a replacement does not fit its source or its target"},
 	} {
-		if regexp.MustCompile(mistake.pattern).MatchString(text) {
-			return mistake.message
+		if regexp.MustCompile(known.pattern).MatchString(text) {
+			return known.message
 		}
 	}
 	return "the build fails"
 }
 
-// wrongPath matches the errors for a path that exists, but is of the wrong kind.
+// wrongPath matches kustomize's errors for a path of the wrong kind, such as a directory where a
+// file is needed.
 var wrongPath = regexp.MustCompile(`unable to find one of .* in directory '[^']*'|` +
 	`'[^'\n]*'( must resolve to a file\W*$| cannot be absolute)|components: .*: file is not directory`)
 
-// loadRestriction matches the error for a file outside the directory of its kustomization. It has no type.
+// loadRestriction matches kustomize's error for a file outside the directory of its kustomization.
+// That error has no Go type to test for.
 var loadRestriction = regexp.MustCompile(`security; file '(.*?)' is not in or below`)
 
-// restrictedFile returns the file that the load restrictions have kept from a build, or "".
+// restrictedFile returns the file that an error about kustomize's load restrictions names, or ""
+// for any other error.
 func restrictedFile(err error) string {
 	if match := loadRestriction.FindStringSubmatch(fmt.Sprint(err)); match != nil {
 		return match[1]
@@ -58,8 +62,9 @@ func restrictedFile(err error) string {
 // unknownField matches the error for a field that a kustomization cannot have.
 var unknownField = regexp.MustCompile(`invalid Kustomization: json: unknown field "(.*?)"`)
 
-// explain returns the position and the message for the error of a build. The message is that of kustomize only
-// if all files of the build can be parsed, and none has to do with a Secret. The position may be zero.
+// explain returns the position, which may be zero, and the message for the error of a build.
+// Kustomize's messages can quote the content of files. So explain returns the whole message only if
+// all files of the build can be parsed, and none of them may contain a Secret.
 func (f *buildFiles) explain(directory string, err error) (at manifest.Position, message string) {
 	text, isPublic := err.Error(), true
 	for _, file := range f.kustomizations {
@@ -102,8 +107,10 @@ func (f *buildFiles) explain(directory string, err error) (at manifest.Position,
 // chartGenerator is the kind of the built-in plugin that starts Helm.
 const chartGenerator = "HelmChartInflationGenerator"
 
-// isAboutChartGenerator reports whether a build has read a chartGenerator, and its error names that
-// kind. The error has no type, and the file alone may be only data.
+// isAboutChartGenerator reports whether a build failed because it uses a
+// HelmChartInflationGenerator. The error has no Go type, so its text must name that kind, and a
+// file of the build must contain it. Such a file alone proves nothing: it may be data for a
+// ConfigMap.
 func (f *buildFiles) isAboutChartGenerator(err error) bool {
 	return strings.Contains(err.Error(), chartGenerator) && slices.ContainsFunc(f.read, func(file string) bool {
 		data, _ := f.sandbox.ReadFile(file) // the build has read it
@@ -113,10 +120,11 @@ func (f *buildFiles) isAboutChartGenerator(err error) bool {
 	})
 }
 
-// aboutSyntax matches the errors that a text can cause that is not YAML.
+// aboutSyntax matches kustomize's errors for invalid YAML.
 var aboutSyntax = regexp.MustCompile(`\byaml: |unable to parse`)
 
-// inspection is what a file of a build contains, with its inline patches and generators.
+// inspection holds the results of scanning one file of a build, including the inline YAML of its
+// patches and generators.
 type inspection struct {
 	mayHaveSecret     bool
 	hasChartGenerator bool
@@ -125,7 +133,8 @@ type inspection struct {
 	line        int
 }
 
-// addText inspects YAML that follows some lines of the file.
+// addText scans YAML: a whole file, or inline YAML within it. linesBefore is the number of lines in
+// the file before the text.
 func (in *inspection) addText(text string, linesBefore int) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	for in.syntaxError == "" {
@@ -135,8 +144,8 @@ func (in *inspection) addText(text string, linesBefore int) {
 			return
 		}
 		if err != nil {
-			line, mistake := manifest.DescribeSyntax(text, err)
-			in.line, in.syntaxError = linesBefore+line, mistake
+			line, problem := manifest.DescribeSyntax(text, err)
+			in.line, in.syntaxError = linesBefore+line, problem
 			return
 		}
 		root := document.Content[0]
@@ -171,11 +180,13 @@ func (in *inspection) addNode(n *yaml.Node, field string, linesBefore int) {
 	}
 }
 
-// pointsToSecret matches "FIELD: VALUE" in a Secret, in its generator, or in a patch for it.
+// pointsToSecret matches a "FIELD: VALUE" pair that suggests that a file contains a Secret, a
+// secretGenerator, or a patch for a Secret.
 var pointsToSecret = regexp.MustCompile(
 	`(?i)^(kind: Secret(List|Generator)?$|secretGenerator|stringData|path: /?(string)?data\b)`)
 
-// mayHoldValues reports whether a document is plain text, or has data although it is not for a ConfigMap.
+// mayHoldValues reports whether a YAML document may contain the values of a Secret: it is plain
+// text, such as an env file, or it has the field data or literals and is not for a ConfigMap.
 func mayHoldValues(root *yaml.Node) bool {
 	isForConfigMap, hasData := false, false
 	for i := 1; i < len(root.Content); i += 2 {

@@ -78,7 +78,7 @@ func TestGeneratorsThatNeedPrograms(t *testing.T) {
 		"transformers: [chart.yaml]":    helm,
 		"resources: [base]":             helm,
 		"resources: [plugin]":           plugins,
-		// These are mistakes.
+		// These are errors in the kustomization.
 		"generators: [chart.yaml, missing.yaml]":         "no such file",
 		"generators: [HelmChartInflationGenerator.yaml]": "no such file",
 	} {

@@ -10,13 +10,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// origin is the file in which a build has found an object.
+// origin is the source file of an object in the output of kustomize.
 type origin struct {
 	*build
 	file string
 }
 
-// build has the files that a kustomization has read.
+// build holds the files that one kustomize build read, so that Locate can search them.
 type build struct {
 	sandbox       *Sandbox
 	kustomization string
@@ -38,7 +38,7 @@ func (b *build) read() []manifest.Object {
 	return b.objects
 }
 
-// Kustomization returns the file from which an object was built, or "".
+// Kustomization returns the path of the kustomization file that produced an object, or "".
 func Kustomization(o manifest.Object) string {
 	if from, isBuilt := o.Origin.(origin); isBuilt {
 		return from.kustomization
@@ -46,9 +46,9 @@ func Kustomization(o manifest.Object) string {
 	return ""
 }
 
-// Locate is like the method Locate of the object, but for the output of a kustomization, it returns a position in
-// the files that people edit: in the patch or the kustomization that has set the field, or else in the file with the
-// object. It is not safe for concurrent use.
+// Locate returns the position of a field, like o.Locate. But for the output of a kustomization, the
+// position is in the files that people edit: in the patch or the kustomization that set the field,
+// or else in the object's source file. It is not safe for concurrent use.
 func Locate(o manifest.Object, path ...string) manifest.Position {
 	from, isBuilt := o.Origin.(origin)
 	if !isBuilt {
@@ -60,7 +60,7 @@ func Locate(o manifest.Object, path ...string) manifest.Position {
 		case candidate.GetKind() != o.GetKind():
 		case candidate.File == from.file:
 			written = append(written, candidate)
-		case strings.Contains(o.GetName(), candidate.GetName()): // it may have got a prefix or a suffix
+		case strings.Contains(o.GetName(), candidate.GetName()): // kustomize may add a prefix or a suffix
 			patches = append(patches, candidate)
 		}
 	}
@@ -88,7 +88,8 @@ func Locate(o manifest.Object, path ...string) manifest.Position {
 	return source.Locate(inSource...)
 }
 
-// isReplaced reports whether a kustomization has set a simple value, and not only added to it.
+// isReplaced reports whether kustomize replaced a scalar value of a source file. A string that it
+// only extended, such as with namePrefix, does not count.
 func isReplaced(written, built any) bool {
 	switch built.(type) {
 	case nil, map[string]any, []any:
@@ -99,7 +100,8 @@ func isReplaced(written, built any) bool {
 	return before != after && !(isText && strings.Contains(after, before))
 }
 
-// pathIn returns a path in a built object for a written one, in which items with names may have other indexes.
+// pathIn translates a field path in kustomize's output (built) to the path in the source object
+// (written). Patches can move list items, so items are matched by their names.
 func pathIn(written, built any, path []string) (adapted []string) {
 	for _, step := range path {
 		built = valueAt(built, []string{step})

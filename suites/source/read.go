@@ -22,10 +22,10 @@ import (
 )
 
 // Read returns the objects in files, directories and kustomizations; see [Sandbox.Collect] with
-// Options.BuildsNested. The error has all problems, also each *SkippedError.
+// Options.BuildsNested. The error joins all problems, including each *SkippedError.
 //
-// Read trusts its input: a kustomization can read any file, fetch a URL and start git. For files from
-// strangers, use a [Sandbox].
+// Read trusts its input: a kustomization can read any file, fetch a URL and start git. For
+// untrusted files, use a [Sandbox].
 func Read(paths ...string) ([]manifest.Object, error) { return (*Sandbox)(nil).Read(nil, paths...) }
 
 // Read is like the function [Read], but reads the path "-" from stdin, unless that is nil.
@@ -39,30 +39,35 @@ type Options struct {
 	manifest.Parser
 	// Stdin is read for the path "-". The default is standard input.
 	Stdin io.Reader
-	// Excludes, if not nil, reports whether to leave out a file or a directory. A kustomization still reads
-	// all that it names.
+	// Excludes, if not nil, reports whether to leave out a file or a directory. It does not apply
+	// to the files that a kustomization refers to.
 	Excludes func(path string) bool
-	// BuildsNested also builds the kustomizations below a directory, except those that are a part of another one.
-	// Of their objects with the same name, it keeps the first. Without it, they are skipped.
+	// BuildsNested makes Collect build the kustomizations in subdirectories, except those that
+	// another one includes. If several produce the same object, the first one wins. By default,
+	// such kustomizations are skipped.
 	BuildsNested bool
-	// Command is the command line to which a user adds a skipped kustomization.
+	// Command is the command that the fix for a skipped kustomization or chart suggests, such as
+	// "gatehouse preflight".
 	Command string
 }
 
-// Content accounts for the files in some paths.
+// Content is the result of Sandbox.Collect: the objects, and which files were used or ignored.
 type Content struct {
 	Objects []manifest.Object
-	// Files were read, also by a kustomization. They may be invalid.
+	// Files are the files that were read, directly or by a kustomization. They may be invalid.
 	Files []string
-	// Foreign are the files without objects, and Unused those below a kustomization that does not read them.
+	// Foreign are the files that contain no Kubernetes objects. Unused are the files in or below
+	// the directory of a kustomization that nothing reads.
 	Foreign, Unused []string
-	// Unrestricted are the kustomizations that read a file above a kustomization's directory.
+	// Unrestricted are the kustomizations that need --load-restrictor LoadRestrictionsNone, because
+	// they or their bases read a file outside their own directory.
 	Unrestricted []string
 }
 
-// Collect reads paths in their order, and each file once. A path is "-" for standard input, a file, a directory with
-// a kustomization, or a directory of plain manifests; see [Sandbox.Walk]. The error has a *manifest.InvalidError for
-// each mistake in a manifest, and a *SkippedError for each chart and each kustomization that is not built.
+// Collect reads paths in their order, and each file once. A path is "-" for standard input, a file,
+// a directory with a kustomization, or a directory of plain manifests; see [Sandbox.Walk]. The
+// error joins a *manifest.InvalidError for each problem in a manifest, and a *SkippedError for each
+// chart and each kustomization that is not built.
 func (s *Sandbox) Collect(o Options, paths ...string) (Content, error) {
 	c := &collector{Options: o, sandbox: s, parsed: sets.New[string](), used: sets.New[string]()}
 	for _, path := range paths {
@@ -98,7 +103,8 @@ type collector struct {
 	problems []error
 	// nested are the directories of the kustomizations that are not built.
 	nested []string
-	// parsed has the plain files, and used all Files, by their paths without links.
+	// parsed holds the files that were read directly, and used also those that kustomize read.
+	// Symbolic links in the paths are resolved.
 	parsed, used sets.Set[string]
 }
 
@@ -114,7 +120,8 @@ func (c *collector) use(path string) {
 	}
 }
 
-// add adds the content of a plain file, unless another path has led to it.
+// add adds the objects of a manifest file, unless the same file was already added, possibly through
+// another path.
 func (c *collector) add(path string, file manifest.File) {
 	if c.parsed.Has(identityOf(path)) {
 		return
@@ -133,7 +140,8 @@ func (c *collector) parse(path string) manifest.File {
 	return c.Parse(path, data)
 }
 
-// addStdin reads standard input. It must have an object, because a program that fails leaves it empty.
+// addStdin reads standard input. Input without objects is an error, because it usually means that
+// the previous command in the pipeline failed.
 func (c *collector) addStdin() {
 	const name = "stdin"
 	data, err := manifest.ReadAll(cmp.Or[io.Reader](c.Stdin, os.Stdin), manifest.MaxFile)
@@ -227,7 +235,7 @@ func (c *collector) buildRoots(directories []string) {
 	}
 }
 
-// build returns the objects of a kustomization. Their lines are those of its output.
+// build returns the objects of a kustomization. Their line numbers refer to kustomize's output.
 func (c *collector) build(directory string) []manifest.Object {
 	built, err := c.sandbox.build(directory)
 	from := &build{sandbox: c.sandbox, kustomization: c.sandbox.kustomizationFile(directory)}
@@ -243,7 +251,7 @@ func (c *collector) build(directory string) []manifest.Object {
 	if built.IsUnrestricted {
 		c.Unrestricted = append(c.Unrestricted, from.kustomization)
 	}
-	// The build has not needed what cannot be read.
+	// Ignore errors: the build succeeded, so it did not need the files that cannot be read.
 	_ = c.sandbox.Walk(directory, func(string) bool { return true }, func(path string) {
 		if !c.excludes(path) {
 			c.Unused = append(c.Unused, path)
@@ -261,16 +269,17 @@ func (c *collector) build(directory string) []manifest.Object {
 	return file.Objects
 }
 
-// SkippedError means that a file or a directory was not read, although it may be right.
+// SkippedError means that a file or a directory was not read, although it may be valid, such as a
+// Helm chart.
 type SkippedError struct {
 	Path string
-	// Reason says why it was not read, and Remedy how to get it read.
+	// Reason says why the path was not read, and Fix what the user can do to have it checked.
 	Reason, Fix string
 }
 
 func (e *SkippedError) Error() string { return e.Path + ": " + e.Reason + ". " + e.Fix }
 
-// argument returns a path as a word in a command line that users can copy.
+// argument quotes a path for a shell command that a message suggests to the user.
 func argument(path string) string {
 	if strings.HasPrefix(path, "-") {
 		path = "./" + path

@@ -15,8 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// Sandbox reads files that may come from strangers, such as those of a pull request. A path in such
-// a file, or a link, can reach only
+// Sandbox reads untrusted files, such as those of a pull request. A path in such a file, or a
+// symbolic link, can reach only
 //
 //   - the paths that the user has named,
 //   - the Git work trees that contain them, and
@@ -33,9 +33,11 @@ type Sandbox struct {
 	OnWork func(inputs []string)
 
 	confinement confinement
-	// reach has the absolute paths, without links, of the files and directories that can be read.
+	// reach lists the files and directories that can be read, as absolute paths with symbolic links
+	// resolved.
 	reach []string
-	// named has the paths that the user has named, and that no link of a stranger redirects.
+	// named lists the paths that the user named, which are read without checks. It omits paths that
+	// go through an untrusted symbolic link; see add.
 	named   []string
 	builder *builder
 
@@ -50,7 +52,8 @@ const (
 	unconfined confinement = iota
 	// withinReach allows the paths in Sandbox.reach.
 	withinReach
-	// withinKustomization also lets a kustomization read only the files in or below its directory.
+	// withinKustomization is like withinReach, but also limits each kustomization to the files in
+	// or below its own directory.
 	withinKustomization
 )
 
@@ -82,8 +85,9 @@ func NewSandbox(ctx context.Context, builder []string, paths ...string) (*Sandbo
 	return s, nil
 }
 
-// add adds a path that the user has named. A pull request can replace a part of this path by a link.
-// So add does not follow links that are in a work tree, or that the Sandbox already reaches.
+// add allows reading a path that the user named. A pull request can replace a part of this path by
+// a symbolic link to any file. So add does not follow links that are in a Git work tree, or in a
+// directory that the Sandbox already allows.
 func (s *Sandbox) add(workDir, name string) {
 	separator := string(filepath.Separator)
 	resolved, rest := workDir, filepath.FromSlash(name)
@@ -138,8 +142,9 @@ func (s *Sandbox) Unconfined() *Sandbox {
 	return &Sandbox{builder: s.builder}
 }
 
-// ForImage returns a Sandbox for files that a stranger's webhook gets, and could publish. Unlike s,
-// it keeps the load restrictions of kustomize. It uses the child process of s, which must not be nil.
+// ForImage returns a Sandbox for the manifests of an untrusted webhook image, which can read the
+// installed objects and could leak their content. Unlike s, it does not let a kustomization read
+// files outside its own directory. It uses the child process of s, which must not be nil.
 func (s *Sandbox) ForImage() *Sandbox {
 	if s.confinement == unconfined {
 		return s
@@ -152,8 +157,9 @@ func (s *Sandbox) ForImage() *Sandbox {
 // Close ends the child process, if it runs.
 func (s *Sandbox) Close() { s.builder.close() }
 
-// Begin records that the work on a file or an object begins. If the run exceeds a limit, its last message
-// names the inputs whose work has not ended, or else the last one.
+// Begin tells OnWork that the work on a file or an object begins. Call end when that work is done.
+// If the run exceeds its limit of CPU time or memory, the error can then name the inputs in
+// progress, or else the most recent one.
 func (s *Sandbox) Begin(input string) (end func()) {
 	if s == nil || s.OnWork == nil {
 		return func() {}
@@ -240,7 +246,8 @@ func (s *Sandbox) exists(directory, name string) bool {
 	return err == nil && s.Check(directory) == nil
 }
 
-// find returns the entry of s.reach to which a path leads, and the rest of the way.
+// find resolves a path, and returns the entry of s.reach that contains it and the path relative to
+// that entry. It returns an error if the path is outside the Sandbox or in .git.
 func (s *Sandbox) find(name string) (root, inside string, err error) {
 	path, err := withoutLinks(name)
 	if err != nil {

@@ -38,7 +38,7 @@ type walker struct {
 	enter   func(dir string) bool
 	visit   func(file string)
 
-	entered  map[string]bool // by the paths without links
+	entered  map[string]bool // the keys are paths with symbolic links resolved
 	links    []string        // to directories
 	problems []error
 }

@@ -39,8 +39,8 @@ func isLast(e auditv1.Event) bool {
 	return e.Stage == auditv1.StageResponseComplete || e.Stage == auditv1.StagePanic
 }
 
-// readAuditLog returns the events of a recent request from the log files in a directory. It reads their
-// ends first, and more with each attempt.
+// readAuditLog returns the audit events of a recent request from the log files in dir. It reads
+// only the end of each file, and doubles that amount with each attempt.
 func readAuditLog(ctx context.Context, dir, auditID string) ([]auditv1.Event, error) {
 	size := int64(512 << 10)
 	return waitForLastEvent(ctx, auditID, func() (events []auditv1.Event) {
@@ -60,7 +60,8 @@ func readAuditLog(ctx context.Context, dir, auditID string) ([]auditv1.Event, er
 	})
 }
 
-// endOfFile returns at most size bytes, and none if the API server has just removed the file.
+// endOfFile returns up to size bytes from the end of a file. It returns nil if the file cannot be
+// opened, as when the API server has just rotated its log.
 func endOfFile(path string, size int64) []byte {
 	file, err := os.Open(path)
 	if err != nil {

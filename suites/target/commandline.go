@@ -14,8 +14,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// AddFlags defines --target, which accepts the given names, and the flags that say where these targets are.
-// advice is added to the error for an existing cluster, if that is not among them.
+// AddFlags defines --target, which accepts the given names, and the flags that locate these
+// targets, such as --kubeconfig. If names lacks Kubeconfig, advice is appended to the error for
+// --target kubeconfig.
 func (o *Options) AddFlags(set *pflag.FlagSet, advice string, names ...string) {
 	set.Var(nameFlag{&o.Name, names, advice}, "target", "the API server to use: "+reports.JoinOr(names))
 	if slices.Contains(names, Envtest) {
@@ -77,7 +78,7 @@ func (o *Options) Emulate(set *pflag.FlagSet) error {
 		return cmp.Or(kubernetes.Validate()...) // the other errors follow from the first one
 	case set.Changed("feature-gates"):
 		return fmt.Errorf("--feature-gates works only with --target %s, not with %s", FakeAPI, o.Name)
-	case !set.Changed("emulated-version"): // all flag sets of a process share its value
+	case !set.Changed("emulated-version"): // the value is global, so another flag set may have set it
 		return nil
 	case o.Name == Kubeconfig:
 		return fmt.Errorf("--emulated-version does not work with --target %s: the cluster reports which version "+

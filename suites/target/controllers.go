@@ -13,8 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
-// startControllerManager starts kube-controller-manager. It does not wait until the controllers work. As a
-// kubelet does, it starts the process again if it ends: a case can show a fault that crashes it.
+// startControllerManager starts kube-controller-manager, without waiting until the controllers
+// work. Like a kubelet, it restarts the process if it exits, because a case can trigger a bug that
+// crashes it.
 func startControllerManager(
 	group *process.Group, binary string, plane *envtest.ControlPlane,
 ) (stop func() error, _ error) {
@@ -59,7 +60,7 @@ func keepRunning(manager *process.Process, start func() (*process.Process, error
 		}
 		select {
 		case <-stopping:
-			return nil // the cases that have needed it say so
+			return nil // cases that needed the controllers report their own failures
 		case <-time.After(pause):
 		}
 		var err error

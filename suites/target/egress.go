@@ -22,7 +22,8 @@ egressSelections:
 - {name: controlplane, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: %[1]q}}}}
 `
 
-// egressProxy connects a kube-apiserver to some addresses, and rejects all others. See Options.Isolated.
+// egressProxy is an HTTP CONNECT proxy that lets a kube-apiserver connect only to the addresses in
+// reachable. See Options.Isolated.
 type egressProxy struct {
 	configFile string // for --egress-selector-config-file
 	reachable  []string
@@ -30,7 +31,8 @@ type egressProxy struct {
 	running    sync.WaitGroup
 }
 
-// startEgressProxy starts a proxy whose socket and configuration belong to a group.
+// startEgressProxy starts a proxy. Its socket and its configuration file are removed when group is
+// closed.
 func startEgressProxy(group *process.Group, reachable []string) (*egressProxy, error) {
 	p := &egressProxy{configFile: filepath.Join(group.Dir, "egress.yaml"), reachable: reachable}
 	listener, err := group.Listen("egress")
@@ -66,7 +68,7 @@ func (p *egressProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	forward := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from) // the two sides see the errors
+		_, _ = io.Copy(to, from) // after an error, the peers see a closed connection
 		_ = to.Close()
 	}
 	var tunnel sync.WaitGroup

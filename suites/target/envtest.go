@@ -47,7 +47,7 @@ type envtestTarget struct {
 	store  rawStore
 	log    *process.Tail
 
-	// These fields are empty if another target has started the server.
+	// These fields are empty if another target started the server; see Options.Shared.
 	processes         *process.Group
 	plane             *envtest.ControlPlane
 	admission         admissionConfig
@@ -96,7 +96,7 @@ func (t *envtestTarget) launch(ctx context.Context, options Options) error {
 		format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart, format.NeedInTreePlugins,
 		format.NeedMetrics, format.NeedDisposable,
 	}}
-	// Older releases lack one of the controllers.
+	// In older releases, kube-controller-manager lacks one of the controllers that we enable.
 	hasControllers := found.controllerManager != "" && release.AtLeast(version.MustParse(format.OldestVersion))
 	if options.Needs.Has(format.NeedControllers) && hasControllers {
 		t.controllerManager = found.controllerManager
@@ -149,7 +149,7 @@ func (t *envtestTarget) configure(options Options, release *version.Version) (ma
 			return nil, err
 		}
 		flags["egress-selector-config-file"] = []string{t.egress.configFile}
-		flags["kubelet-preferred-address-types"] = []string{""} // or the proxy of nodes sends DNS queries
+		flags["kubelet-preferred-address-types"] = []string{""} // keeps nodes/proxy from sending DNS queries
 	}
 	return flags, nil
 }
@@ -303,7 +303,7 @@ func (t *envtestTarget) waitUntilReady(ctx context.Context) error {
 	}
 	err = wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, startTimeout, true, isReady)
 	if err != nil {
-		return fmt.Errorf("wait for the API server to be ready: %w (last answer: %w); the end of its log:\n%s",
+		return fmt.Errorf("wait for the API server to be ready: %w (last response: %w); the end of its log:\n%s",
 			err, last, t.log)
 	}
 	return nil
@@ -335,7 +335,7 @@ func (t *envtestTarget) Restart(ctx context.Context, order format.StaticOrder) e
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped || t.plane == nil {
-		return errors.New("restart the API server: the target has been stopped, or has not started it")
+		return errors.New("restart the API server: the target was stopped, or another target started the server")
 	}
 	if t.admission.HasManifests {
 		t.admission.Order = order
@@ -343,7 +343,8 @@ func (t *envtestTarget) Restart(ctx context.Context, order format.StaticOrder) e
 			return fmt.Errorf("set staticOrder: %w", err)
 		}
 	}
-	// The watches of a controller manager that kept running would back off for up to a minute.
+	// Restart the controller manager too. If it kept running, its watches would back off for up to
+	// a minute.
 	if err := t.stopControllers(); err != nil {
 		return err
 	}

@@ -264,7 +264,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // testWebhooks checks that a real server can call the servers of a pool, and that it reports their
-// faults correctly.
+// failures correctly.
 func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 	pool, err := webhookserver.NewPool(server.WebhookAddress())
 	if err != nil {

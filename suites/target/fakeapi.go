@@ -78,7 +78,7 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 			serverOptions.ServiceAddresses[address] = address
 		}
 	}
-	if options.Isolated && !options.Needs.Has(format.NeedAudit) { // decisions need only the status of a response
+	if options.Isolated && !options.Needs.Has(format.NeedAudit) { // decision records need no audited bodies
 		serverOptions.Audit.Policy.Rules = []auditv1.PolicyRule{{Level: auditv1.LevelMetadata}}
 	}
 	if options.NoHistory {

@@ -10,7 +10,8 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 )
 
-// probeUser is the user name for probes, which the audit policy excludes.
+// probeUser is the user that sends the requests of WaitUntilEffective. The audit policy leaves them
+// out.
 const probeUser = "gatehouse-settle"
 
 // auditPolicy is the audit policy of the API servers that the suite starts. It records requests and

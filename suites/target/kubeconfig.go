@@ -30,7 +30,7 @@ type clusterTarget struct {
 	ofAllServers   *probe.Prober // see WaitOnAllServers
 	run            string
 	config         *rest.Config
-	resending      *rest.Config // for the suite's own requests
+	resending      *rest.Config // retries after temporary errors; not for the requests of cases
 	info           reports.TargetInfo
 	can            sets.Set[format.Need]
 	webhookAddress string
@@ -146,7 +146,8 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	return t, nil
 }
 
-// tryOut tries deletions, a namespace, a pod and the mechanisms, and adds the results to t.info.
+// tryOut finds out what the cases can do on the cluster: delete objects, create namespaces and
+// pods, impersonate users, and use each admission mechanism. It adds the results to t.info.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) error {
 	namespaceLabels, err := options.namespaceLabels()
 	if err == nil && !t.isShared {
@@ -194,7 +195,7 @@ func findAbilities(
 	return can, err
 }
 
-// needCheck finds out whether a server meets a need.
+// needCheck tests whether a server offers one optional feature that cases can require.
 type needCheck struct {
 	need format.Need
 	has  func(context.Context, kubernetes.Interface) (bool, error)
@@ -281,7 +282,8 @@ func (t *clusterTarget) Share() *Shared {
 	return &Shared{Run: t.run, ReadyPath: t.readyPath, Info: t.info}
 }
 
-// Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
+// Stop deletes the objects of the run: those that WaitUntilEffective created, and those that cases
+// could not clean up. A target that was opened with Options.Shared deletes nothing.
 func (t *clusterTarget) Stop() error {
 	t.Close()
 	if t.ofAllServers != nil {

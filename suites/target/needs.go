@@ -6,7 +6,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-// Needs returns all needs of the cases, for Options.
+// Needs returns the optional features that any of the cases requires, for Options.Needs.
 func Needs(cases []*format.LoadedCase) sets.Set[format.Need] {
 	needs := sets.New[format.Need]()
 	for _, c := range cases {

@@ -31,31 +31,36 @@ const (
 type Options struct {
 	// Name is FakeAPI, Envtest or Kubeconfig.
 	Name string
-	// Needs are the needs of the cases that will run. Some things are started only if they are
-	// needed, such as kube-controller-manager. FakeAPI serves removed API versions only if they are
-	// needed.
+	// Needs are the optional features that the selected cases require. A target provides some
+	// features only on demand: Envtest starts kube-controller-manager, and FakeAPI serves removed
+	// API versions, only if Needs asks for them.
 	Needs sets.Set[format.Need]
-	// Mechanisms are those that Envtest and Kubeconfig try before Open returns; see reports.TargetInfo.Probes.
-	// WaitUntilEffective does not wait for one that the server lacks.
+	// Mechanisms are the parts of admission, such as mutating webhooks, that Open tests on Envtest
+	// and Kubeconfig to find out whether the server implements them. The results are in
+	// reports.TargetInfo.Probes. WaitUntilEffective does not wait for a missing mechanism.
 	Mechanisms []model.Mechanism
-	// ClusterKinds are the cluster-scoped kinds that the run may create. Kubeconfig tries to delete an object
-	// of each before Open returns; see reports.ClusterInfo.Undeletable.
+	// ClusterKinds are the cluster-scoped kinds that the run may create. For Kubeconfig, Open
+	// creates and deletes an object of each kind, to find out whether the run could clean up after
+	// itself; see reports.ClusterInfo.Undeletable.
 	ClusterKinds sets.Set[string]
-	// OnIncident, if not nil, lets the target send the suite's own requests again, and is called
-	// for each incident. It must be safe for concurrent use.
+	// OnIncident, if not nil, makes the target retry the suite's own requests, such as those for
+	// setup and cleanup, after a temporary error. It is called for each problem that the target
+	// recovers from, and must be safe for concurrent use.
 	OnIncident func(reports.Incident)
-	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
+	// NoHistory makes FakeAPI faster by keeping neither audit events nor admission decisions. Do
+	// not set it to run cases, which need both.
 	NoHistory bool
-	// AssumeServiceAccounts and ReverseMutatingPolicies are those options of fakeapi.Admission. Other
-	// targets ignore them.
+	// AssumeServiceAccounts and ReverseMutatingPolicies set the fields of fakeapi.Admission with
+	// the same names. Targets other than FakeAPI ignore them.
 	AssumeServiceAccounts, ReverseMutatingPolicies bool
-	// Isolated keeps FakeAPI and Envtest from connecting to addresses in manifests, except to those in
-	// Reachable, which have the form HOST:PORT. FakeAPI matches other admission webhooks and skips them.
-	// On Envtest, their calls fail.
+	// Isolated keeps FakeAPI and Envtest from connecting to the addresses that manifests name,
+	// unless Reachable lists the address as HOST:PORT. If an admission webhook at another address
+	// matches a request, FakeAPI skips the webhook; on Envtest, the call fails.
 	Isolated  bool
 	Reachable []string
-	// CredentialsPort is the port of the webhook servers for which FakeAPI and Envtest get credentials.
-	// If it is 0, they get none, and lack format.NeedWebhookCredentials.
+	// CredentialsPort is the port of the test webhook servers to which FakeAPI and Envtest
+	// authenticate, for example with a client certificate. If it is 0, the API server has no
+	// credentials for webhooks, and the target lacks format.NeedWebhookCredentials.
 	CredentialsPort int
 
 	// Kubeconfig is the kubeconfig file of the cluster to test; empty means the file that kubectl
@@ -72,8 +77,9 @@ type Options struct {
 	// NamespaceLabels are added to all namespaces that a run creates in the cluster. Each is KEY=VALUE.
 	NamespaceLabels []string
 
-	// Shared, if not nil, is the result of Share for a target that is open. Only that target can restart
-	// the API server, and only its Stop ends the server or removes the objects of the run.
+	// Shared, if not nil, makes Open connect to the API server of a target that is already open,
+	// whose Share method returned this value. Only that first target can restart the API server,
+	// and only its Stop ends the server or removes the objects of the run.
 	Shared *Shared
 
 	// Assets is the directory of kube-apiserver, etcd and kube-controller-manager for Envtest;

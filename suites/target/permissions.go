@@ -19,9 +19,9 @@ type permission struct {
 	resources []string // as RESOURCE.GROUP, or paths that begin with a slash
 }
 
-// permissions returns what the suite needs. It needs the wildcards at the end, because cases define
-// resources in new API groups and grant their users all rights. The other entries make the error
-// specific.
+// permissions returns the permissions that the conformance suite needs. The wildcards at the end
+// are necessary because cases define resources in new API groups and grant their users all
+// permissions. The other entries only let the error name specific missing permissions.
 func permissions() []permission {
 	const admission, rbac = ".admissionregistration.k8s.io", ".rbac.authorization.k8s.io"
 	return []permission{
@@ -48,7 +48,7 @@ func checkPermissions(ctx context.Context, client kubernetes.Interface) error {
 			var verbs []string
 			for _, verb := range p.verbs {
 				allowed, err := isAllowed(ctx, client, verb, resource)
-				if apierrors.IsNotFound(err) { // the server has no reviews; a case shows each request that it forbids
+				if apierrors.IsNotFound(err) { // SelfSubjectAccessReview is not served, so skip the check
 					return nil
 				} else if err != nil {
 					return fmt.Errorf("check the user's permissions: %w", err)

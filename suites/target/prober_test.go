@@ -44,8 +44,8 @@ type effectCase struct {
 	write        string // applied in every round; if removes is set, deleted in each third round instead
 	removes      bool
 	probe        string // the object to create instead of a ConfigMap
-	afterWrite   string // expected in the answer after a write
-	afterRemoval string // expected in the answer after a deletion; empty means that the ConfigMap is admitted
+	afterWrite   string // expected in the response after a write
+	afterRemoval string // expected in the response after a deletion; empty means that the ConfigMap is admitted
 }
 
 var effectCases = []effectCase{

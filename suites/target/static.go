@@ -17,27 +17,34 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-// staticFiles has an AdmissionConfiguration with credentials, webhook configurations and policies in files.
+// staticFiles holds the template of an AdmissionConfiguration and the files that it refers to:
+// credentials for webhooks, and static webhook configurations and policies, which the API server
+// reads from disk.
 //
 //go:embed static
 var staticFiles embed.FS
 
-// staticSince is the first release that reads such files without a feature gate.
+// staticSince is the first release that reads webhook configurations and policies from files
+// (staticManifestsDir) by default.
 var staticSince = version.MajorMinor(1, 37)
 
-// admissionConfig says what the AdmissionConfiguration of a server has. Its template reads the fields.
+// admissionConfig describes the AdmissionConfiguration file of an API server. The template
+// static/admission.yaml reads its fields.
 type admissionConfig struct {
 	// Dir is a new directory for the files.
 	Dir string
-	// HasManifests sets staticManifestsDir.
+	// HasManifests makes the server load webhook configurations and policies from files, by setting
+	// staticManifestsDir.
 	HasManifests bool
-	// Order is the staticOrder. Releases before 1.38 do not start if it is set.
+	// Order is the value of the staticOrder field. A kube-apiserver before 1.38 does not start if
+	// the field is set.
 	Order format.StaticOrder
-	// CredentialsPort is that of Options.
+	// CredentialsPort is the value of Options.CredentialsPort.
 	CredentialsPort int
 }
 
-// abilities returns the needs that the configuration meets. Without any, a server does not need it.
+// abilities returns the needs of cases that a server meets with this configuration. If the result
+// is empty, the server can start without an AdmissionConfiguration.
 func (c admissionConfig) abilities() (needs []format.Need) {
 	if c.HasManifests {
 		needs = append(needs, format.NeedStaticConfigurations)
@@ -48,7 +55,8 @@ func (c admissionConfig) abilities() (needs []format.Need) {
 	return needs
 }
 
-// write writes the files, and returns the path for the flag --admission-control-config-file.
+// write writes the AdmissionConfiguration and the files that it refers to. It returns the path to
+// pass to --admission-control-config-file.
 func (c admissionConfig) write() (string, error) {
 	files, err := fs.Sub(staticFiles, "static")
 	if err != nil {

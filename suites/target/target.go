@@ -19,15 +19,18 @@ type Target interface {
 	// RESTConfig returns a client configuration with an administrator's credentials (group
 	// system:masters). The caller may change it.
 	RESTConfig() *rest.Config
-	// Abilities returns the needs of fixtures that the target meets.
+	// Abilities returns the optional features that the target offers, such as an audit log. A case
+	// lists the features that it requires as its needs.
 	Abilities() sets.Set[format.Need]
 	// WebhookAddress returns the address at which the API server can call webhook servers on this
 	// machine, as HOST, HOST:PORT or HOST:FIRST-LAST. It is
 	// empty if the API server cannot call them.
 	WebhookAddress() string
-	// IsExistingCluster reports whether the server has an owner, and outlives the run.
+	// IsExistingCluster reports whether the server is a cluster that Gatehouse did not start. Such
+	// a cluster has other users, and must still work after the run.
 	IsExistingCluster() bool
-	// Labels returns the labels of the objects that this run creates. Only an existing cluster needs any.
+	// Labels returns the labels to put on each object that this run creates, so that the cleanup
+	// can find the object. It returns nil unless the target is an existing cluster.
 	Labels() map[string]string
 	// WaitUntilEffective waits until all earlier writes to objects of these resources are in effect
 	// for admission and authorization. It supports the configurations, policies and bindings of
@@ -46,8 +49,8 @@ type Target interface {
 	// plugin; see format.StaticDirectory. It has a meaning only with format.NeedStaticConfigurations.
 	StaticDir() string
 	// Restart stops the API server and starts it again with the same store. The target must support
-	// format.NeedRestart. An order that is not empty needs format.NeedStaticConfigurations and
-	// Kubernetes 1.38.
+	// format.NeedRestart. If order is not empty, it becomes the staticOrder field of the server's
+	// AdmissionConfiguration, which requires format.NeedStaticConfigurations and Kubernetes 1.38.
 	Restart(ctx context.Context, order format.StaticOrder) error
 	// Explain describes in words how the server decided on the request with this Audit-ID. It
 	// returns "" if the target does not record decisions.
@@ -67,13 +70,15 @@ type Target interface {
 type Shared struct {
 	// Run is the id of the run on an existing cluster.
 	Run string
-	// ReadyPath is its readiness endpoint. A process that joins during an outage could not find it.
+	// ReadyPath is the readiness endpoint of an existing cluster, such as /readyz. It is passed on
+	// because a process that starts while the cluster is down could not discover it.
 	ReadyPath string
-	// Info describes the server. The other fields are for Envtest.
+	// Info describes the server. The fields below are set only for Envtest.
 	Info reports.TargetInfo
-	// Admin and Prober are the kubeconfigs of the cases and of the probes.
+	// Admin is the kubeconfig for the requests of cases. Prober is the kubeconfig for the requests
+	// of WaitUntilEffective, which are left out of the audit log.
 	Admin, Prober []byte
-	// Dir has the audit log and the static manifests.
+	// Dir is the directory that contains the audit log and the static manifests.
 	Dir       string
 	EtcdURL   string
 	Abilities []format.Need

@@ -7,14 +7,16 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// The Kubernetes versions in which something changed that the targets use.
+// The Kubernetes versions at which the targets must treat a server differently.
 var (
-	// oldestServer is the oldest version of an existing cluster: the last with v1beta1 configurations. Only their
-	// cases run on it; all others need format.OldestVersion.
+	// oldestServer is the oldest supported version of an existing cluster. It is the last release
+	// that serves v1beta1 webhook configurations. Only the cases for that API version run on it;
+	// all other cases need format.OldestVersion.
 	oldestServer = version.MajorMinor(1, 21)
 	// watchTerminationSince added the flag --shutdown-watch-termination-grace-period.
 	watchTerminationSince = version.MajorMinor(1, 27)
-	// legacyWorkloadsRemoved can no longer serve the workloads that v1.16 disabled.
+	// legacyWorkloadsRemoved is the first release in which the workload APIs that v1.16 disabled,
+	// such as apps/v1beta1, can no longer be enabled.
 	legacyWorkloadsRemoved = version.MajorMinor(1, 18)
 )
 

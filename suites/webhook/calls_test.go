@@ -27,7 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// This file tests that each wrong answer is in the report, whichever part of the run has caused it.
+// This file tests that each wrong response is in the report, whichever part of the run has caused it.
 
 // answering returns the options of the project with one webhook, whose manifests have some replacements.
 func answering(t *testing.T, handle admission.HandlerFunc, files map[string]string,
@@ -114,7 +114,7 @@ func TestCrashWithAnotherSampleIsAFailure(t *testing.T) {
 	}
 }
 
-func TestPatchWithoutAnEffectIsNoChange(t *testing.T) {
+func TestPatchWithoutAnEffectIsNotAChange(t *testing.T) {
 	t.Parallel()
 	misplaced := func(context.Context, admission.Request) admission.Response {
 		return admission.Patched("", jsonpatch.NewOperation("add", "/labels", map[string]string{"a": "b"}))
@@ -160,7 +160,7 @@ func TestCaseExpectsABadRequest(t *testing.T) {
 	}
 }
 
-func TestInitExpectsNoFault(t *testing.T) {
+func TestInitExpectsNoBug(t *testing.T) {
 	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
 	faulty := func(_ context.Context, r admission.Request) admission.Response {
@@ -283,7 +283,7 @@ func TestNewCaseKeepsTheBaseline(t *testing.T) {
 	}
 }
 
-func TestOperationAtFault(t *testing.T) {
+func TestFaultyOperation(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	var calls atomic.Int32
@@ -300,7 +300,8 @@ func TestOperationAtFault(t *testing.T) {
 		"Validating", "Mutating", "configmaps", "pods")
 	o.Focus, o.Inputs = "contract.valid-result", 3
 	got := text(check(t, o))
-	if strings.Count(got, "FAIL ") != 1 || !strings.Contains(got, `at fault: {"op":"add","path":"/spec/hostname"`) {
+	if strings.Count(got, "FAIL ") != 1 ||
+		!strings.Contains(got, `faulty operation: {"op":"add","path":"/spec/hostname"`) {
 		t.Errorf("want one failure for the hostname:\n%s", got)
 	}
 }

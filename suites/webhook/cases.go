@@ -29,7 +29,8 @@ func withOutput(result cases.Result) reports.Case {
 	return result.Case
 }
 
-// addCases adds the cases to a result and to a list.
+// addCases adds the results of the selected cases to the run's result and to its checklist. A case
+// whose pass does not count (see gapOf) becomes a gap.
 func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 	ran := map[string]reports.Case{}
 	for _, loaded := range j.cases {
@@ -65,7 +66,8 @@ func (j *job) gapOf(c *format.LoadedCase) reports.Gap {
 	}
 }
 
-// listTables accounts for the files and the objects beside the cases.
+// listTables reports the content of the test directories that no case covers: tables without cases,
+// objects that nothing uses, and files that were skipped or not recognized.
 func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
 	set := j.webhook.Tables
 	for _, table := range set.Tables {

@@ -34,7 +34,7 @@ import (
 )
 
 // shopManifests register a mutating and a validating webhook for ConfigMaps and pods. Their workload names its
-// account in the old field, and their caBundle is a placeholder.
+// service account in the old field, and their caBundle is a placeholder.
 var shopManifests = fmt.Sprintf(shopConfiguration, "Mutating", "mutate") + fmt.Sprintf(shopConfiguration, "Validating", "validate") + `
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

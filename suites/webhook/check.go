@@ -25,12 +25,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// Check runs the cases of a webhook, checks its rules, and returns the report. It returns an error if the
-// options or the files that they name are invalid (a *reports.InputError), if the environment fails, or if ctx
-// is done. If the check had started by then, the report has the findings so far and says why it did not finish.
+// Check runs the author's cases against a webhook, evaluates Gatehouse's [Rules] for it, and
+// returns the report. It returns an error if the options or the files that they name are invalid (a
+// *reports.InputError), if the environment fails, or if ctx is done. If the check had started by
+// then, the report contains the findings so far and says why the check did not finish.
 func Check(ctx context.Context, o Options) (reports.Report, error) { return newJob(o).report(ctx) }
 
-// report runs all that has not run yet, and stops the servers.
+// report runs the cases that have not run yet and all selected checks, stops the servers, and
+// returns the report.
 func (j *job) report(ctx context.Context) (reports.Report, error) {
 	err := j.load()
 	options := driver.Options{
@@ -46,10 +48,10 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 	return driver.Run(ctx, options, driver.Job{Read: read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
 }
 
-// Command is the name in the reports of Check.
+// Command is the name of the command in the reports that Check returns, as in "gatehouse webhook".
 const Command = "webhook"
 
-// unit returns what the run is about.
+// unit returns the kind of item that the summary line counts, as in "checked 2 of 2 cases".
 func (j *job) unit() reports.ItemKind {
 	switch {
 	case len(j.cases) > 0 && (j.isSelection() || j.Inputs < 0):
@@ -60,10 +62,11 @@ func (j *job) unit() reports.ItemKind {
 	return reports.KindWebhook
 }
 
-// isSelection reports whether the user has chosen some cases or rules.
+// isSelection reports whether the user limited the run to some cases or rules with --focus.
 func (j *job) isSelection() bool { return j.Focus != "" }
 
-// start starts the servers, unless it has done so. They outlive ctx: call stop in any case.
+// start starts the API server and the webhook. Later calls return the result of the first call. The
+// servers keep running after ctx is done, so always call stop, even after an error.
 func (j *job) start(ctx context.Context) error {
 	if j.cancel != nil {
 		return j.startErr
@@ -143,7 +146,8 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	return j.redact(err)
 }
 
-// addSampleFindings adds the samples that are left out, and those that come too early.
+// addSampleFindings adds a finding for each sample that cannot be read or that the API server
+// rejects, and for each sample that is only accepted after a later sample was created.
 func (j *job) addSampleFindings(result *reports.Result) {
 	driver.AddInvalid(result, j.webhook.Unreadable...)
 	for _, s := range j.webhook.Samples().Written {
@@ -160,7 +164,8 @@ func (j *job) addSampleFindings(result *reports.Result) {
 	}
 }
 
-// addProgramFindings adds what the program has done outside of reviews.
+// addProgramFindings adds a warning if the program printed stack traces while it received no
+// review, for example because one of its controllers panicked.
 func (j *job) addProgramFindings(result *reports.Result) {
 	test := reports.Test{Rule: stackTracesRule().ID}
 	if j.webhook.Counts.Requests() == 0 {
@@ -169,7 +174,7 @@ func (j *job) addProgramFindings(result *reports.Result) {
 	result.Tests = append(result.Tests, test)
 	if trace := strings.TrimSpace(stacktrace.WithOwnFrames(j.webhook.BackgroundStackTraces())); trace != "" {
 		result.Add(stackTracesRule(), reports.Finding{
-			Message:  "the program prints the trace of a panic or an exception, even when it receives no review",
+			Message:  "the program prints the stack trace of a panic or an exception, even when it receives no review",
 			Evidence: []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
 		})
 	}
@@ -188,7 +193,7 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
 	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
 		result.Add(podRule(), reports.Finding{
-			Key: "handler", Message: "the rules about a process do not apply to a Handler",
+			Key: "handler", Message: "the rules about the webhook's process do not apply to Options.Handler",
 			Fix: "Nothing. To check that too, run the program with gatehouse webhook.",
 		})
 	}
@@ -211,7 +216,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 	for _, o := range j.webhook.Manifests.Placeholders {
 		result.Add(podRule(), reports.Finding{
 			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
-			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, another program must replace it",
+			Message: "Gatehouse replaced a placeholder in caBundle; in a cluster, another program must replace it",
 			Fix:     "Nothing, if a script or a program replaces it in a cluster.",
 		})
 	}
@@ -226,8 +231,8 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 	if moved := j.webhook.Samples().Moved; len(moved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "namespace",
-			Message: fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
-				"namespace with another name", reports.Some(moved, maxNames)),
+			Message: fmt.Sprintf("other samples need different labels on the namespace %s, so the variations of "+
+				"some cases use another namespace", reports.Some(moved, maxNames)),
 			Fix: "Use one namespace for each set of labels.",
 		})
 	}
@@ -236,14 +241,15 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Key: "setup",
 			Message: "the rules ran without these objects of a setup, because the API server does not serve their " +
 				"kinds: " + reports.Some(unserved, maxNames),
-			Fix: "Add their CRDs to the manifests, or put the objects for which the program defines them first.",
+			Fix: "Add their CRDs to the manifests, or, if the program creates a CRD for another object, put " +
+				"that object first.",
 		})
 	}
 }
 
-const endedEarly = "the run has ended early"
+const endedEarly = "the run ended early"
 
-// redact removes the values of Secrets from an error, which may have the output of the webhook.
+// redact removes the values of Secrets from an error, which may quote the output of the webhook.
 func (j *job) redact(err error) error {
 	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err == nil || isInvalid {
 		return err
@@ -266,7 +272,7 @@ func (j *job) execute(
 			return nil, err
 		}
 	}
-	if !j.WriteBaseline { // which accepts them all
+	if !j.WriteBaseline { // a new baseline accepts all failures
 		j.announceFailures(early)
 	}
 	for i, c := range j.cases {
@@ -284,7 +290,8 @@ func (j *job) execute(
 	return summaries, err
 }
 
-// listInput lists the webhooks, the samples and the objects. runErr says why the run has ended early, or is nil.
+// listInput puts the webhooks, samples, tables and manifest objects on the checklist, so that those
+// that were not checked become gaps. runErr is the error that ended the run early, or nil.
 func (j *job) listInput(ctx context.Context, result *reports.Result, list *reports.Checklist, runErr error) error {
 	omitted, err := j.webhook.ListWebhooks(ctx, list)
 	for _, o := range omitted {
@@ -294,7 +301,7 @@ func (j *job) listInput(ctx context.Context, result *reports.Result, list *repor
 		}
 		result.Add(storedRule(), reports.Finding{
 			Key: o.Item.String(), Item: o.Item, Position: o.Item.Position,
-			Message: "it came and went with an object that Gatehouse has generated or varied: " + o.Cause,
+			Message: "it was registered only while an object existed that Gatehouse generated or varied: " + o.Cause,
 			Fix:     "Nothing. To check it, add a case with such an object in its setup.",
 		})
 	}
@@ -310,7 +317,9 @@ func hasFinding(summaries []check.Summary, rule string) bool {
 	return slices.ContainsFunc(summaries, func(o check.Summary) bool { return o.Check.ID == rule && len(o.Findings) > 0 })
 }
 
-// describe adds what was under test, the command that has started it, and the number of requests.
+// describe adds general information to the result: the name of the webhook under test, the fields
+// that the program changed in its configurations, its command line and images, and the number of
+// requests.
 func (j *job) describe(result *reports.Result) {
 	for _, h := range j.webhook.Manifests.AllWebhooks() {
 		if len(h.Rewritten) > 0 {
@@ -345,8 +354,9 @@ func (j *job) describe(result *reports.Result) {
 	}
 }
 
-// subjectOf returns the name of the only webhook, or else the number of the webhooks and the name of
-// their server. Like the verdict, it counts the webhooks that are only in a gap.
+// subjectOf returns the subject of the report's headline: the name of the only webhook, or a text
+// such as "3 webhooks of system/manager". As in the summary line, the number includes the webhooks
+// that were not checked.
 func subjectOf(set *manifests.Installation, tallies []reports.Tally) string {
 	all := set.AllWebhooks()
 	count := len(all)
@@ -367,7 +377,8 @@ func subjectOf(set *manifests.Installation, tallies []reports.Tally) string {
 	}
 }
 
-// listObjects lists the objects that the check has installed or read, and adds a note on each other one.
+// listObjects marks the objects of the manifests, and the samples that no check sends, as checked.
+// An object that was not installed because its CRD is missing gets a note instead.
 func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 	unused := sets.New(j.webhook.Undefined...)
 	for _, o := range j.webhook.Manifests.All {
@@ -392,7 +403,8 @@ func objectItem(o *manifest.Object) reports.Item {
 	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
 }
 
-// wouldFind reports whether the run would have found a key of the baseline.
+// wouldFind reports whether this run was complete enough to find the problem with a baseline key.
+// Only then can the report say that the baseline entry no longer occurs.
 func (j *job) wouldFind(r reports.Result, key string) bool {
 	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
 		return r.Cases[i].Outcome == reports.Pass
@@ -405,7 +417,7 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, check.RuleItem(id)) }
 	isSelected := slices.ContainsFunc(j.run.Checks, func(c *check.Check) bool { return c.ID == id })
 	c := checks()[i]
-	// The finding of a check that observes others may need their requests.
+	// A check with Observe evaluates the requests of other checks, which --focus may leave out.
 	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
 	return isSelected && hasAllInputs && !slices.ContainsFunc(r.Gaps, isInGap)
 }

@@ -88,7 +88,7 @@ func TestDefaultObjectsOfNamespaces(t *testing.T) {
 		}
 		serviceAccount, err := c.CoreV1().ServiceAccounts(r.Namespace).Get(ctx, "default", metav1.GetOptions{})
 		if err == nil && (serviceAccount.Labels != nil) != (r.Name == "own") {
-			return fmt.Errorf("the account has the labels %v", serviceAccount.Labels)
+			return fmt.Errorf("the service account has the labels %v", serviceAccount.Labels)
 		}
 		_, errOfCA := c.CoreV1().ConfigMaps(r.Namespace).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
 		return errors.Join(err, errOfCA)

@@ -132,7 +132,8 @@ const serviceAccountRules = `rules: [{operations: [CREATE], apiGroups: [""], api
 	`resources: [serviceaccounts, limitranges]}`
 
 func addsWebhook(e *engine, policies []string) {
-	serviceAccounts := strings.NewReplacer(colorsRules, serviceAccountRules+"]", "name: colors", "name: accounts").Replace(colors)
+	serviceAccounts := strings.NewReplacer(colorsRules, serviceAccountRules+"]", "name: colors", "name: accounts").
+		Replace(colors)
 	e.set(configurations+"/accounts", serviceAccounts, len(policies) > 0)
 }
 

@@ -30,9 +30,10 @@ const (
 	tableName    = "webhook.yaml"
 )
 
-// Init writes a table of what a webhook does now: a case for each sample, and for each distinct denial of a
-// variation that request and the allowed one nearest to it, up to 30 cases for a kind. The cases expect only what is
-// equal in two runs, and have no values of Secrets.
+// Init writes a table that records the current behavior of a webhook. The table has a case for each
+// sample. For each distinct reason for which the webhook denies a variation, it has two more: the
+// denied request, and the most similar allowed request. There are at most 30 cases for each kind.
+// The cases expect only results that were equal in two runs, and contain no values of Secrets.
 //
 // The table is webhook.yaml in the first directory of Tests, by default test/admission. Init also writes the
 // options to ConfigFile, by default gatehouse.yaml. If that exists, Init reads it instead. It never replaces
@@ -78,14 +79,15 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// initializer starts a webhook several times.
+// initializer holds the state of Init, which starts the webhook three times: once to search for
+// requests, and twice to run them as cases.
 type initializer struct {
 	Options
 	dir   string       // of the table
-	stdin bytes.Buffer // what was read so far
+	stdin bytes.Buffer // a copy of Stdin, because each start reads the manifests again
 }
 
-// run calls a function while a new API server and the webhook run.
+// run starts a new API server and the webhook, calls do, and stops both servers.
 func (i *initializer) run(ctx context.Context, do func(*job) error) error {
 	j := newJob(i.Options)
 	if i.Stdin != nil {
@@ -98,7 +100,7 @@ func (i *initializer) run(ctx context.Context, do func(*job) error) error {
 	return errors.Join(cmp.Or(context.Cause(ctx), err), j.stop())
 }
 
-// table searches the requests, runs them twice as cases, and returns the table with its text.
+// table searches for requests, runs them twice as cases, and returns the table with its text.
 func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text string, err error) {
 	shown := progress.New(i.Progress)
 	defer shown.End()
@@ -120,7 +122,7 @@ func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text st
 }
 
 func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text string, err error) {
-	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml") // its paths start at this directory
+	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml") // paths in a table are relative to it
 	if err := casetext.CreateFile(draft, table.Draft()); err != nil {
 		return "", err
 	}
@@ -135,7 +137,7 @@ func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text
 	var first []cases.Result
 	err = i.run(ctx, func(j *job) error {
 		first = runCases(j)
-		j.webhook.Waits.Sleep(ctx, time.Second) // so that times differ
+		j.webhook.Waits.Sleep(ctx, time.Second) // so that timestamps differ between the two runs
 		return nil
 	})
 	if err != nil {
@@ -148,7 +150,8 @@ func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text
 	return text, err
 }
 
-// configText returns the options as a gatehouse.yaml in a directory.
+// configText returns the content of a gatehouse.yaml for the options. Relative paths are rewritten
+// to start at dir, the directory of that file.
 func configText(o Options, dir string) string {
 	fromDir := func(paths ...string) (moved []string) {
 		for _, path := range paths {

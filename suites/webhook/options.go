@@ -40,7 +40,8 @@ const (
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and one of Image,
 // Program and Handler.
 type Options struct {
-	// ConfigFile is the path of a gatehouse.yaml, or of its directory. The next fields replace what it says.
+	// ConfigFile is the path of a gatehouse.yaml, or of its directory. The following fields, if
+	// set, override the settings in that file.
 	ConfigFile string
 	// Manifests are the files and directories with the manifests of the webhook, as in gatehouse.yaml.
 	Manifests []string
@@ -51,10 +52,11 @@ type Options struct {
 	// Image runs the image that the manifests name, as run.image in gatehouse.yaml. The engine is the program in
 	// $GATEHOUSE_ENGINE, else docker if its daemon answers, else podman. The target must be fakeapi.
 	Image bool
-	// Workload is NAME or NAME/CONTAINER. It chooses among several servers, as run.workload.
+	// Workload chooses the container to run if the manifests have several webhook servers. It is
+	// NAME or NAME/CONTAINER, as run.workload in gatehouse.yaml.
 	Workload string
-	// Program is the command that stands for the program in the webhook's container, as run.command in
-	// gatehouse.yaml. ContainerPaths is run.containerPaths.
+	// Program is a local command to run in place of the webhook's container, as run.command in
+	// gatehouse.yaml. ContainerPaths is run.containerPaths in that file.
 	Program        []string
 	ContainerPaths bool
 	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
@@ -64,10 +66,10 @@ type Options struct {
 
 	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
-	// Inputs is about the number of variations of each sample. The default is DefaultInputs.
+	// Inputs is the approximate number of variations of each sample. The default is DefaultInputs.
 	// If it is negative, only the cases and the samples themselves are sent.
 	Inputs int
-	// Explain adds the answers of the webhooks to the result, also for the cases that pass.
+	// Explain adds the responses of the webhooks to the result, also for the cases that pass.
 	Explain bool
 	// RotationWait is the time that the webhook has to serve a renewed certificate. The default is
 	// DefaultRotationWait.
@@ -77,15 +79,16 @@ type Options struct {
 	Target target.Options
 	// Stdin is read if a manifest is "-".
 	Stdin io.Reader
-	// Sandbox limits which files are read for an image, or for the URL of another machine, because such a webhook
-	// can publish what it gets. The default is a Sandbox for Paths that builds no kustomization.
+	// Sandbox limits which files are read if the webhook is an image or a URL on another machine,
+	// because such a webhook could leak the objects that it receives. The default is a Sandbox for
+	// Paths that builds no kustomization.
 	//
-	// A webhook on this machine can read any file anyway. For it, the Sandbox only builds the kustomizations.
-	// Without one, they can fetch a URL and start git.
+	// A webhook on this machine can read any file anyway, so the Sandbox then only builds the
+	// kustomizations. Without a Sandbox, a kustomization can fetch URLs and run git.
 	Sandbox *source.Sandbox
 
-	// SaveFindings saves the requests of each finding: in the directory Failures, from which it removes the
-	// earlier ones, or else in a new temporary directory.
+	// SaveFindings saves the requests of each finding in the directory Failures, and removes those
+	// of earlier runs from it. If Failures is empty, a new temporary directory is used.
 	SaveFindings bool
 	Failures     string
 
@@ -101,8 +104,8 @@ func (o Options) Paths() []string {
 	return slices.DeleteFunc(paths, func(path string) bool { return path == "" || path == "-" })
 }
 
-// job is a check. It reads its files once, starts the webhook once, and runs each case once, so that
-// subtests and specs can share it.
+// job is the state of one run of the webhook check. It reads its files once, starts the webhook
+// once, and runs each case once, so that subtests and specs can share it.
 type job struct {
 	Options
 	webhook *undertest.Webhook
@@ -117,7 +120,8 @@ type job struct {
 	// cancel ends the context of the servers. It is nil before they start.
 	cancel   context.CancelFunc
 	startErr error
-	// confirmed has the findings about requests by their keys, each with the call that shows it or nil.
+	// confirmed contains the keys of the reproduced findings whose requests can be saved. Each
+	// value is the webhook call that shows the finding, or nil.
 	confirmed map[string]*check.Call
 }
 
@@ -169,7 +173,7 @@ func isRule(id string) bool {
 	return slices.ContainsFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 }
 
-// selectInFocus selects the cases and the rules.
+// selectInFocus selects the cases and the rules that match Focus. It returns an error if none does.
 func (j *job) selectInFocus() error {
 	focus, err := regexp.Compile(j.Focus)
 	if err != nil {
@@ -200,7 +204,8 @@ func (j *job) selectInFocus() error {
 		reports.Count(len(j.webhook.Tables.Cases), reports.KindCase), listRules)
 }
 
-// readConfig reads ConfigFile, and adds the other options to it. It also returns the reader of all other files.
+// readConfig reads ConfigFile, and overrides its settings with the other options. It also returns
+// the Sandbox through which the manifests, samples and tables must be read.
 func (j *job) readConfig() (file *config.File, files *source.Sandbox, err error) {
 	confined := j.Sandbox
 	if confined == nil {
@@ -226,12 +231,13 @@ func (j *job) readConfig() (file *config.File, files *source.Sandbox, err error)
 	case j.Handler != nil || file.IsLocal():
 		return file, files, nil
 	case file.Path != "":
-		err = confined.Check(file.Path) // it has the variables of the image
+		err = confined.Check(file.Path) // the image receives the environment variables in this file
 	}
 	return file, confined, err
 }
 
-// setPaths adds the options that name files to a configuration.
+// setPaths overrides the manifests, tests and samples of a gatehouse.yaml with the options that are
+// set.
 func (j *job) setPaths(file *config.File) {
 	if j.Manifests != nil {
 		file.Manifests = pathsFor(file, j.Manifests...)
@@ -244,10 +250,11 @@ func (j *job) setPaths(file *config.File) {
 	}
 }
 
-// setServer adds the options that say how the webhook runs to a configuration.
+// setServer applies the options that say how the webhook runs (Image, Program, Handler and so on)
+// to a gatehouse.yaml. It returns an error if they conflict, or if nothing says how to run it.
 func (j *job) setServer(file *config.File) error {
 	if j.Image && (len(j.Program) > 0 || j.Handler != nil) {
-		return errors.New("--image runs the program of the image: remove the other one, and use run.args in " +
+		return errors.New("--image runs the program of the image: remove the local program, and use run.args in " +
 			"gatehouse.yaml for other arguments")
 	}
 	if j.Image || len(j.Program) > 0 {
@@ -280,7 +287,8 @@ func (j *job) setServer(file *config.File) error {
 	return nil
 }
 
-// pathsFor returns paths of the options in the form that a configuration must have.
+// pathsFor makes paths absolute if a gatehouse.yaml was read. Paths in the options are relative to
+// the working directory, but would otherwise be resolved against the directory of that file.
 func pathsFor(file *config.File, paths ...string) []string {
 	paths = slices.Clone(paths)
 	for i, path := range paths {

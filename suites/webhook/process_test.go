@@ -219,7 +219,7 @@ func TestContainerPaths(t *testing.T) {
 	}
 }
 
-func TestProcessThatDoesNotStartIsNoFailure(t *testing.T) {
+func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 	t.Parallel()
 	neverReady := operatorProject(t, "usual", "never-ready")
 	file := "{manifests: [operator.yaml], run: {command: [manager], ready: {timeout: 3s}}}"
@@ -227,7 +227,7 @@ func TestProcessThatDoesNotStartIsNoFailure(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, o := range map[string]webhook.Options{
-		"exited with status 0 at two starts":             operatorProject(t, "usual", "exits"),
+		"exited with status 0 twice":                     operatorProject(t, "usual", "exits"),
 		"is not ready after 3s":                          neverReady,
 		"unless you add --container-paths":               operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
 		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),
@@ -272,7 +272,7 @@ func TestProcessThatAlwaysCrashes(t *testing.T) {
 	got, failures := text(report), fmt.Sprint(keys(report, reports.LevelFailure))
 	if !strings.Contains(got, "has ended more than") || strings.Contains(got, "did not occur again") ||
 		!strings.Contains(failures, "contract.samples.admitted") {
-		t.Errorf("want no more restarts, a failure for the sample and no doubt, got:\n%s", got)
+		t.Errorf("want no more restarts, a failure for the sample and nothing inconclusive, got:\n%s", got)
 	}
 }
 
@@ -315,10 +315,10 @@ func TestFirstStart(t *testing.T) {
 	}{
 		"exits once":  {"exited with status 0 before", []string{"usual", "exits-once"}},
 		"a Helm test": {"passed:", []string{serviceAccount, testPod + serviceAccount}},
-		"a Secret for another account": {"has put a certificate into the Secret certs", []string{
+		"a Secret for another service account": {"has put a certificate into the Secret certs", []string{
 			serviceAccount, emptySecret + role + serviceAccount, "cluster-admin", "own",
 		}},
-		"a Secret for its own account": {stillEmpty, []string{serviceAccount, emptySecret + serviceAccount}},
+		"a Secret for its own service account": {stillEmpty, []string{serviceAccount, emptySecret + serviceAccount}},
 		"an optional Secret": {stillEmpty, []string{
 			serviceAccount, role + serviceAccount, "cluster-admin", "own", "{secretName: certs}", "{secretName: certs, optional: true}",
 		}},
@@ -354,7 +354,7 @@ func TestIssuerFromASecret(t *testing.T) {
 	wantPassed(t, o)
 }
 
-func TestTraceOfAControllerIsNotThatOfACall(t *testing.T) {
+func TestStackTraceOfAControllerIsNotThatOfACall(t *testing.T) {
 	t.Parallel()
 	o := operatorProject(t, "usual", "reconciler-panics")
 	o.Inputs = 6

@@ -46,7 +46,8 @@ func (a *announcer) announce(findings []reports.Finding) {
 	}
 }
 
-// withdraw prints a line for each announced failure that the final findings lack.
+// withdraw prints a correction for each failure that was announced but is not among the final
+// findings.
 func (a *announcer) withdraw(final []reports.Finding) {
 	for _, f := range a.announced {
 		if !slices.ContainsFunc(final, isSameFailure(f)) {

@@ -28,12 +28,13 @@ import (
 
 // This file turns the summaries of the checks into findings and items.
 
-// addFindings adds the confirmed findings of a check, and a warning for each place with a crash that did
-// not occur again.
+// addFindings adds the confirmed findings of a check to the result. Crashes that were not
+// reproducible become warnings, one for each location in the webhook's code.
 func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	shown := sets.New[string]()
 	for i, f := range check.Numbered(o.Findings) {
-		// A batch can have a finding for each of thousands of fields. The first one shows the large object.
+		// A batch (an input that sets many fields at once) can have thousands of findings. Its
+		// object is large, so only the first finding of each cause gets evidence.
 		finding := j.newFinding(f)
 		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
 			finding.Evidence = append(j.evidenceOf(f), j.otherPlaces(o.Findings, i)...)
@@ -56,7 +57,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		if !f.IsCrash() {
 			continue
 		}
-		f.Key = f.Result.Broken.Webhook.String() + " unconfirmed" // the next time, it is another request
+		f.Key = f.Result.Broken.Webhook.String() + " unconfirmed" // no request in the key: it varies between runs
 		if !slices.ContainsFunc(crashes, func(other check.Finding) bool { return other.Covers(f) }) {
 			crashes = append(crashes, f)
 		}
@@ -69,14 +70,16 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	}
 }
 
-// otherPlaces returns the crashes that share the key of the finding with an index, if the run has a
-// baseline. Its entries have no lines, so it may accept the new crash in place of the old one.
+// otherPlaces returns the stack traces of the other crashes that have the same key as
+// findings[index], if the run has a baseline. Keys contain no line numbers, so the baseline may
+// accept a new crash while the report shows the old one.
 func (j *job) otherPlaces(findings []check.Finding, index int) (evidence []reports.Evidence) {
 	for i, other := range findings {
 		if j.Baseline != "" && i != index && other.Key == findings[index].Key {
+			text := stacktrace.WithOwnFrames(cmp.Or(other.StackTraces.String(), other.Message))
 			evidence = append(evidence, reports.Evidence{
 				Title: "another crash has the same key, and may be the new one",
-				Text:  shorten(strings.TrimSpace(stacktrace.WithOwnFrames(cmp.Or(other.StackTraces.String(), other.Message)))),
+				Text:  shorten(strings.TrimSpace(text)),
 			})
 		}
 	}
@@ -88,7 +91,7 @@ func noteRaces(result *reports.Result, o check.Summary) {
 	for _, f := range o.Races {
 		result.Add(raceRule(), reports.Finding{
 			Key: f.Check.ID + " " + f.Key, Item: check.RuleItem(f.Check.ID),
-			Message: "it did not occur again after the process had changed the object: " + f.Message,
+			Message: "a finding did not occur again after the webhook's process changed the object: " + f.Message,
 		})
 	}
 }
@@ -100,7 +103,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
-		finding.Fix = cmp.Or(redact(adviceFor(*o)), f.Fix)
+		finding.Fix = cmp.Or(redact(fixFor(*o)), f.Fix)
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
@@ -139,8 +142,9 @@ func writtenByProgram(h *manifests.Webhook) string {
 	return "the program has written " + strings.Join(h.Rewritten, ", ")
 }
 
-// adviceFor returns what to change in an operation, or "" if the advice of the rule fits.
-func adviceFor(o check.Operation) string {
+// fixFor returns the fix for a faulty JSON patch operation, or "" if the rule's general fix
+// applies.
+func fixFor(o check.Operation) string {
 	switch {
 	case o.Err != nil:
 		return fmt.Sprintf("Check whether the object has what the operation on %s needs. If a map or a list is "+
@@ -152,7 +156,8 @@ func adviceFor(o check.Operation) string {
 	return ""
 }
 
-// isBypassed reports whether the failurePolicy of the webhook lets the request of a finding pass in a cluster.
+// isBypassed reports whether a real cluster would admit the request of a finding, because the
+// webhook has failurePolicy Ignore. Gatehouse itself always registers webhooks with Fail.
 func isBypassed(f check.Finding) bool {
 	if f.Webhook == nil || f.Webhook.FailsClosed() {
 		return false
@@ -161,7 +166,7 @@ func isBypassed(f check.Finding) bool {
 	return r == nil || r.Code < http.StatusBadRequest || (r.Broken != nil && r.Broken.Response.Result == nil)
 }
 
-// evidenceOf returns the objects of a finding's request, the webhook's answer and its output.
+// evidenceOf returns the objects of a finding's request, the webhook's response and its output.
 func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	r := f.Result
 	if r == nil {
@@ -179,7 +184,7 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 			changes = append(changes, change.String())
 		}
 		if _, operations := readable(o.Call.Evidence().Response); o.Index < len(operations) {
-			add("the operation at fault", operations[o.Index])
+			add("the faulty operation", operations[o.Index])
 		}
 		add("it changes", strings.Join(changes, "\n"))
 	}
@@ -197,9 +202,11 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if c := decidingCall(f); c != nil {
 		call := c.Evidence()
 		response, operations := readable(call.Response)
-		add("answer", cmp.Or(response, c.Problem()))
+		add("response", cmp.Or(response, c.Problem()))
 		add("patch", strings.Join(operations, "\n"))
-		step.Calls = []reports.Call{{Hook: c.Webhook.String(), Review: shorten(call.Review), Response: shorten(call.Response)}}
+		step.Calls = []reports.Call{{
+			Hook: c.Webhook.String(), Review: shorten(call.Review), Response: shorten(call.Response),
+		}}
 	}
 	if f.ShowsCase {
 		add("if that is deliberate, add this case", j.caseFor(f))
@@ -211,7 +218,8 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	return evidence
 }
 
-// caseFor returns a case that expects the result of a finding.
+// caseFor returns the YAML of a case that repeats the request of a finding and expects its current
+// outcome. Authors can add the case to a table to declare that the behavior is deliberate.
 func (j *job) caseFor(f check.Finding) string {
 	step, object := f.Result.Step, f.Result.Old
 	if step.Verb == check.Create {
@@ -234,7 +242,9 @@ func (j *job) caseFor(f check.Finding) string {
 	return context.Case(new(casetext.List).NewName(step.ID+" "+f.Field+" is "+expect), step, expect)
 }
 
-// readable returns the response in an AdmissionReview and the operations of its patch, or else the whole answer.
+// readable splits the body of a webhook's response for display: it returns the response field of
+// the AdmissionReview without the patch, and the decoded patch operations. A body that is not an
+// AdmissionReview is returned unchanged.
 func readable(body string) (response string, operations []string) {
 	var review struct{ Response map[string]any }
 	var patched struct{ Response struct{ Patch []byte } } // decodes base64
@@ -253,7 +263,8 @@ func readable(body string) (response string, operations []string) {
 	return string(data), operations
 }
 
-// decidingCall returns the call that shows a finding, or nil.
+// decidingCall returns the webhook call that is the evidence for a finding, such as the call that
+// crashed or returned the faulty patch. It returns nil if there is none.
 func decidingCall(f check.Finding) *check.Call {
 	if f.Result == nil {
 		return nil
@@ -297,7 +308,7 @@ func (j *job) objects(step check.Step) string {
 
 // changesOf returns a line for each change that a patch makes to the stored object.
 func changesOf(step check.Step) (lines string) {
-	if step.Subresource == "scale" { // the patch is for another object
+	if step.Subresource == "scale" { // the patch applies to a Scale, not to step.Old
 		return ""
 	}
 	for _, change := range edit.Diff(nil, step.Old, edit.Merged(step.Old, step.Body)) {
@@ -315,7 +326,8 @@ func shorten(text string) string {
 	return fmt.Sprintf("%s... (%d bytes)", text[:maxBytes], len(text))
 }
 
-// testsOf returns the tests of a rule: one for each webhook, and for the rule about samples one for each of them.
+// testsOf returns the JUnit tests of a rule: one for each webhook. The rule that samples must be
+// allowed also gets a test for each sample.
 func (j *job) testsOf(summary check.Summary) []reports.Test {
 	all := j.webhook.Manifests.AllWebhooks()
 	if summary.Check.ID == properties.SamplesRule {

@@ -6,10 +6,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 )
 
-// checks returns all checks. They have no webhook, so they cannot run.
+// checks returns all checks, for reading their ids and descriptions. They are not bound to a
+// webhook, so they cannot run.
 func checks() []*check.Check { return contract.Checks(nil) }
 
-// Rules returns the rules of the check.
+// Rules returns the rules that [Check] evaluates.
 func Rules() []reports.Rule {
 	var rules []reports.Rule
 	for _, c := range checks() {
@@ -21,7 +22,7 @@ func Rules() []reports.Rule {
 
 func podRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The webhook runs as it does in its pod, and gets the requests that it gets in a cluster.",
 		Effect:    "The run does not test code that depends on the difference.",
 	}
@@ -29,7 +30,7 @@ func podRule() reports.Rule {
 
 func storedRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.stored", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		ID: "webhook.stored", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The manifests show the configuration that a cluster uses.",
 		Effect:    "A program can change its own configuration. Once it runs, the check uses what it has stored.",
 	}
@@ -37,16 +38,16 @@ func storedRule() reports.Rule {
 
 func raceRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
 		Statement: "Gatehouse can reproduce each finding, even if the webhook's process changes the " +
 			"object during the check.",
-		Fix: "Nothing, if a controller in the process has caused it.",
+		Fix: "Nothing, if a controller in the webhook's process made the change.",
 	}
 }
 
 func orderRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: "suites/webhook/README.md",
+		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
 		Statement: "Each sample comes after the samples that it needs.",
 		Effect:    "The first kubectl apply of the samples fails.",
 		Fix: "Put the sample after the samples that it refers to. The files of a directory are read in the " +
@@ -56,7 +57,7 @@ func orderRule() reports.Rule {
 
 func stackTracesRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/README.md",
+		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
 		Fix: "Fix the line that the stack trace names. Optional fields may be absent, and objects can be " +

@@ -17,10 +17,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Run checks a webhook in a Go test and returns the report. The test fails exactly if gatehouse webhook
-// would. It has a subtest for each case, one for each rule, which is skipped if the rule was not checked,
-// and one for the verdict. If -run selects only cases, nothing else runs, and the report is empty. But
-// if a case fails and the program may change its webhooks, the whole check decides.
+// Run checks a webhook in a Go test and returns the report. The test fails exactly when the command
+// "gatehouse webhook" would. It has a subtest for each case, for each rule, and for the verdict.
+// The subtest of a rule is skipped if the rule was not checked.
+//
+// If -run selects only cases, nothing else runs, and the report is empty. There is one exception:
+// if a case fails and the program has permission to change its webhook configurations, the whole
+// check runs, because the case may pass after such a change.
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
 	o.Progress = cmp.Or(o.Progress, t.Output())
@@ -33,10 +36,11 @@ func Run(t *testing.T, o Options) reports.Report {
 	return s.result
 }
 
-// Specs adds a container to a Ginkgo suite, with the specs that Run has as subtests. That of a case has
-// the label case, and that of a rule has the labels rule and failure, warning or note. A case runs in its
-// own spec. The whole check runs in the first spec for a rule or for the verdict. The suite also fails if it
-// runs no spec at all. Call Specs at the top level; it returns true, as Describe does.
+// Specs adds a container to a Ginkgo suite, with a spec for each subtest of [Run]. The spec of a
+// case has the label "case". The spec of a rule has the label "rule", and its level: "failure",
+// "warning" or "note". A case runs in its own spec. The whole check runs in the first spec for a
+// rule or for the verdict. The suite also fails if it runs no spec at all. Call Specs at the top
+// level; it returns true, as Describe does.
 func Specs(o Options) bool {
 	return driver.Describe("webhook", o.Reports, func() {
 		s := &suite{job: newJob(o)}
@@ -55,7 +59,8 @@ type suite struct {
 	once   sync.Once
 	result reports.Report
 	err    error
-	// failedCases have failed their own tests. Others can fail later, if the program changes its webhooks.
+	// failedCases are the ids of the cases whose own subtests failed. Other cases can still fail
+	// when they run again after the program changed its webhooks; the verdict test reports those.
 	failedCases []string
 }
 
@@ -66,7 +71,8 @@ type test struct {
 	run         func(context.Context, testing.TB)
 }
 
-// tests returns all tests. The last one calls assert with the report, without the failures of the others.
+// tests returns a test for each case and each rule, and finally one for the verdict. The verdict
+// test calls assert with the report, minus the failures that the other tests already report.
 func (s *suite) tests(assert func(testing.TB, reports.Report)) (all []test) {
 	verdict := test{"verdict", "", ginkgo.Label(string(reports.LevelFailure)), func(ctx context.Context, t testing.TB) {
 		report := s.finish(ctx, t)
@@ -91,7 +97,8 @@ func (s *suite) tests(assert func(testing.TB, reports.Report)) (all []test) {
 	return append(all, verdict)
 }
 
-// finish returns the report of the whole check. An error fails the first test that asks, and skips the others.
+// finish runs the whole check on its first call, and returns the report. If the check returns an
+// error, the first calling test fails and later ones are skipped.
 func (s *suite) finish(ctx context.Context, t testing.TB) reports.Report {
 	if s.err != nil {
 		t.Skip(endedEarly)
@@ -109,7 +116,8 @@ func (s *suite) close(t testing.TB) {
 	}
 }
 
-// assertCase runs a case, and fails a test if that fails the run.
+// assertCase runs a case, and fails t unless the case passes. It skips t if the case was not
+// checked, or if the baseline accepts its failure.
 func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCase) {
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))

@@ -12,10 +12,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// maxSaved is the largest number of saved findings of a rule.
+// maxSaved limits how many findings are saved for each rule.
 const maxSaved = 20
 
-// save writes a bundle for each cause of confirmed failures and warnings that the baseline does not accept.
+// save writes the requests of confirmed failures and warnings to disk, if SaveFindings is set. It
+// saves one finding for each cause, and skips the findings that the baseline accepts.
 func (j *job) save(result *reports.Result) (err error) {
 	root, counts, causes := j.Failures, map[string]int{}, sets.New[string]()
 	for i, finding := range result.Findings {
@@ -42,7 +43,7 @@ func (j *job) save(result *reports.Result) (err error) {
 	return err
 }
 
-// reviewOf returns the review that shows a finding, or "".
+// reviewOf returns the body of the review that reproduces a finding, or "" if there is none.
 func (j *job) reviewOf(finding reports.Finding) string {
 	deciding := cmp.Or(j.confirmed[finding.Key], j.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
 	if deciding == nil {

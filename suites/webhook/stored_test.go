@@ -106,7 +106,7 @@ spec:
 			atStart: func(p program) { p.patch("colors", exempt) },
 			verdict: reports.VerdictPartial, want: "no request for the sample reaches a webhook",
 		},
-		"writes a rule with a mistake": {
+		"writes a faulty webhook rule": {
 			atStart: func(p program) {
 				p.patch("colors", strings.Replace(colorsRules, "configmaps", "configmaps, Pods", 1))
 			},
@@ -114,12 +114,12 @@ spec:
 		},
 		"deletes its configuration": {
 			atStart: func(p program) { p.delete("colors") },
-			verdict: reports.VerdictFailed, want: "the program has deleted the webhook",
+			verdict: reports.VerdictFailed, want: "the program deleted the webhook",
 		},
 		"deletes it during the checks": {
 			inReview: func(p program, _ int32) { p.delete("colors") },
 			verdict:  reports.VerdictFailed, // for the write during a dry run
-			want:     "NOT CHECKED webhook colors.example.com (validating) the program has deleted the webhook",
+			want:     "NOT CHECKED webhook colors.example.com (validating) the program deleted the webhook",
 		},
 		"crashes, and then exempts the sample": {
 			inReview: func(p program, number int32) {
@@ -309,7 +309,7 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 		"test.yaml": "cases: [" + redIsDenied + ", " + withSecret + "]",
 	})
 	clock := newFakeClock()
-	clock.isSlow.Store(true) // until the program has got the last event
+	clock.isSlow.Store(true) // until the program has received the last event
 	newHandler := o.Handler
 	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
 		p := program{t: t, client: kubernetes.NewForConfigOrDie(config)}

@@ -110,7 +110,7 @@ func wantFixes(t *testing.T, report reports.Report) {
 	t.Helper()
 	for _, gap := range report.Gaps {
 		if gap.Fix == "" {
-			t.Errorf("%s has no remedy", gap.Key)
+			t.Errorf("%s has no fix", gap.Key)
 		}
 	}
 }
@@ -313,8 +313,8 @@ func TestUnusedEntryOfASelectedRule(t *testing.T) {
 	}
 }
 
-// TestNothingPassesWithoutAnswers checks that no rule about a running webhook passes if it cannot be reached.
-func TestNothingPassesWithoutAnswers(t *testing.T) {
+// TestNothingPassesWithoutResponses checks that no rule about a running webhook passes if it cannot be reached.
+func TestNothingPassesWithoutResponses(t *testing.T) {
 	t.Parallel()
 	wrongPath := project(t, nil, nil)
 	wrongPath.Handler = func(*rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil }
@@ -350,7 +350,7 @@ func TestOneBrokenWebhook(t *testing.T) {
 	})
 	o.Focus, o.Inputs = "contract.(harmless-update|process.permissions|endpoint.tls)", 1
 	report := check(t, o)
-	if !strings.Contains(text(report), "keys.example.com (validating): a request gets no valid answer") ||
+	if !strings.Contains(text(report), "keys.example.com (validating): a request gets no valid response") ||
 		report.Verdict != reports.VerdictPartial {
 		t.Errorf("want the verdict partial:\n%s", text(report))
 	}

@@ -20,7 +20,8 @@ type Plugin struct {
 	// Interface is the plugin, from Kubernetes' own code. It is nil for NamespaceLifecycle and for the
 	// plugins for webhooks and policies, which the packages below this one implement.
 	admission.Interface
-	// Credentials, if not nil, are for the servers that a plugin for webhooks calls.
+	// Credentials, if not nil, authenticate the API server to webhooks. Only the two webhook
+	// plugins use them.
 	Credentials webhook.Credentials
 }
 
@@ -47,8 +48,9 @@ func (b builtin) Admit(
 	})
 }
 
-// keepingOriginal copies the object before a plugin gets it. A plugin does not ask for objects of
-// kinds that it does not handle.
+// keepingOriginal saves a copy of the object when a plugin first calls GetObject, so that the
+// plugin's changes can be described. Most requests need no copy, because a plugin does not read
+// objects of kinds that it ignores.
 type keepingOriginal struct {
 	admission.Attributes
 	original runtime.Object
@@ -72,7 +74,8 @@ func (b builtin) Validate(
 	})
 }
 
-// run calls a phase of the plugin, which returns the changes to the object.
+// run calls phase, which runs the plugin's Admit or Validate and returns the changes to the object.
+// It reports a step if there is an error, a change or a warning.
 func (b builtin) run(
 	ctx context.Context, report func(...decision.Step), phase func(context.Context) (changes []string, err error),
 ) error {

@@ -1,7 +1,8 @@
 // Package admission implements the admission chain of the API server: the checks and changes that
 // every write passes through before it is stored. Start reading at Chain.
 //
-// The Kubernetes API defines the order of the stages. The mutating phase runs first:
+// A stage is the part of an admission plugin that runs in one phase. The Kubernetes API defines the
+// order of the stages. The mutating phase runs first:
 //
 //   - Package lifecycle: the namespace must exist and must not be terminating.
 //   - Kubernetes' own plugins, such as LimitRanger, set defaults. Package plugins creates them.
@@ -76,9 +77,9 @@ type Options struct {
 	// It evaluates each expression twice. By default, records have these values only for
 	// validations that are false and for errors.
 	TraceExpressions bool
-	// ReverseMutatingPolicies runs them in descending order of their names.
+	// ReverseMutatingPolicies runs mutating policies in descending order of their names.
 	ReverseMutatingPolicies bool
-	// Metrics counts what the chain does. By default, nobody can read the counts.
+	// Metrics receives the admission metrics. If it is nil, they are not exposed.
 	Metrics *metrics.Metrics
 }
 
@@ -105,9 +106,9 @@ var (
 type stage struct {
 	plugin  string
 	handles func(admission.Operation) bool
-	// run reports a step for each decision. In the mutating phase, the reinvocation context of the
-	// attributes says whether this is the second round. A stage that changes the object requests a second
-	// round there.
+	// run runs the plugin and reports a step for each decision. A mutating stage uses the
+	// ReinvocationContext of the attributes to find out whether this is the second round, and to
+	// request a second round if it changes the object.
 	run runStage
 }
 
@@ -242,7 +243,8 @@ func (h phases) Validate(ctx context.Context, a admission.Attributes, o admissio
 	return h.run(ctx, metrics.Validate, h.chain.validating, a, o, pass.Report)
 }
 
-// run runs stages until one rejects the request.
+// run runs stages until one rejects the request. With Options.RecordAllDenials, the remaining
+// validating stages run too. It returns the first error.
 func (h phases) run(
 	ctx context.Context, phase metrics.Type, stages []stage,
 	a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),

@@ -173,7 +173,9 @@ func TestSteps(t *testing.T) {
 	warn := func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		return &admissionv1.AdmissionResponse{Allowed: true, Warnings: []string{"careful"}}
 	}
-	server := newWebhookServer(t, map[string]response{"a": allow, "b": label("b", "1"), "d": allow, "v": warn, "w": deny("no")})
+	server := newWebhookServer(t, map[string]response{
+		"a": allow, "b": label("b", "1"), "d": allow, "v": warn, "w": deny("no"),
+	})
 	c := newChain(t, &sources{
 		mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{
 			server.mutating("a", ifNeeded, condition("named", "request.name != ''")), server.mutating("b"),

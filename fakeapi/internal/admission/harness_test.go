@@ -42,14 +42,14 @@ func allow(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 	return &admissionv1.AdmissionResponse{Allowed: true}
 }
 
-// deny returns an answer that denies the request with a message.
+// deny returns a response that denies the request with a message.
 func deny(message string) response {
 	return func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		return &admissionv1.AdmissionResponse{Result: &metav1.Status{Message: message, Code: http.StatusForbidden}}
 	}
 }
 
-// patch returns an answer that allows the request and has a JSON patch.
+// patch returns a response that allows the request and has a JSON patch.
 func patch(operations string) response {
 	return func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 		jsonPatch := admissionv1.PatchTypeJSONPatch
@@ -57,12 +57,12 @@ func patch(operations string) response {
 	}
 }
 
-// label returns an answer that adds a label to the object.
+// label returns a response that adds a label to the object.
 func label(key, value string) response {
 	return patch(fmt.Sprintf(`[{"op":"add","path":"/metadata/labels/%s","value":%q}]`, key, value))
 }
 
-// when returns an answer that calls then if the object has the label, and otherwise allows the
+// when returns a response that calls then if the object has the label, and otherwise allows the
 // request.
 func when(key, value string, then response) response {
 	return func(request *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
@@ -74,7 +74,7 @@ func when(key, value string, then response) response {
 	}
 }
 
-// webhookServer is an HTTPS server with one webhook for each key of answers. The key is the path of
+// webhookServer is an HTTPS server with one webhook for each key of responses. The key is the path of
 // the webhook.
 type webhookServer struct {
 	*httptest.Server

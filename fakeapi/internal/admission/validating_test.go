@@ -78,7 +78,7 @@ func TestValidatingWebhooks(t *testing.T) {
 			steps: []string{"skipped 0 a.example.com", "failed 0 b.example.com"},
 		},
 		{
-			name:      "a patch is an invalid answer",
+			name:      "a patch is an invalid response",
 			responses: map[string]response{"a": patch(`[]`)},
 			hooks:     func(s *webhookServer) hooks { return hooks{s.validating("a")} },
 			calls:     []string{"a"},

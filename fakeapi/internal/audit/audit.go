@@ -68,8 +68,8 @@ func NewRecorder(options RecorderOptions) *Recorder {
 
 var _ audit.Sink = &Recorder{}
 
-// ProcessEvents implements audit.Sink. It returns the result of the other sink, and true without one:
-// a request does not fail because its event cannot be recorded.
+// ProcessEvents implements audit.Sink. It returns the result of RecorderOptions.Sink, or true if
+// that is nil: a request does not fail because its event cannot be recorded.
 func (r *Recorder) ProcessEvents(events ...*auditinternal.Event) bool {
 	for _, event := range events {
 		if err := r.record(event); err != nil {

@@ -16,7 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
 
-// NotReleased tries again to delete the IPAddress of a cluster IP that is no longer in use.
+// NotReleased is called when the IPAddress of an unused cluster IP could not be deleted. It
+// schedules another attempt.
 func (b *Builtin) NotReleased(ip string) { b.queue.retry(task{controller: addressRepair, name: ip}) }
 
 // missingAddresses returns a task for each cluster IP of a Service that has no IPAddress.
@@ -41,8 +42,8 @@ func (b *Builtin) isUsed(ctx context.Context, address *networking.IPAddress) boo
 	return err == nil && slices.Contains(service.Spec.ClusterIPs, address.Name)
 }
 
-// repairAddress creates the IPAddress of a cluster IP that a Service has, and deletes one that no
-// Service has, as the repair loop of a kube-apiserver does.
+// repairAddress creates the IPAddress for the cluster IP t.name if a Service uses that IP, and
+// deletes it if no Service does, like the repair loop of a kube-apiserver.
 func (b *Builtin) repairAddress(ctx context.Context, t task) error {
 	services, err := list[corev1.Service](ctx, b, "")
 	if err != nil {

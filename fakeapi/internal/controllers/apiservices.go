@@ -111,7 +111,8 @@ func (b *Builtin) syncAPIService(ctx context.Context, t task) error {
 	return err
 }
 
-// whyUnavailable returns the first check that the Service of an APIService fails.
+// whyUnavailable returns the reason and the message for the condition Available=False of an
+// APIService. There always is a reason, because this server does not forward requests to a Service.
 func (b *Builtin) whyUnavailable(
 	ctx context.Context, reference *apiregistrationv1.ServiceReference,
 ) (reason, message string, err error) {

@@ -45,12 +45,14 @@ const (
 	apiServiceStatus = "apiservice-status"
 )
 
-// Builtin runs the controllers that a server has without being asked: those of a kube-apiserver,
-// and the few of kube-controller-manager without which deletions never end and roles stay empty.
+// Builtin runs the controllers that are enabled by default: those inside a kube-apiserver, and a
+// few from kube-controller-manager, without which deletions would never finish and aggregated
+// ClusterRoles would stay empty.
 //
-// They read the store instead of informers, so they cost nothing while they are idle. They write
-// through the handlers, as the users that they are in a cluster. A client gets its answer after the
-// writes that its own write causes, unless these call a webhook.
+// The controllers read the store directly instead of using informers, so they cost nothing while
+// idle. They write through the API handlers, with the same usernames as in a cluster. If a client's
+// write triggers a controller, the response waits for the controller's writes, unless these call a
+// webhook or the controller runs in the background.
 type Builtin struct {
 	registry *registry.Registry
 	// controllers are those that run, by name.
@@ -61,7 +63,8 @@ type Builtin struct {
 	isServing atomic.Bool
 
 	mu sync.Mutex
-	// accepting has the names that are being written to the status of CRDs, by the name of the CRD.
+	// accepting reserves the status.acceptedNames of a CRD while they are being written, so that no
+	// other CRD is given the same names. The key is the name of the CRD.
 	accepting map[string]apiextensions.CustomResourceDefinitionNames
 	// terminating has the names of the terminating namespaces.
 	terminating sets.Set[string]
@@ -69,7 +72,8 @@ type Builtin struct {
 
 type builtinController struct {
 	sync func(context.Context, task) error
-	// inBackground is true if clients never wait for the controller.
+	// inBackground is true if the response to a write does not wait for the work that the write
+	// causes in this controller.
 	inBackground bool
 }
 
@@ -114,8 +118,9 @@ func NewBuiltin(reg *registry.Registry, options BuiltinOptions) *Builtin {
 	return b
 }
 
-// unlessGone returns the error of reading the object of a task, or nil if the object is gone. The same error of a
-// write may be a denial, after which the task must run again.
+// unlessGone returns nil for a NotFound error, and err otherwise: a task whose object is gone has
+// nothing to do. Use it only for reads. NotFound from a write can be a webhook's denial, after
+// which the task must be retried.
 func unlessGone(err error) error {
 	if apierrors.IsNotFound(err) {
 		return nil
@@ -123,7 +128,8 @@ func unlessGone(err error) error {
 	return err
 }
 
-// Resume does the work that an earlier server with the same objects has left.
+// Resume queues tasks for the stored objects after a restart, to complete unfinished work such as
+// the deletion of a namespace.
 func (b *Builtin) Resume(ctx context.Context) error {
 	stored, err := b.registry.Controlled()
 	if err != nil {
@@ -139,24 +145,28 @@ func (b *Builtin) Resume(ctx context.Context) error {
 	return nil
 }
 
-// Serve tells the controllers that the server has created its first objects. Until then, writes
-// also wait for webhooks, so that a custom resource can follow its CRD.
+// Serve marks the end of startup, when the initial objects have been loaded. During startup, a
+// write waits for the controllers even if they call webhooks, so that a CRD is established before
+// its custom resources are loaded.
 func (b *Builtin) Serve() { b.isServing.Store(true) }
 
 // Stop returns when all goroutines have ended.
 func (b *Builtin) Stop() { b.queue.stop() }
 
-// Changed starts the work that a write causes. ctx is that of the writer.
+// Changed starts the controller tasks that a write causes. ctx is the context of the request that
+// made the write.
 func (b *Builtin) Changed(ctx context.Context, change store.Change) {
 	if roundOf(ctx) != nil {
-		b.registry.Followed(change)
+		b.registry.RecordControllerWrite(change)
 	}
 	for _, t := range b.tasksFor(ctx, change.Object, change.Type) {
 		b.start(ctx, t, !b.isServing.Load())
 	}
 }
 
-// start adds a task to the queue if its controller runs, and lets a client wait for it.
+// start queues a task, unless its controller is disabled. If a client's write caused the task,
+// start also waits for it, except for controllers that run in the background. See queue.wait for
+// throughWebhooks.
 func (b *Builtin) start(ctx context.Context, t task, throughWebhooks bool) {
 	controller, runs := b.controllers[t.controller]
 	cause := roundOf(ctx)
@@ -178,7 +188,8 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	tasks := b.cleanupsFor(ctx, object, deleted)
 	switch object := object.(type) {
 	case *apiextensions.CustomResourceDefinition:
-		// A namespace may wait for the conversion webhook, or for objects that are no longer served.
+		// A change of a CRD can unblock a terminating namespace: it may repair a conversion
+		// webhook, or stop serving the remaining objects.
 		return slices.Concat(tasks, b.crdTasks(object), b.namespaceTasks())
 	case *admissionregistration.ValidatingAdmissionPolicy:
 		if !deleted && object.Generation > object.Status.ObservedGeneration {
@@ -209,7 +220,8 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	case *discovery.EndpointSlice:
 		return append(tasks, b.apiServiceTasks(ctx, object.Namespace)...)
 	case *networking.IPAddress:
-		// The allocator creates and deletes an IPAddress before it stores the Service.
+		// Ignore writes of the cluster IP allocator. It creates and deletes an IPAddress before the
+		// Service is stored, so the two disagree for a moment.
 		writer, _ := request.UserFrom(ctx)
 		isAllocator := writer != nil && writer.GetName() == user.APIServerUser
 		if event != watch.Added && !isAllocator && b.isUsed(ctx, object) == deleted {
@@ -223,8 +235,8 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	return tasks
 }
 
-// retries returns the tasks that have failed. They run at once when the rules of admission change,
-// so that no test has to wait for their next attempt.
+// retries returns the failed tasks in a fixed order. They run again as soon as a webhook
+// configuration, policy or binding changes, so that a test does not have to wait for their backoff.
 func (b *Builtin) retries() []task {
 	return slices.SortedFunc(slices.Values(b.queue.failed()), func(a, b task) int {
 		return cmp.Or(cmp.Compare(a.controller, b.controller), cmp.Compare(a.namespace, b.namespace),
@@ -232,8 +244,8 @@ func (b *Builtin) retries() []task {
 	})
 }
 
-// cleanupsFor returns the tasks of the terminating namespace and CRD that wait for an
-// object.
+// cleanupsFor returns the tasks that the deletion of an object can unblock: the deletion of its
+// namespace and of its CRD, if these are terminating.
 func (b *Builtin) cleanupsFor(ctx context.Context, object runtime.Object, deleted bool) []task {
 	metadata := object.(metav1.Object)
 	if !deleted && metadata.GetDeletionTimestamp() == nil {
@@ -260,7 +272,8 @@ func (b *Builtin) cleanupsFor(ctx context.Context, object runtime.Object, delete
 // managerAgent is the user agent of kube-controller-manager, and so its name in managedFields.
 const managerAgent = "kube-controller-manager"
 
-// serviceAccountOf returns the service account that a controller has in a cluster, where it uses a token.
+// serviceAccountOf returns the user that a controller has in a cluster: a service account in
+// kube-system that is authenticated by a token.
 func serviceAccountOf(name string) *user.DefaultInfo {
 	username := serviceaccount.MakeUsername(metav1.NamespaceSystem, name)
 	return &user.DefaultInfo{

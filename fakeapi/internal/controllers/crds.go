@@ -24,8 +24,8 @@ import (
 )
 
 // This file does the work of the controllers in k8s.io/apiextensions-apiserver/pkg/controller:
-// status, establish, apiapproval and finalizer. They need informers, and no client could wait for
-// them.
+// status, establish, apiapproval and finalizer. The originals are not used because they need
+// informers, so a response could not wait until they are done.
 
 type crd = apiextensions.CustomResourceDefinition
 
@@ -68,8 +68,8 @@ func (b *Builtin) syncCRD(ctx context.Context, t task) error {
 	b.acceptNames(d)
 	establish(d)
 	checkApproval(d)
-	// The handler would double the cost of a large CRD. It is needed only if admission or a
-	// log can see the write.
+	// Write the status directly to the store if no webhook, policy or log can see the write. The
+	// API handler would double the time that it takes to create a large CRD.
 	isReplaced := !equality.Semantic.DeepEqual(stored.Status, d.Status) && !b.isObserved(apiextensions.GroupName) &&
 		b.registry.ReplaceCRDStatus(ctx, stored, d.Status)
 	if !isReplaced {
@@ -110,7 +110,7 @@ func (b *Builtin) updateCRD(ctx context.Context, stored, d *crd) error {
 	if err != nil {
 		return err
 	}
-	// Unlike UpdateStatus, this does not decode the answer.
+	// Unlike UpdateStatus, this does not decode the response.
 	return client.RESTClient().Put().Resource("customresourcedefinitions").Name(d.Name).SubResource("status").
 		Body(&versioned).Do(ctx).Error()
 }
@@ -147,7 +147,8 @@ func (b *Builtin) acceptNames(d *crd) {
 	wanted, accepted := d.Spec.Names, &d.Status.AcceptedNames
 	reason, message := "NoConflicts", "no conflicts found"
 	isAccepted := true
-	// areFree reports whether each name is unused or one of those that the CRD has.
+	// areFree reports whether each name is unused or already belongs to this CRD. If not, it
+	// records the conflict.
 	areFree := func(conflict string, used sets.Set[string], has []string, names ...string) bool {
 		var conflicts []error
 		for _, name := range names {
@@ -181,7 +182,8 @@ func (b *Builtin) acceptNames(d *crd) {
 	}
 }
 
-// establish sets the condition Established if the names are accepted. It never takes it back.
+// establish sets the condition Established if the names are accepted. Once the condition is true,
+// it stays true.
 func establish(d *crd) {
 	if !apiextensions.IsCRDConditionTrue(d, apiextensions.NamesAccepted) ||
 		apiextensions.IsCRDConditionTrue(d, apiextensions.Established) {
@@ -196,7 +198,8 @@ func establish(d *crd) {
 	setCondition(d, apiextensions.Established, true, "InitialNamesAccepted", "the initial names have been accepted")
 }
 
-// checkApproval sets the condition of a CRD in a group that belongs to Kubernetes.
+// checkApproval sets the condition KubernetesAPIApprovalPolicyConformant of a CRD in a protected
+// group such as *.k8s.io.
 func checkApproval(d *crd) {
 	if !apihelpers.IsProtectedCommunityGroup(d.Spec.Group) {
 		return
@@ -221,7 +224,8 @@ func (b *Builtin) finalizeCRD(ctx context.Context, t task) error {
 	d := withOwnStatus(stored)
 	const inProgress, failed = "InstanceDeletionInProgress", "InstanceDeletionFailed"
 	setCondition(d, apiextensions.Terminating, true, inProgress, "CustomResource deletion is in progress")
-	// Nothing is deleted unless admission allows this write.
+	// Write the condition Terminating first. No custom resource is deleted unless admission allows
+	// this write.
 	if old := apiextensions.FindCRDCondition(stored, apiextensions.Terminating); old == nil ||
 		(old.Reason != inProgress && old.Reason != failed) {
 		return b.updateCRD(ctx, stored, d)

@@ -60,7 +60,8 @@ func StartGarbageCollector(admin *rest.Config, logger logr.Logger) (stop func(),
 	var running sync.WaitGroup
 	running.Go(func() { collector.Run(ctx, workers, discoveryPeriod) })
 	running.Go(func() {
-		// Sync looks for new kinds when it starts. Tests should not have to wait for its period.
+		// Sync discovers new kinds when it starts, and then only every discoveryPeriod. Restart it
+		// when a CRD changes, so that tests do not have to wait.
 		restartOn(ctx, crdsChanged, func(ctx context.Context) {
 			collector.Sync(ctx, client.Discovery(), discoveryPeriod)
 		})

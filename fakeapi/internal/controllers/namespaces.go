@@ -41,8 +41,9 @@ func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	// The deleter sends two requests for each resource, so it gets only those that have objects or cannot be
-	// listed. It ends the process if it gets no list at all.
+	// The deleter sends two requests for each resource. To save time, give it only the resources
+	// that have objects in the namespace or that cannot be listed. Always include a list for v1,
+	// because the deleter exits the process if discovery returns nothing.
 	resources, broken := b.registry.ResourcesIn(t.name), map[schema.GroupVersionResource]bool{}
 	for _, resource := range b.registry.ConvertedResources() {
 		_, err := objects.Resource(resource.GVR).List(ctx, metav1.ListOptions{})
@@ -98,8 +99,9 @@ func (b *Builtin) isStuck(ctx context.Context, name string) bool {
 		slices.Contains(namespace.Spec.Finalizers, corev1.FinalizerKubernetes)
 }
 
-// fewConflicts ends the loop in which the deleter reads a namespace again after each conflict. A webhook that denies
-// with 409 would make it endless.
+// fewConflicts is a namespace client whose Get fails after a few calls. Kubernetes' namespace
+// deleter reads the namespace again and retries after each conflict, so it would loop forever if a
+// webhook denied its writes with 409.
 type fewConflicts struct {
 	corev1client.NamespaceInterface
 	reads int
@@ -114,8 +116,9 @@ func (c *fewConflicts) Get(ctx context.Context, name string, options metav1.GetO
 	return c.NamespaceInterface.Get(ctx, name, options)
 }
 
-// cachedClient fails like a client of a kube-apiserver, whose cache has the objects of all namespaces: if one of them
-// cannot be converted, the resource is broken in each namespace.
+// cachedClient imitates a failure of the watch cache of a kube-apiserver. That cache holds the
+// objects of all namespaces, so if one custom resource cannot be converted, DeleteCollection fails
+// for its resource in every namespace.
 type cachedClient struct {
 	metadata.Interface
 	isBroken map[schema.GroupVersionResource]bool
@@ -129,7 +132,8 @@ func (c cachedClient) Resource(resource schema.GroupVersionResource) metadata.Ge
 	return c.Interface.Resource(resource)
 }
 
-// brokenResource answers the deletion of a collection with the error of a list of all namespaces.
+// brokenResource is the client for a resource that cannot be listed. Its DeleteCollection always
+// fails, with the error from listing the resource in all namespaces.
 type brokenResource struct{ metadata.Getter }
 
 // Namespace implements metadata.Getter.

@@ -29,7 +29,7 @@ func (b *Builtin) checkTypes(ctx context.Context, t task) error {
 		checking.WithExpressionWarnings(apply.ExpressionWarning().WithFieldRef(w.FieldRef).WithWarning(w.Warning))
 		size += len(w.Warning)
 	}
-	// With the version, the result cannot end up in a later policy of the same name.
+	// The resourceVersion keeps the result from being written to a newer policy with the same name.
 	configuration := apply.ValidatingAdmissionPolicy(policy.Name).WithResourceVersion(policy.ResourceVersion).
 		WithStatus(apply.ValidatingAdmissionPolicyStatus().WithObservedGeneration(policy.Generation).
 			WithTypeChecking(checking))

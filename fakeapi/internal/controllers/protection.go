@@ -24,7 +24,8 @@ import (
 // k8s.io/kubernetes/pkg/controller/volume: an object has a finalizer until it is deleted and not in
 // use.
 
-// protectionTasks returns the tasks of an object, and of the objects that it may have used.
+// protectionTasks returns the tasks that check the protection finalizers after an object changed:
+// for the object itself, and for objects that it may have used, such as the claims of a pod.
 func (b *Builtin) protectionTasks(ctx context.Context, object runtime.Object) []task {
 	const (
 		claims  = names.PersistentVolumeClaimProtectionController
@@ -108,8 +109,8 @@ func (b *Builtin) protectClaim(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	// A pod that has ended still prevents the deletion of a claim, but does not count for its
-	// condition.
+	// A terminated pod still prevents the deletion of a claim, but does not count as a user for the
+	// claim's condition Unused.
 	var isHeld, isActive bool
 	for _, pod := range pods {
 		for _, volume := range pod.Spec.Volumes {

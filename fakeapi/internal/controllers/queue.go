@@ -19,12 +19,13 @@ const (
 	// The time between a failure and the next attempt doubles from firstRetry to lastRetry.
 	firstRetry = 50 * time.Millisecond
 	lastRetry  = 30 * time.Second
-	// maxDepth is the number of rounds that can cause each other at full speed. A mutating policy
-	// can make such a chain endless. Later rounds are in the background, and each waits for
-	// firstRetry.
+	// maxDepth limits a chain of rounds in which each round's write triggers the next round. A
+	// mutating policy can make such a chain endless. Beyond this length, clients no longer wait for
+	// the rounds, and each round is delayed by firstRetry.
 	maxDepth = 32
-	// maxConflicts is the number of conflicts in a row after which a task waits for its next attempt. Most
-	// conflicts mean that a client has written the object, but a webhook can also deny with 409.
+	// maxConflicts is the number of consecutive conflicts that are retried without a backoff. Most
+	// conflicts mean that a client wrote the object at the same time, but a webhook can also deny
+	// every attempt with 409.
 	maxConflicts = 3
 )
 
@@ -71,8 +72,8 @@ type round struct {
 	depth int
 	done  chan struct{}
 
-	// The mutex of the queue guards these fields. caused are the rounds that the writes of this one
-	// added. isRepeated is true if the writes concern its own task.
+	// The mutex of the queue guards these fields. caused lists the rounds that the writes of this
+	// round triggered. isRepeated is true if these writes triggered the same task again.
 	caused     []*round
 	isRepeated bool
 }
@@ -105,13 +106,13 @@ func (q *queue) stop() {
 	q.running.Wait()
 }
 
-// add makes a task run after this call. cause is the round whose write makes that necessary, or
-// nil. add returns the round, or nil if the caller need not wait.
+// add schedules a round of a task. cause is the round whose write triggered the task, or nil. add
+// returns the scheduled round, or nil if there is nothing to wait for.
 func (q *queue) add(t task, cause *round) *round {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if cause != nil && cause.task == t {
-		cause.isRepeated = true // not if it fails: then it must wait for the next attempt
+		cause.isRepeated = true // work repeats the task when the round ends, after a backoff if it fails
 		return nil
 	}
 	return q.addLocked(t, cause)
@@ -167,9 +168,9 @@ func (q *queue) failed() []task {
 	return tasks
 }
 
-// wait waits for a round, which can be nil, and for those that it causes. Unless throughWebhooks is
-// true, it does not wait for a task that calls a webhook: the webhook can be slow, and it can be
-// the client that waits here.
+// wait waits for a round, which can be nil, and for the rounds that it triggers. Unless
+// throughWebhooks is true, it stops waiting for a task as soon as the task calls a webhook. The
+// webhook may be slow, or may itself be the client whose request is waiting here.
 func (q *queue) wait(ctx context.Context, r *round, throughWebhooks bool) {
 	if r == nil {
 		return

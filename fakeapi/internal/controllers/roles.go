@@ -14,8 +14,8 @@ import (
 )
 
 // aggregateRoles sets the rules of all ClusterRoles that have an aggregationRule, as
-// k8s.io/kubernetes/pkg/controller/clusterroleaggregation does. They are one task, so that their
-// resource versions are the same in each run.
+// k8s.io/kubernetes/pkg/controller/clusterroleaggregation does. One task handles all roles, so that
+// their resource versions are the same in each run.
 func (b *Builtin) aggregateRoles(ctx context.Context, _ task) error {
 	const serviceAccount = "clusterrole-aggregation-controller"
 	roles, err := list[rbacv1.ClusterRole](ctx, b, "")

@@ -1,5 +1,5 @@
 // Package crdrules evaluates the x-kubernetes-validations rules of custom resources again, for
-// decision records.
+// decision records. In this package, a rule is always such a CRD validation rule.
 //
 // Kubernetes' own code validates custom resources, but it reports only the rules that are false.
 // This package gets the result of every rule from the same code: it adds the negation of each rule,
@@ -32,11 +32,14 @@ type Rules struct {
 	schema    *schema.Structural
 	validator *cel.Validator                            // nil if there are no rules
 	rules     map[string]apiextensionsv1.ValidationRule // by path
-	// traced has a function for the path of an expression, which compiles it once.
+	// traced caches the expressions that were compiled for tracing. It maps the path of an
+	// expression to a function that compiles it on the first call.
 	traced sync.Map
 }
 
-// The messages of a rule and of its negation are the path of the rule and one of these.
+// addNegations sets the message of each rule to its path followed by isFalse, and the message of
+// the negation to the path followed by isTrue. So each validation error names a rule and its
+// result.
 const (
 	isFalse = " is false"
 	isTrue  = " is true"
@@ -76,7 +79,9 @@ func Structural(props *apiextensionsv1.JSONSchemaProps) (*schema.Structural, err
 	return schema.NewStructural(&internal)
 }
 
-// addNegations adds the negation of each rule, and replaces all messages.
+// addNegations adds the negation of each CRD validation rule to a schema and its nested schemas, so
+// that Kubernetes reports an error for true rules too. It replaces the messages with ones that
+// parse understands.
 func (r *Rules) addNegations(props *apiextensionsv1.JSONSchemaProps, path string) {
 	var doubled apiextensionsv1.ValidationRules
 	for i, rule := range props.XValidations {
@@ -103,7 +108,8 @@ func (r *Rules) addNegations(props *apiextensionsv1.JSONSchemaProps, path string
 	}
 }
 
-// step returns the step of a path to a field with a name.
+// step returns the path element for a field name, such as .replicas, or ["a.b"] if the name
+// contains . or [.
 func step(name string) string {
 	if strings.ContainsAny(name, ".[") {
 		return fmt.Sprintf("[%q]", name)

@@ -66,7 +66,8 @@ func (n node) find(path string) (node, bool) {
 	return node{}, false
 }
 
-// trace evaluates an expression of a rule for the field of an evaluation, and adds the values of its parts.
+// trace evaluates source, which is the rule or the messageExpression of a CRD validation rule, with
+// self set to the field e.Field. It stores the values of the subexpressions in e.Parts.
 func (r *Rules) trace(
 	ctx context.Context, root node, rule apiextensionsv1.ValidationRule, source string, e *decision.Evaluation,
 ) error {
@@ -79,7 +80,7 @@ func (r *Rules) trace(
 	}
 	isResource := e.Field == "" || found.schema.XEmbeddedResource
 	optional := rule.OptionalOldSelf != nil && *rule.OptionalOldSelf
-	self := found.schema // the function must not keep the object
+	self := found.schema // the cached closure must not capture found, which holds the object
 	compile, _ := r.traced.LoadOrStore(e.Expression, sync.OnceValues(func() (*admissioncel.Traced, error) {
 		env, err := environmentOf(model.SchemaDeclType(self, isResource), optional)
 		if err != nil {

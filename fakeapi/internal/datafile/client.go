@@ -48,7 +48,8 @@ func (c *Client) Write(record store.Record) error {
 		if err := c.write(record); err == nil || c.connection != nil {
 			return err
 		}
-		// The other process may run again. It can make the write a second time.
+		// The connection was lost, perhaps because the other process restarted. Try again: writing
+		// the same record twice is harmless.
 	}
 	if err := c.reconnect(); err != nil {
 		return err
@@ -71,7 +72,7 @@ func (c *Client) reconnect() error {
 	if err != nil {
 		return err
 	}
-	// The last write may have been made although its answer was lost.
+	// The last write may have been made although its response was lost.
 	if snapshot.Revision != known && snapshot.Revision != known+1 {
 		c.revision = known
 		return errors.Join(c.Close(), fmt.Errorf("etcd at %s has data of revision %d: want %d; restart the API server",
@@ -118,7 +119,8 @@ func readGreeting(connection io.Reader) error {
 	return nil
 }
 
-// call calls a method of the session. It closes the connection unless the session has answered.
+// call makes a remote call to a method of session. After a network error, it closes the connection.
+// An error that the method itself returns leaves the connection open.
 func (c *Client) call(method string, arguments, reply any) error {
 	_ = c.connection.SetDeadline(time.Now().Add(timeout)) // an error shows in the call
 	err := c.calls.Call(method, arguments, reply)

@@ -26,7 +26,7 @@ import (
 // File is a data file. It is safe for use by several goroutines.
 type File struct{ db *bbolt.DB }
 
-// lockTimeout is the time that Open waits for an earlier process to end.
+// lockTimeout is how long Open waits for another process to release its lock on the file.
 const lockTimeout = time.Second
 
 // ErrUnavailable means that a file cannot be opened or written, for example because another process
@@ -75,8 +75,9 @@ func open(path string, readOnly bool) (db *bbolt.DB, err error) {
 	return db, nil
 }
 
-// checkSize returns an error if a file is truncated. bbolt does not check this. It takes an empty file
-// for a new one, and reads beyond the end of others unless it opens them only for reading.
+// checkSize returns an error if a file is truncated. bbolt does not check this. It treats an empty
+// file as a new one, and it reads past the end of a truncated file unless it opens the file
+// read-only.
 func checkSize(path string, info fs.FileInfo) error {
 	if info.Size() == 0 {
 		return damaged(path, "it is empty")
@@ -114,8 +115,8 @@ func (f *File) Close() error { return f.db.Close() }
 // Section returns a part of the file. Each server that uses the file needs its own section.
 func (f *File) Section(name string) store.Backend { return section{f.db, []byte(name)} }
 
-// section is a bucket of the database. The values are revisions, in eight bytes, followed by data.
-// The sequence number of the bucket is the highest revision.
+// section is the bbolt bucket of one store.Backend. Each value is a revision in eight bytes,
+// followed by the data. The sequence number of the bucket holds the highest revision.
 type section struct {
 	db   *bbolt.DB
 	name []byte

@@ -49,7 +49,8 @@ type sessions struct {
 	open map[*session]bool // those that have loaded a section and are still connected
 }
 
-// disconnect closes the connections that can write.
+// disconnect closes the connections of all clients that have loaded a section, so that they cannot
+// write any more.
 func (s *sessions) disconnect() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -52,8 +52,8 @@ func run() error {
 		}
 		add(parsed.Types)
 	}
-	// Some kinds have no apply configurations, because clients do not apply them. An example are
-	// access reviews.
+	// Some kinds have no apply configurations, because clients do not apply them. Access reviews
+	// are an example.
 	for _, document := range []string{
 		"api/v1", "apis/apiregistration.k8s.io/v1", "apis/authentication.k8s.io/v1", "apis/authorization.k8s.io/v1",
 	} {

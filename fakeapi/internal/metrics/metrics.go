@@ -15,7 +15,8 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 )
 
-// Type is the value of the label type. Kubernetes has two words for the validating phase.
+// Type is the value of the metric label "type". For the validating phase, Kubernetes uses
+// "validating" in most webhook metrics, and "validate" in the others.
 type Type string
 
 const (
@@ -199,8 +200,9 @@ func (m *Metrics) WebhookExcluded(name string, t Type, operation admission.Opera
 	m.exclusions.WithLabelValues(name, "webhook", string(t), string(operation)).Inc()
 }
 
-// Unmatched counts match conditions that did not match, and those of them that failed. A
-// kube-apiserver does not count conditions that match.
+// Unmatched updates the metrics after the match conditions of a webhook or policy did not match.
+// failed is the number of conditions that returned an error. A kube-apiserver does not count
+// conditions that match.
 type Unmatched func(operation admission.Operation, failed int, elapsed time.Duration)
 
 // WebhookConditions returns the function that counts the match conditions of a webhook.
@@ -236,14 +238,14 @@ func (m *Metrics) Mutation(policy, binding string, problem ErrorType, elapsed ti
 	m.mutationTime.WithLabelValues(policy, binding, string(problem)).Observe(elapsed.Seconds())
 }
 
-// ManifestsLoaded counts that the static manifests of a plugin now have this hash.
+// ManifestsLoaded records a successful load of a plugin's static manifests, and their hash.
 func (m *Metrics) ManifestsLoaded(plugin, hash string) {
 	m.manifests.DeletePartialMatch(prometheus.Labels{"plugin": plugin})
 	m.manifests.WithLabelValues(plugin, m.serverHash, hash).Set(1)
 	m.reload("success", plugin)
 }
 
-// ManifestsRejected counts that the static manifests of a plugin could not be loaded.
+// ManifestsRejected records a failed attempt to load a plugin's static manifests.
 func (m *Metrics) ManifestsRejected(plugin string) { m.reload("failure", plugin) }
 
 func (m *Metrics) reload(status, plugin string) {

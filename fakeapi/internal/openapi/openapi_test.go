@@ -164,8 +164,8 @@ func TestOptionalVersions(t *testing.T) {
 	}
 }
 
-// If no document can be built for one definition, the others still have documents.
-func TestInvalidDefinition(t *testing.T) {
+// If no document can be built for one CRD, the others still have documents.
+func TestInvalidCRD(t *testing.T) {
 	definition := &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: "broken"}}
 	definition.Spec.Group = "broken.example.com"
 	definition.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{{

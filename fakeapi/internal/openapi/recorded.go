@@ -52,7 +52,8 @@ var recordedV3 = sync.OnceValues(func() (map[string]*Document, error) {
 	}
 	documents := map[string]*Document{}
 	for name, listed := range list.Paths {
-		// Take the hash from the list. So a list of the documents does not need their content.
+		// Take the hash from the recorded list, so that listing the documents does not have to
+		// unpack them.
 		location, err := url.Parse(listed.ServerRelativeURL)
 		if err != nil {
 			return nil, fmt.Errorf("read the list of the recorded OpenAPI documents: %w", err)

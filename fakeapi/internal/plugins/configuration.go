@@ -35,8 +35,8 @@ func readConfiguration(plugins []string, file string) (admission.ConfigProvider,
 	return configuration, nil
 }
 
-// checkFiles returns an error if the configuration or a file that it refers to cannot be read, or is
-// too large. Kubernetes' code would end the process.
+// checkFiles returns an error if the configuration or a file that it refers to cannot be read, or
+// is too large. Kubernetes' own loader would terminate the process in these cases.
 func checkFiles(plugins []string, file string) error {
 	data, err := readYAML(file)
 	if err != nil {

@@ -101,7 +101,8 @@ func (i indexer) GetByKey(key string) (any, bool, error) {
 	return object, err == nil, err
 }
 
-// assumedServiceAccounts has the stored objects, and an empty service account for each other name.
+// assumedServiceAccounts is a lookup in which every service account exists: it returns an empty
+// ServiceAccount if the requested one is not stored.
 type assumedServiceAccounts struct{ lookup.Objects }
 
 // Object implements lookup.Objects.

@@ -148,7 +148,8 @@ type source struct {
 	metrics      *metrics.Metrics
 }
 
-// directory has the content of a staticManifestsDir. The zero value has none.
+// directory holds the manifests that were loaded from a staticManifestsDir. The zero value holds no
+// manifests.
 type directory[T any] struct {
 	source
 	load    func(path string) (*T, error)
@@ -182,7 +183,7 @@ func (d *directory[T]) read() error {
 	return nil
 }
 
-// content returns what the files had when they were last valid.
+// content returns the manifests from the last successful load. It never returns nil.
 func (d *directory[T]) content() *T {
 	if content := d.current.Load(); content != nil {
 		return content

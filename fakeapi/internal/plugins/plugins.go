@@ -36,7 +36,8 @@ import (
 type Options struct {
 	// Enable and Disable change the plugins that run by default.
 	Enable, Disable []string
-	// AssumeServiceAccounts enables ServiceAccount, and lets it find every account.
+	// AssumeServiceAccounts enables the plugin ServiceAccount, and makes it act as if every service
+	// account existed.
 	AssumeServiceAccounts bool
 	// ConfigFile is the path of an AdmissionConfiguration, or empty.
 	ConfigFile string
@@ -44,7 +45,7 @@ type Options struct {
 	Objects lookup.Objects
 	// Configurations are the stored webhook configurations and policies.
 	Configurations lookup.Configurations
-	// Client sends requests to the server of the plugins.
+	// Client sends requests to the API server in which the plugins run.
 	Client kubernetes.Interface
 	// Authorizer decides whether a user may make a request.
 	Authorizer authorizer.Authorizer
@@ -116,7 +117,8 @@ func enabled(enable, disable []string) ([]string, error) {
 			return nil, fmt.Errorf("the admission plugin %s is both enabled and disabled", name)
 		}
 	}
-	// Without a controller that creates the account "default", ServiceAccount rejects most pods.
+	// Without a controller that creates the service account "default", the plugin ServiceAccount
+	// rejects most pods.
 	off := kubeoptions.DefaultOffAdmissionPlugins().Insert(serviceaccount.PluginName)
 	off.Insert(disable...).Delete(enable...)
 	return slices.DeleteFunc(slices.Clone(kubeoptions.AllOrderedPlugins), off.Has), nil

@@ -26,15 +26,17 @@ import (
 	"k8s.io/kubernetes/pkg/quota/v1/install"
 )
 
-// quotas is the plugin ResourceQuota. Kubernetes' code decides about each request. Its own plugin
-// cannot be used because it starts goroutines that nobody can wait for, and logs to stderr.
+// quotas implements the admission plugin ResourceQuota with Kubernetes' resourcequota.CheckRequest.
+// Kubernetes' complete plugin is not used, because it logs to stderr and starts goroutines that the
+// server cannot wait for when it stops.
 type quotas struct {
 	*admission.Handler
 	config     *quotaconfig.Configuration
 	evaluators quota.Registry
 	stored     corev1listers.ResourceQuotaLister
 	client     kubernetes.Interface
-	// charging has a channel for each namespace whose quotas are being changed. It is closed afterwards.
+	// charging holds the locks of namespaces. It maps a namespace whose quotas are being updated to
+	// a channel that is closed when the update ends.
 	charging sync.Map
 }
 
@@ -50,7 +52,7 @@ func newQuotas(
 	if errs := validation.ValidateConfiguration(configuration); len(errs) > 0 {
 		return nil, errs.ToAggregate()
 	}
-	// The evaluator for the devices of ResourceClaims needs a running informer.
+	// Leave out ResourceClaims, because their evaluator needs a running informer.
 	evaluators, err := core.NewEvaluators(nil, stored, func(resource schema.GroupVersionResource) bool {
 		return resource != resourcev1.SchemeGroupVersion.WithResource("resourceclaims")
 	})
@@ -89,7 +91,8 @@ func (q *quotas) Validate(_ context.Context, a admission.Attributes, _ admission
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error { return q.charge(a, evaluator, charged) })
 }
 
-// lock waits until no other request changes the quotas of a namespace. That can take as long as a webhook does.
+// lock locks the quotas of a namespace against other requests. The wait can be long, because the
+// holder's update of a quota's status may call a webhook.
 func (q *quotas) lock(namespace string) (unlock func()) {
 	done := make(chan struct{})
 	for {
@@ -129,7 +132,8 @@ func (q *quotas) charge(a admission.Attributes, evaluator quota.Evaluator, charg
 		if quota.Equals(before[i].Status.Used, after[i].Status.Used) {
 			continue
 		}
-		// The values in the context of the request, such as its audit event, are not for this one.
+		// Use a new context: the status update must not inherit values, such as the audit event,
+		// from the request that is being admitted.
 		_, err := q.client.CoreV1().ResourceQuotas(a.GetNamespace()).UpdateStatus(context.Background(), &after[i],
 			metav1.UpdateOptions{})
 		if err != nil {

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// MaxBytes limits the sum of the sizes in a Log.
+// MaxBytes limits the estimated total size of the keys and values in a Log.
 const MaxBytes = 64 << 20
 
 // Log stores several values for each key, in the order in which they were added. It removes the
@@ -52,7 +52,8 @@ func (l *Log[V]) Add(key string, value V) {
 	l.grow(e, size)
 }
 
-// Grow adds bytes to the size of a key, for a value that changed after Add or has unexported fields.
+// Grow increases the size that is counted for a key. Use it for memory that Add could not measure,
+// because the value grew later or has unexported fields.
 func (l *Log[V]) Grow(key string, bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

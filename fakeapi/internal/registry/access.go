@@ -17,7 +17,7 @@ import (
 	rbacauthorizer "k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac"
 )
 
-// Authorizer decides whether a user may make a request, and lists the rules that apply to a user.
+// Authorizer decides whether a user may make a request, and lists a user's permissions.
 type Authorizer interface {
 	authorizer.Authorizer
 	authorizer.RuleResolver
@@ -91,8 +91,8 @@ func (s storedRoles) ListClusterRoleBindings(context.Context) ([]*rbacv1.Cluster
 		&rbac.ClusterRoleBinding{})
 }
 
-// AggregatedRules returns the rules that a ClusterRole should have. With an aggregationRule, these
-// are the rules of the roles that it selects, without duplicates.
+// AggregatedRules returns the RBAC rules that a ClusterRole should have. With an aggregationRule,
+// these are the rules of the roles that it selects, without duplicates.
 func AggregatedRules(role *rbacv1.ClusterRole, roles []*rbacv1.ClusterRole) []rbacv1.PolicyRule {
 	if role.AggregationRule == nil {
 		return role.Rules
@@ -117,7 +117,7 @@ func AggregatedRules(role *rbacv1.ClusterRole, roles []*rbacv1.ClusterRole) []rb
 	return rules
 }
 
-// SameRule reports whether two rules are equal.
+// SameRule reports whether two RBAC rules are equal.
 func SameRule(a, b rbacv1.PolicyRule) bool {
 	return slices.Equal(a.Verbs, b.Verbs) && slices.Equal(a.APIGroups, b.APIGroups) &&
 		slices.Equal(a.Resources, b.Resources) &&

@@ -57,9 +57,10 @@ func (r *Registry) addServices(built map[string]rest.Storage, pods servicestorag
 	}
 	built["services"], built["services/status"], built["services/proxy"] = services, status, proxy
 
-	// An IPAddress names its Service. The storage passes the Service only to
-	// ipallocator.MetaAllocator, which needs informers and holds a lock while it writes. So each
-	// write gets allocators of its own.
+	// An allocator must know the Service, because an IPAddress names it in parentRef. Kubernetes'
+	// storage passes the Service only to an ipallocator.MetaAllocator, which is not used here
+	// because it needs informers and holds a lock while it writes. So each write gets new
+	// allocators that already know its Service.
 	storageFor := func(service runtime.Object) *servicestorage.REST {
 		storage, _, _, _ := servicestorage.NewREST(options, primary, allocatorsFor(service), ports, nil, nil, nil)
 		return storage // NewREST has accepted the options above
@@ -77,8 +78,8 @@ func (r *Registry) addServices(built map[string]rest.Storage, pods servicestorag
 	return nil
 }
 
-// nodePorts returns an allocator in which the ports of stored Services are in use. There are some
-// when a server restarts.
+// nodePorts returns a node port allocator. It marks the ports of stored Services as used, which
+// matters after a restart.
 func (r *Registry) nodePorts() (portallocator.Interface, error) {
 	ports, err := portallocator.NewInMemory(nodePortRange)
 	if err != nil {
@@ -232,5 +233,6 @@ func (s addressSource) Get(name string) (*networkingv1.IPAddress, error) {
 		"IPAddress", "", name)
 }
 
-// List returns nothing. An allocator counts all addresses for its metrics after each write.
+// List always returns an empty list, to save time. The allocator calls it after each write, but
+// only to count the addresses for its metrics.
 func (s addressSource) List(labels.Selector) ([]*networkingv1.IPAddress, error) { return nil, nil }

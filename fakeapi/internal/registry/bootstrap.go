@@ -49,7 +49,7 @@ func (r *Registry) Bootstrap(ctx context.Context, address string, clientAuthorit
 	defer func() { r.bootstrapping = false }()
 	for _, object := range slices.Concat(own, common) {
 		if err := r.bootstrap(ctx, object); err != nil {
-			return fmt.Errorf("writing what the server starts with: %s %s: %w", object.resource,
+			return fmt.Errorf("create the default objects: %s %s: %w", object.resource,
 				accessor(object.Object).GetName(), err)
 		}
 	}
@@ -89,8 +89,9 @@ var commonObjects = sync.OnceValues(func() ([]internalObject, error) {
 	return internalObjects(slices.Concat(accessObjects(), priorityObjects()))
 })
 
-// updatedAtStart are the resources whose initial objects contain addresses or the client authority.
-// These can differ from those of an earlier server with the same data.
+// updatedAtStart lists the resources whose default objects are overwritten at each start. They
+// contain the server's address, the cluster IP ranges or the client CA, which can differ from what
+// an earlier server stored.
 var updatedAtStart = []string{"configmaps", "endpoints", "endpointslices", "servicecidrs", "services"}
 
 // bootstrap stores an object without validation or admission. If the object exists, it reconciles it.

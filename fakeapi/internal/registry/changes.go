@@ -27,8 +27,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
-// Changed must be called after every write, before the client gets its answer. ctx is that of the
-// writer.
+// Changed updates the served CRDs and discovery after a write, and notifies the controllers. It
+// must be called after every write, before the client gets its response. ctx is the context of the
+// request that made the write.
 func (r *Registry) Changed(ctx context.Context, change store.Change) {
 	if r.bootstrapping {
 		return // the objects that Bootstrap writes already have their status and aggregated rules
@@ -96,8 +97,8 @@ func (r *Registry) ResourcesIn(namespace string) []*Resource {
 	return resources
 }
 
-// ConvertedResources returns the namespaced custom resources that have a conversion webhook and objects, each in its
-// preferred version.
+// ConvertedResources returns the namespaced custom resources that have a conversion webhook and
+// objects, each in its preferred version.
 func (r *Registry) ConvertedResources() []*Resource {
 	var resources []*Resource
 	seen := map[string]bool{}
@@ -116,9 +117,10 @@ func (r *Registry) ConvertedResources() []*Resource {
 	return resources
 }
 
-// Followed records a write of a built-in controller. If it changes a policy or a role, a client can
-// still update the object with the resourceVersion that it read before: see acceptOlderVersion.
-func (r *Registry) Followed(change store.Change) {
+// RecordControllerWrite records that a built-in controller made a write. If the object is a
+// ValidatingAdmissionPolicy or a ClusterRole, a client can still update it with the resourceVersion
+// from before that write: see acceptOlderVersion.
+func (r *Registry) RecordControllerWrite(change store.Change) {
 	switch change.Object.(type) {
 	case *admissionregistration.ValidatingAdmissionPolicy, *rbac.ClusterRole:
 	default:
@@ -152,7 +154,8 @@ func (r *Registry) acceptOlderVersion(info rest.UpdatedObjectInfo) rest.UpdatedO
 	})
 }
 
-// These storages accept updates from the versions that Followed records.
+// These storages accept an update with an outdated resourceVersion if only built-in controllers
+// have changed the object since. See acceptOlderVersion.
 type (
 	followedPolicyStatus struct {
 		*policystorage.StatusREST

@@ -94,7 +94,8 @@ func (r *Registry) coreStorages() (storages, error) {
 	return storages{"v1": built}, r.addPodsAndServices(built, secrets)
 }
 
-// healthy is the status of the storage, which is in this process.
+// healthy is the health check behind the ComponentStatus etcd-0. It always succeeds, because the
+// store is in this process.
 type healthy struct{}
 
 // DoServerCheck implements componentstatus.Server.

@@ -40,10 +40,10 @@ func (r *Registry) CRDs(group string) []*apiextensions.CustomResourceDefinition 
 	return crds
 }
 
-// ReplaceCRDStatus has the same effect as the server's update of the status of a CRD,
-// but bypasses audit and admission. Unlike the handler, it does not copy, compare and decode the
-// schemas, which takes as long as creating the CRD. It reports whether it has written: it
-// does not if the stored CRD has changed, or has become too large.
+// ReplaceCRDStatus has the same effect as the server's update of the status of a CRD, but bypasses
+// audit and admission. Unlike the handler, it does not copy, compare and decode the schemas, which
+// takes as long as creating the CRD. It reports whether it wrote the status. It writes nothing if
+// the CRD changed in the meantime or would become too large.
 func (r *Registry) ReplaceCRDStatus(
 	ctx context.Context, stored *apiextensions.CustomResourceDefinition,
 	status apiextensions.CustomResourceDefinitionStatus,
@@ -68,7 +68,7 @@ func (r *Registry) ReplaceCRDStatus(
 	return isReplaced && err == nil
 }
 
-// withoutSchemas returns a copy of a CRD that shares all other parts with it.
+// withoutSchemas returns a shallow copy of a CRD without its OpenAPI schemas.
 func withoutSchemas(stored *apiextensions.CustomResourceDefinition) *apiextensions.CustomResourceDefinition {
 	crd := *stored
 	crd.Spec.Validation, crd.Spec.Versions = nil, slices.Clone(stored.Spec.Versions)

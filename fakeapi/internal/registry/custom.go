@@ -70,7 +70,7 @@ type customKind struct {
 	registry *Registry
 	// served holds the current CRD.
 	served atomic.Pointer[servedCRD]
-	// documents returns the OpenAPI documents, always the same.
+	// documents returns the OpenAPI documents of the CRD. Each call returns the same pointer.
 	documents func() *openapi.Custom
 	types     *typecheck.Types
 	converter func() managedfields.TypeConverter
@@ -89,18 +89,21 @@ type customKind struct {
 	validation *customRules
 }
 
-// customRules is the part of a customKind that decision records use. They can be in memory much longer.
+// customRules evaluates the validation rules of a CRD for decision records. It is separate from
+// customKind so that old records do not keep a replaced customKind in memory.
 type customRules struct {
 	crd *servedCRD
-	// rules has a func() *crdrules.Rules for each version.
+	// rules maps each version of the CRD to a func() *crdrules.Rules, which compiles its validation
+	// rules once.
 	rules     sync.Map
 	isCounted atomic.Bool
 }
 
 // servedCRD is a CRD and the resources that it serves.
 type servedCRD struct {
-	// CustomResourceDefinition has no schemas. withSchemas returns a CRD that has them. It
-	// converts them for the first call, because clients use only a few of many CRDs.
+	// The embedded CRD has no OpenAPI schemas; withSchemas returns the complete CRD. The schemas
+	// are converted to v1 only on the first call, because a server often has many CRDs that no
+	// client uses.
 	*apiextensionsv1.CustomResourceDefinition
 	withSchemas func() *apiextensionsv1.CustomResourceDefinition
 	stored      *apiextensions.CustomResourceDefinition
@@ -114,7 +117,7 @@ func (r *Registry) newServedCRD(stored *apiextensions.CustomResourceDefinition) 
 	}
 	var resources []*Resource
 	if apihelpers.IsCRDConditionTrue(crd, apiextensionsv1.Established) {
-		builtin := r.BuiltinVersions(crd.Spec.Group) // these hide the versions of the CRD
+		builtin := r.BuiltinVersions(crd.Spec.Group) // these take precedence over the CRD's versions
 		resources = slices.DeleteFunc(customResources(crd), func(resource *Resource) bool {
 			return slices.Contains(builtin, resource.GVR.Version)
 		})
@@ -131,7 +134,8 @@ func (r *Registry) newServedCRD(stored *apiextensions.CustomResourceDefinition) 
 	}, nil
 }
 
-// customHandler has the methods that this package needs of the handler, whose type is not exported.
+// customHandler is the part of apiextensions-apiserver's handler for custom resources that this
+// package uses. The handler's own type is not exported.
 type customHandler interface {
 	http.Handler
 	GetCustomResourceListerCollectionDeleter(*apiextensionsv1.CustomResourceDefinition) (
@@ -245,8 +249,8 @@ func (k *customKind) decorate(config *storagebackend.ConfigForResource, prefix s
 ) (storage.Interface, factory.DestroyFunc, error) {
 	conversion := k.served.Load().Spec.Conversion
 	hasWebhook := conversion != nil && conversion.Strategy == apiextensionsv1.WebhookConverter
-	// A kube-apiserver now starts a new watch cache, which has no earlier changes. So clients must
-	// list again, and see what the CRD does to the objects.
+	// When a CRD changes, a kube-apiserver starts a new watch cache without history. Imitate that,
+	// so that clients must list again and see the objects with the new defaults and pruning.
 	var since uint64
 	if !k.isResumed {
 		since = k.registry.options.Store.Revision()
@@ -347,7 +351,8 @@ func customResources(crd *apiextensionsv1.CustomResourceDefinition) []*Resource 
 	return resources
 }
 
-// set updates the kind of a CRD. The CRD is nil if it is gone or has no names.
+// set starts, updates or stops serving the custom resources of the named CRD. crd is nil if the CRD
+// was deleted or its names are not accepted.
 func (c *customKinds) set(r *Registry, name string, crd *servedCRD) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

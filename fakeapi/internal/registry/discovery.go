@@ -86,8 +86,8 @@ func (r *Registry) apiServiceTable() table {
 	return r.builtinTable(apiregistration.Resource("apiservices"), &apiregistration.APIService{})
 }
 
-// ListedGroups is like Groups, but has the version of a CRD only if an APIService registers
-// it. Admission can prevent that.
+// ListedGroups returns the groups that discovery lists. Unlike Groups, it omits a version of a CRD
+// that has no APIService, which happens if admission denies the creation of the APIService.
 func (r *Registry) ListedGroups() []Group {
 	services := r.apiServiceTable()
 	areRequired := len(r.BuiltinVersions(apiregistration.GroupName)) > 0
@@ -105,7 +105,8 @@ func (r *Registry) ListedGroups() []Group {
 	return listed
 }
 
-// IsAggregated reports whether an APIService names a Service for a version.
+// IsAggregated reports whether a group version belongs to an aggregated API server, that is,
+// whether its APIService refers to a Service.
 func (r *Registry) IsAggregated(gv schema.GroupVersion) bool {
 	services := r.apiServiceTable()
 	found, err := services.Find(services.key("", gv.Version+"."+gv.Group))

@@ -7,20 +7,22 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Write is a request that may create an object. Admission may have allowed it before the deletion of its namespace or
-// its CRD began.
+// Write describes a request in progress that may create an object. The deletion of a namespace or
+// CRD must wait for such requests, because admission may have allowed them before the deletion
+// began.
 type Write struct {
 	Resource  schema.GroupResource
 	Namespace string
 }
 
-// inFlight has the writes that have not ended, by the channels that are closed when they end.
+// inFlight holds the writes in progress. The key of each is a channel that is closed when the write
+// ends.
 type inFlight struct {
 	mu     sync.Mutex
 	writes map[chan struct{}]Write
 }
 
-// Begin records a write until end is called.
+// Begin marks a write as in progress until end is called. See WaitForWrites.
 func (r *Registry) Begin(w Write) (end func()) {
 	f, done := &r.inFlight, make(chan struct{})
 	f.mu.Lock()
@@ -37,8 +39,9 @@ func (r *Registry) Begin(w Write) (end func()) {
 	}
 }
 
-// WaitForWrites waits for the end of some of the writes that have begun. The controllers of a cluster wait five
-// seconds instead.
+// WaitForWrites waits for the writes in progress that isSelected accepts, so that the deletion of a
+// namespace or CRD does not miss a new object. In a cluster, the controllers sleep five seconds for
+// this purpose.
 func (r *Registry) WaitForWrites(ctx context.Context, isSelected func(Write) bool) error {
 	var pending []chan struct{}
 	r.inFlight.mu.Lock()

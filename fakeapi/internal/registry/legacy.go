@@ -150,8 +150,9 @@ func (r *Registry) addV1beta1Configurations(built storages) error {
 	return nil
 }
 
-// v1beta1Configurations validates webhook configurations without the rules that v1 introduced.
-// Validation of an update ignores the same rules if the old object breaks them.
+// v1beta1Configurations validates webhook configurations without the restrictions that v1
+// introduced, such as unique webhook names. It validates each object as an update of itself,
+// because Kubernetes does not enforce these restrictions if the old object already violates them.
 type v1beta1Configurations struct{ rest.RESTCreateUpdateStrategy }
 
 // Validate implements rest.RESTCreateStrategy.

@@ -14,7 +14,8 @@ import (
 
 // This file repairs the default objects that users have edited, as each start of a kube-apiserver does.
 
-// reconcile changes a stored object so that it has what the default one has, unless an annotation protects it.
+// reconcile repairs current, a stored default object such as a ClusterRole, from wanted, its
+// original content. It leaves an object alone whose autoupdate annotation turns this off.
 func reconcile(current, wanted runtime.Object) error {
 	switch current := current.(type) {
 	case *rbac.ClusterRole:
@@ -41,8 +42,8 @@ func reconcile(current, wanted runtime.Object) error {
 	return nil
 }
 
-// reconcileSpec replaces the spec of an object of flow control. Without the annotation, an object that somebody has
-// edited stays as it is.
+// reconcileSpec restores the default spec of a FlowSchema or PriorityLevelConfiguration, but only
+// if its annotation apf.kubernetes.io/autoupdate-spec is "true".
 func reconcileSpec[S any](current runtime.Object, spec *S, wanted S) {
 	metadata := objectMeta(current)
 	isUpdated := metadata.Annotations[flowcontrolv1.AutoUpdateAnnotationKey] == "true"

@@ -63,7 +63,7 @@ type Hooks struct {
 	// Transport sends requests to this server as the given user, without authentication or
 	// authorization.
 	Transport func(user.Info) http.RoundTripper
-	// Changed is called after each write, before the client gets its answer, and without a lock.
+	// Changed is called after each write, before the client gets its response, and without a lock.
 	Changed func(context.Context, store.Change)
 	// NotReleased is called if the IPAddress of a cluster IP could not be deleted.
 	NotReleased func(ip string)
@@ -78,13 +78,15 @@ type Registry struct {
 	// enabled are the versions of built-in kinds that are served.
 	enabled *serverstorage.ResourceConfig
 	groups  []*group
-	// equivalents maps the built-in resources that have the same objects.
+	// equivalents knows which built-in resources serve the same objects, for matchPolicy
+	// Equivalent.
 	equivalents runtime.EquivalentResourceRegistry
 
 	// bootstrapping is true while Bootstrap runs, before the first request.
 	bootstrapping bool
 
-	// versionedNamespaces returns the stored namespaces in v1. Each request looks up some.
+	// versionedNamespaces returns the stored namespaces in v1. The table is cached, because
+	// admission looks up a namespace for most requests.
 	versionedNamespaces func() (table, error)
 
 	custom customKinds
@@ -97,8 +99,8 @@ type Registry struct {
 	mu    sync.Mutex
 	// tables holds the stored objects of the built-in resources by key prefix.
 	tables map[string]table
-	// followed holds, by uid, the resource versions that built-in controllers started from or
-	// created, the latest last.
+	// followed maps the uid of an object to its resource versions before and after the latest
+	// consecutive writes of built-in controllers, oldest first. See acceptOlderVersion.
 	followed map[types.UID][]string
 }
 
@@ -112,7 +114,7 @@ type Resource struct {
 	GVK schema.GroupVersionKind
 	// Discovery is the entry in the discovery document.
 	Discovery metav1.APIResource
-	// Warnings are sent with every answer. They say that the version is deprecated.
+	// Warnings are sent with every response. They say that the version is deprecated.
 	Warnings []string
 	// RemovedRelease is the Kubernetes release that removes the version, such as 1.40, or empty if
 	// it is not known.
@@ -123,7 +125,7 @@ type Resource struct {
 
 	storage rest.Storage
 	scope   func() *handlers.RequestScope
-	// converted is the result of versioned.
+	// converted caches the result of the method versioned.
 	converted atomic.Pointer[store.Resource]
 }
 

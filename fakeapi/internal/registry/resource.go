@@ -177,7 +177,8 @@ func (r *Registry) newScope(codecs codecs, resource *Resource) (*handlers.Reques
 	return scope, nil
 }
 
-// equivalents is an EquivalentResourceMapper that first builds all groups.
+// equivalents is an EquivalentResourceMapper that builds all API groups before each lookup. Groups
+// are built on first use, and register their resources only then.
 type equivalents struct{ registry *Registry }
 
 var _ runtime.EquivalentResourceMapper = equivalents{}

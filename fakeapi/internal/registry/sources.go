@@ -59,7 +59,7 @@ type list[T any, P interface {
 	runtime.Object
 }] struct {
 	mu sync.Mutex
-	// stored is nil until the first use. objects are those after the change latest.
+	// stored is nil until the first use. objects caches its content as of the revision latest.
 	stored  *table
 	latest  uint64
 	objects []P
@@ -287,7 +287,8 @@ func (s *Sources) TypeConverter(kind schema.GroupVersionKind) managedfields.Type
 	if served && resource.Custom {
 		return s.registry.custom.typeConverter(resource)
 	}
-	// The field schema is the same for most kinds and loads faster.
+	// Prefer package fieldschema to the OpenAPI documents: it has the same schema for most kinds,
+	// and loads faster.
 	for _, codecs := range []codecs{builtinCodecs(), extensionCodecs(), registrationCodecs()} {
 		if served && codecs.scheme.Recognizes(kind) && fieldschema.Has(codecs.scheme, kind) {
 			return fieldschema.Converter{Scheme: codecs.scheme}

@@ -61,7 +61,8 @@ func (o restOptions) decorate(config *storagebackend.ConfigForResource, prefix s
 	})}, func() {}, nil
 }
 
-// cached behaves like the watch cache of a kube-apiserver where this differs from etcd.
+// cached wraps the storage of a resource. Where the watch cache of a kube-apiserver behaves
+// differently from etcd, it imitates the watch cache.
 type cached struct{ *store.Resource }
 
 // Get implements storage.Interface. It returns an internal error for an invalid resource version.
@@ -91,8 +92,9 @@ type converted struct {
 	isReady atomic.Bool
 }
 
-// GetList implements storage.Interface. Some lists come from etcd, whatever the state of the cache
-// is.
+// GetList implements storage.Interface. It fails if the imitated watch cache is not ready, except
+// for the lists that a kube-apiserver then reads from etcd: pages, and lists at an exact resource
+// version.
 func (c *converted) GetList(ctx context.Context, key string, options storage.ListOptions, list runtime.Object) error {
 	p := options.Predicate
 	hasSelector := (p.Label != nil && !p.Label.Empty()) || (p.Field != nil && !p.Field.Empty())
@@ -113,8 +115,8 @@ func (c *converted) Watch(ctx context.Context, key string, options storage.ListO
 	return c.cached.Watch(ctx, key, options)
 }
 
-// checkReadable returns the error of a watch cache that is not ready if an object cannot be
-// converted.
+// checkReadable returns a 429 error until all stored objects have been converted once, like a watch
+// cache that cannot initialize.
 func (c *converted) checkReadable(ctx context.Context) error {
 	if c.isReady.Load() {
 		return nil
@@ -175,7 +177,8 @@ var storageFactory = sync.OnceValue(func() *serverstorage.DefaultStorageFactory 
 	}
 	config.APIResourceConfig = enabled
 	options := serveroptions.NewEtcdOptions(storagebackend.NewDefaultConfig("/registry", nil))
-	// As in a kube-apiserver, whose answers have null for empty lists.
+	// Store protobuf, as a kube-apiserver does. This is visible to clients: an empty list becomes
+	// null in responses.
 	options.DefaultStorageMediaType = runtime.ContentTypeProtobuf
 	built, err := config.Complete(options).New()
 	if err != nil {

@@ -82,7 +82,7 @@ func (d *discoverer) paths() []string {
 func (d *discoverer) serveVersion(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
 	resources := discovery.APIResourceListerFunc(func() []metav1.APIResource { return d.apiResources(gv) })
 	codecs := metaCodecs()
-	if len(d.registry.BuiltinVersions(gv.Group)) == 0 { // the server of custom resources has no CBOR for discovery
+	if len(d.registry.BuiltinVersions(gv.Group)) == 0 { // apiextensions-apiserver does not serve discovery as CBOR
 		codecs = scheme.Codecs
 	}
 	discovery.NewAPIVersionHandler(codecs, gv, resources).ServeHTTP(w, req)

@@ -27,7 +27,7 @@ import (
 type Config struct {
 	// Authenticator identifies the user of a request.
 	Authenticator authenticator.Request
-	// Audiences are those of which a token must have one.
+	// Audiences are the accepted token audiences. A token must have at least one of them.
 	Audiences authenticator.Audiences
 	// Authorizer decides whether the user can make the request.
 	Authorizer authorizer.Authorizer
@@ -126,7 +126,7 @@ func (a *longResponse) limitWrites() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.finished {
-		// a writer without deadlines cannot block
+		// Ignore the error: a writer that does not support deadlines cannot block.
 		_ = http.NewResponseController(a.writer).SetWriteDeadline(time.Now().Add(finalWriteTimeout))
 	}
 }
@@ -138,8 +138,8 @@ func (a *longResponse) finish() {
 	a.finished = true
 }
 
-// withPanicRecovery returns status 500 if a handler panics, and logs the stack. Upstream's filter
-// is in a package that needs etcd.
+// withPanicRecovery returns status 500 if a handler panics, and logs the stack trace. Upstream's
+// filter is in a package that needs etcd.
 func withPanicRecovery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		defer func() {

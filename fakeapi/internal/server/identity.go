@@ -59,8 +59,8 @@ func (i *Identity) ClientCertificate(user string, groups []string) (certificate,
 
 // tlsConfig returns the TLS configuration of the server. Client certificates are optional. If a
 // certificate is invalid, the connection still succeeds, and the authenticator rejects the requests
-// with 401. The server does not name the accepted authorities: clients would not send other
-// certificates, which Options.Authenticator can accept.
+// with 401. The handshake does not list the accepted CAs, because clients would then withhold
+// certificates of other CAs, which fakeapi.Access.Authenticator may accept.
 func (i *Identity) tlsConfig() *tls.Config {
 	config := i.tls.Clone()
 	config.MinVersion = max(config.MinVersion, tls.VersionTLS12)

@@ -20,7 +20,7 @@ type Listener struct {
 	memory *memconn.Listener
 }
 
-// port is a listener with a deadline. Both types of listeners have one.
+// port is a listener with a deadline for Accept: a *net.TCPListener or a *memconn.Listener.
 type port interface {
 	net.Listener
 	// SetDeadline sets the deadline of Accept. The zero time means no deadline.

@@ -25,14 +25,16 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
-// listResource handles lists and watches. It encodes an object once for all lists in JSON.
+// listResource handles lists and watches. It caches the JSON encoding of each listed object, so
+// that later lists can reuse it.
 func listResource(lister rest.Lister, watcher rest.Watcher, scope *handlers.RequestScope) http.HandlerFunc {
 	return compressed(func(w http.ResponseWriter, req *http.Request) {
 		accepted, _, err := negotiation.NegotiateOutputMediaType(req, scope.Serializer, scope)
 		event := audit.AuditContextFrom(req.Context())
 		audited := event.Enabled() && !event.GetEventLevel().Less(auditinternal.LevelRequestResponse)
 		used := lister
-		// An encodedList cannot be converted to another kind, such as Table, or to the form in audit events.
+		// An encodedList cannot be converted to another kind, such as Table, or to the form in
+		// audit events.
 		if err == nil && accepted.Convert == nil && !audited {
 			used = encodingLister{lister}
 		}
@@ -128,7 +130,7 @@ func (l *encodedList) CacheEncode(
 	return buffered.Flush()
 }
 
-// items returns a list with some of the items.
+// items returns a shallow copy of the list that contains only Items[from:to].
 func (l *encodedList) items(from, to int) runtime.Object {
 	list := reflect.New(reflect.TypeOf(l.Object).Elem())
 	list.Elem().Set(reflect.ValueOf(l.Object).Elem())

@@ -21,7 +21,7 @@ func Version() version.Info {
 		basecompatibility.DefaultKubeComponent)
 	info := *effective.Info()
 	release := utilversion.MustParse("v1.37.3")
-	if binary := effective.BinaryVersion(); binary.Minor() != release.Minor() { // the process acts as an older one
+	if binary := effective.BinaryVersion(); binary.Minor() != release.Minor() { // it acts as an older release
 		release = binary
 	}
 	info.GitVersion = "v" + release.String() + "+gatehouse"

@@ -150,7 +150,8 @@ func hasWatchPrefix(info *request.RequestInfo) bool {
 }
 
 // notFound sends the status 404. Like a kube-apiserver, it sends a Status object only if the group
-// has built-in resources. The version of an aggregated API server exists, but is never available.
+// has built-in resources. For a group version of an aggregated API server it sends 503 instead,
+// because requests are never forwarded.
 func (r *Router) notFound(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
 	if r.registry.IsAggregated(gv) {
 		http.Error(w, "service unavailable", http.StatusServiceUnavailable)

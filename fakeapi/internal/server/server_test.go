@@ -117,7 +117,7 @@ func TestListenerOutlivesServers(t *testing.T) {
 	}()
 	second := Run(listener, identity, logr.Discard(), named("second"))
 	if got := <-answered; got != "second" {
-		t.Errorf("got %q, want an answer of the second server", got)
+		t.Errorf("got %q, want a response of the second server", got)
 	}
 	second.Stop()
 	if err := listener.Close(); err != nil {

@@ -52,7 +52,7 @@ func TestStoppingEndsUnreadResponses(t *testing.T) {
 			select {
 			case <-ended:
 			case <-time.After(30 * time.Second):
-				t.Error("the answer is still being written")
+				t.Error("the response is still being written")
 			}
 		})
 	}

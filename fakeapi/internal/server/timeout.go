@@ -17,11 +17,11 @@ const requestTimeout = time.Minute
 // endKey is the context key of a channel that is closed when the server has answered the request.
 type endKey struct{}
 
-// withTimeout answers a request with status 504 when its time is over, unless it is long-running.
+// withTimeout sends the status 504 when a request times out. Long-running requests have no timeout.
 //
-// The handler notices the end of the time at the same moment. If its answer began before that of
-// upstream's filter, the filter could only break the connection. So the handler waits until the
-// filter has answered; what it writes then is ignored.
+// The handler and upstream's timeout filter notice the deadline at the same moment. If the handler
+// began its response first, the filter could only abort the connection. So the handler waits until
+// the filter has responded, and its own output is then discarded.
 func withTimeout(next http.Handler, sink audit.Sink, policy audit.PolicyRuleEvaluator) http.Handler {
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		next.ServeHTTP(beforeHeader(w, func() {

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A client gets the same answer whether or not the handler answers at the moment when the time is over.
+// A client gets the same response whether or not the handler answers at the moment when the time is over.
 func TestTimeoutAnswersOnce(t *testing.T) {
 	for name, http2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2.0": true} {
 		t.Run(name, func(t *testing.T) {

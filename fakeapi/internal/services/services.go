@@ -22,13 +22,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
 )
 
-// ErrNoAddress means that a service has only addresses in the cluster, where nothing runs.
+// ErrNoAddress means that a service has only in-cluster addresses, such as a cluster IP. The server
+// does not connect to these, because no pods run.
 var ErrNoAddress = errors.New("no address for the service")
 
 // Resolver returns the addresses of services. It is safe for concurrent use.
 type Resolver struct {
 	// Addresses maps "namespace/name:port" or "namespace/name" to "host:port". An entry takes
-	// precedence over the stored service. A key "host:port" is for the webhooks with such a URL.
+	// precedence over the stored service. A key "host:port" redirects the webhooks whose URL has
+	// this host and port.
 	Addresses map[string]string
 	// OnlyAddresses means that admission webhooks without an entry in Addresses are skipped, and that
 	// connections to other addresses fail.

@@ -51,11 +51,11 @@ func (r Resolver) ForConversion(webhook.AuthenticationInfoResolver) webhook.Auth
 	}
 }
 
-// maxResponse is the largest answer in bytes that the API server reads, so that a faulty webhook cannot use all
-// memory. A kube-apiserver has no limit.
+// maxResponse limits the size of a webhook's response in bytes, so that a faulty webhook cannot use
+// up all memory. A kube-apiserver has no limit.
 const maxResponse = 64 << 20
 
-// limitedTransport limits the size of the answers.
+// limitedTransport limits the bodies of responses to maxResponse bytes.
 type limitedTransport struct{ http.RoundTripper }
 
 func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -80,7 +80,7 @@ type limitedBody struct {
 func (b *limitedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if b.left -= n; b.left < 0 {
-		return 0, fmt.Errorf("the answer has more than %d bytes", maxResponse)
+		return 0, fmt.Errorf("the response has more than %d bytes", maxResponse)
 	}
 	return n, err
 }

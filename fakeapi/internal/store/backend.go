@@ -6,7 +6,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// Backend keeps the objects of a Store when the process ends. There is one call at a time.
+// Backend persists the objects of a Store, so that they outlive the process. Its methods are never
+// called concurrently.
 type Backend interface {
 	// Load returns what was written before.
 	Load() (Snapshot, error)
@@ -30,7 +31,8 @@ type Snapshot struct {
 	Revision uint64
 }
 
-// BackendError returns the latest error of the backend, or nil. Writers get only its message.
+// BackendError returns the latest error of the backend, or nil. Use it to inspect the cause: the
+// failed write itself returns an API error that contains only the message.
 func (s *Store) BackendError() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -64,7 +66,7 @@ func (s *Store) save(c change) error {
 	return nil
 }
 
-// record returns what a backend keeps of a change.
+// record converts a change to the Record that is written to the backend.
 func (c change) record() Record {
 	record := Record{Key: c.key(), Revision: c.revision}
 	if c.current != nil {

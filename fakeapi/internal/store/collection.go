@@ -13,9 +13,11 @@ import (
 type collection struct {
 	entries *btree.BTree[*entry] // in order of their keys
 	history []change             // oldest first
-	// forgotten is the revision of the latest change that is not in history.
+	// forgotten is the revision after which history begins. Clients cannot list or watch from an
+	// earlier revision.
 	forgotten uint64
-	// pauses are those that have not ended, by the key of their scope.
+	// pauses holds the pauses in which idle watches wait for a change, by the key of the watched
+	// scope.
 	pauses map[string]*pause
 	// isRemoved is true if the store no longer has the collection.
 	isRemoved bool
@@ -31,12 +33,12 @@ func newCollection(entries []*entry, forgotten uint64) *collection {
 	return c
 }
 
-// pause is the time until the next change in a scope. The watches of that scope share it, so a change does
-// not wake watches of other scopes.
+// pause lets idle watches wait for the next change in their scope, such as the pods of one
+// namespace. Each scope has its own pause, so that a change does not wake unrelated watches.
 type pause struct {
-	watches int           // that wait
+	watches int           // the number of waiting watches
 	ended   chan struct{} // closed by the change
-	until   uint64        // the revision before that change, or 0 before the end
+	until   uint64        // the revision before that change, or 0 while the pause lasts
 }
 
 // change is a write that replaced one entry by another. previous is nil if the object was created,
@@ -99,7 +101,8 @@ func (c *collection) forgetOldest() int {
 	return oldest.size()
 }
 
-// pause adds a watch to the pause of its scope.
+// pause registers a watch as waiting for the next change in a scope. It returns the pause that all
+// waiting watches of the scope share.
 func (c *collection) pause(in scope) *pause {
 	p, ok := c.pauses[in.key]
 	if !ok {
@@ -113,14 +116,15 @@ func (c *collection) pause(in scope) *pause {
 	return p
 }
 
-// leave removes a watch from the pause of its scope.
+// leave unregisters a watch that no longer waits for a change. It drops the pause if no other watch
+// is waiting.
 func (c *collection) leave(p *pause, in scope) {
 	if p.watches--; p.watches == 0 && p.until == 0 {
 		delete(c.pauses, in.key)
 	}
 }
 
-// endPauses ends the pauses of all scopes that contain a change.
+// endPauses wakes the waiting watches whose scope contains the changed key.
 func (c *collection) endPauses(change change) {
 	key := change.key()
 	for i := range len(key) {
@@ -179,10 +183,12 @@ func (c *collection) remove(prefix string) []*entry {
 	return removed
 }
 
-// listAt returns what list returned at a revision, which must not be forgotten.
+// listAt returns the entries that were in a scope at an earlier revision. The revision must not be
+// older than c.forgotten.
 func (c *collection) listAt(revision uint64, in scope) []*entry {
 	entries := c.list(in)
-	// At the revision, each key had the previous entry of its first change after the revision.
+	// Undo the later changes, newest first, to find the entry that each changed key had at the
+	// revision.
 	past := map[string]*entry{}
 	for _, change := range slices.Backward(c.since(revision)) {
 		if in.contains(change.key()) {

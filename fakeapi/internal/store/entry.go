@@ -9,7 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// entry is one state of an object. Only its cache changes after it is stored.
+// entry is the encoded object at one revision. After it is stored, only the caches decoded and
+// listed change.
 type entry struct {
 	key      string
 	data     []byte
@@ -18,7 +19,7 @@ type entry struct {
 	listed   atomic.Pointer[encoding]
 }
 
-// encoding is the form of an object in lists.
+// encoding caches an object as an encoder wrote it in a list response.
 type encoding struct {
 	encoder runtime.Identifier
 	data    []byte
@@ -42,7 +43,8 @@ func (d *decoding) by(codec runtime.Codec) runtime.Object {
 	return nil
 }
 
-// converter replaces the codec of a Resource that Converted returned.
+// converter is the codec of a Resource that Converted returns. Instead of decoding data, such a
+// Resource gets the object from the original Resource and converts it.
 type converter struct {
 	runtime.Codec // nil
 	from          *Resource

@@ -31,7 +31,7 @@ const (
 // checkSize returns the error of etcd if an object is too large. The handlers recognize it, and try
 // again without managedFields.
 func checkSize(e *entry) error {
-	// The transaction of an update has the key three times.
+	// Estimate the size of the etcd transaction for an update, which contains the key three times.
 	const framing = 64
 	switch size := len(e.data) + 3*len(etcdRoot+e.key) + framing; {
 	case size > maxSendBytes:
@@ -49,9 +49,9 @@ func tooNewError(revision, current uint64) error {
 	return storage.NewTooLargeResourceVersionError(revision, current, 1)
 }
 
-// tooOldError returns the error for a list at a forgotten revision. from is empty unless the client
-// asked for the next page of a list, which begins at that key. It then gets a token for the rest of
-// the list as it is now.
+// tooOldError returns the 410 error for a list at a revision that is no longer in the history. from
+// is the first key of the requested page if the client continues a list, and otherwise empty. With
+// from, the error contains a token that continues the list at the current revision.
 func tooOldError(from, root string) error {
 	if from == "" {
 		return apierrors.NewResourceExpired("The resourceVersion for the provided list is too old.")
@@ -72,8 +72,8 @@ func tooOldError(from, root string) error {
 	return expired
 }
 
-// reportsCorruption reports whether objects that cannot be decoded have errors of their own. Otherwise,
-// clients get the error of the decoder.
+// reportsCorruption reports whether the feature gate is on that makes the storage return a "corrupt
+// object" error for data that cannot be decoded. Otherwise, clients get the error of the decoder.
 func reportsCorruption() bool {
 	return utilfeature.DefaultFeatureGate.Enabled(features.AllowUnsafeMalformedObjectDeletion)
 }

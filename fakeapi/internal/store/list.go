@@ -80,12 +80,14 @@ func (r *Resource) entries(key string, opts storage.ListOptions) ([]*entry, uint
 	return entries[search(entries, from):], revision, nil
 }
 
-// Selection identifies the stored objects in a list. It remembers how they were encoded.
+// Selection refers to the stored objects that a call of GetList returned. It gives access to their
+// cached encodings, so that an unchanged object is not encoded again for each list response.
 type Selection struct{ entries []*entry }
 
 type selectionKey struct{}
 
-// WithSelection returns a context for GetList, which sets the Selection.
+// WithSelection returns a context and an empty Selection. A call of GetList with this context fills
+// the Selection.
 func WithSelection(ctx context.Context) (context.Context, *Selection) {
 	s := &Selection{}
 	return context.WithValue(ctx, selectionKey{}, s), s
@@ -94,8 +96,8 @@ func WithSelection(ctx context.Context) (context.Context, *Selection) {
 // Len returns the number of objects.
 func (s *Selection) Len() int { return len(s.entries) }
 
-// Encoding returns what encode returned earlier for this state of an object and the same encoder. If that
-// is not known, it calls encode.
+// Encoding returns the encoded form of the object at index. It calls encode only if no result is
+// cached for this revision of the object and this encoder.
 func (s *Selection) Encoding(index int, encoder runtime.Identifier, encode func() ([]byte, error)) ([]byte, error) {
 	e := s.entries[index]
 	if known := e.listed.Load(); known != nil && known.encoder == encoder {

@@ -77,14 +77,15 @@ func (r *Resource) Get(_ context.Context, key string, opts storage.GetOptions, o
 	return copyTo(out, object)
 }
 
-// read decodes an entry, which may be nil, for a reader of one object.
+// read decodes an entry and returns the errors that Get must return, such as "key not found" if e
+// is nil.
 func (r *Resource) read(key string, e *entry) (runtime.Object, error) {
 	if e == nil {
 		return nil, storage.NewKeyNotFoundError(etcdRoot+key, 0)
 	}
 	object, err := r.decode(e)
 	if err != nil && reportsCorruption() {
-		// Here etcd3 reports the key without the root.
+		// For this error, Kubernetes' etcd3 storage reports the key without the prefix /registry.
 		return nil, storage.NewCorruptObjError(key, err)
 	}
 	return object, err

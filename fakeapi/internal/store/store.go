@@ -5,7 +5,9 @@
 // real API server (etcd with a watch cache), but synchronously: each write is visible to the next
 // request. Objects do not expire: the store ignores their time to live.
 //
-// Start reading at Resource. The objects and their history are in a collection.
+// Start reading at Resource. A collection holds the objects of one resource and their history,
+// which is the list of recent changes. As in etcd, each write gets a revision, which clients see as
+// the resource version. A revision is forgotten when its change is dropped from the history.
 package store
 
 import (
@@ -21,9 +23,9 @@ import (
 
 // Options configure a Store.
 type Options struct {
-	// Written, if set, is called after each write, before the writer gets its answer, and without a
-	// lock. Calls for concurrent writes may arrive in any order. It is not called for an object that
-	// the codec of the writer cannot decode. It gets the context of the writer.
+	// Written, if set, is called after each write, before the writer gets its response, and without
+	// a lock. Calls for concurrent writes may arrive in any order. It is not called for an object
+	// that the codec of the writer cannot decode. It gets the context of the writer.
 	Written func(context.Context, Change)
 	// Backend, if set, gets each change before a client can see it. Snapshot is its content: the store
 	// begins with these objects. Resource versions continue after those of the snapshot.
@@ -37,7 +39,8 @@ type Change struct {
 	// Object is the object as the codec of the writer decodes it, or the last state of a deleted
 	// object. It must not be changed.
 	Object runtime.Object
-	// Revision is that of the write. Replaced is that of the state before it, or 0.
+	// Revision is the revision of the write. Replaced is the previous revision of the object, or 0
+	// if the write created it.
 	Revision, Replaced uint64
 }
 
@@ -51,8 +54,8 @@ type Store struct {
 	// writing lets one writer at a time write to the backend. Readers do not wait for that. A writer
 	// locks it before mu, and needs both to change revision or a collection.
 	writing sync.Mutex
-	// undo is set if the backend returned an error for the latest write and may have made it. The next
-	// write must undo it first.
+	// undo is set if the backend returned an error for the latest write, which it may have stored
+	// anyway. It restores the earlier state, and is written before the next change.
 	undo *Record
 	// failure is the latest error of the backend.
 	failure error
@@ -63,14 +66,16 @@ type Store struct {
 	loaded      *collection            // entries of the snapshot whose collection does not exist yet
 	// forgotten is the revision after which the history of a new collection begins.
 	forgotten uint64
-	// history has the collection of each remembered change, oldest first.
+	// history orders the changes of all collections, so that the oldest can be dropped. It has one
+	// element for each change, oldest first: the collection that holds the change.
 	history      []*collection
 	historyBytes int
 }
 
 // New returns a store with the objects of Options.Snapshot, which usually is empty.
 func New(options Options) *Store {
-	// The empty store needs a revision, too, and 0 has a special meaning in the API.
+	// Even an empty store starts at revision 1, because the resource version 0 means "any" in the
+	// API.
 	s := &Store{options: options, revision: max(options.Snapshot.Revision, 1), collections: map[string]*collection{}}
 	s.loaded, s.forgotten = newCollection(nil, 0), s.revision
 	for _, record := range options.Snapshot.Records {
@@ -87,7 +92,8 @@ func (s *Store) Revision() uint64 {
 	return s.revision
 }
 
-// Resource returns the storage of one resource. Several may share a prefix, and so the objects.
+// Resource returns the storage of one resource. Resources with the same Config.Prefix share their
+// objects.
 func (s *Store) Resource(config Config) *Resource {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +105,8 @@ func (s *Store) Resource(config Config) *Resource {
 	return &Resource{config: config, store: s, collection: c}
 }
 
-// Has reports whether a key of a prefix begins with below. It decodes nothing.
+// Has reports whether the resource with a prefix, such as "/pods", has an object whose key begins
+// with below, such as "/pods/default/". It decodes nothing.
 func (s *Store) Has(prefix, below string) (found bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -64,7 +64,8 @@ func (r *Resource) Watch(ctx context.Context, key string, opts storage.ListOptio
 	}
 	w.ctx, w.stop = context.WithCancel(ctx)
 
-	// Without the option, a watch that does not say where to start begins with the stored objects.
+	// Without sendInitialEvents, a watch begins with the stored objects if its resource version is
+	// unset or 0.
 	sendInitial := revision == 0
 	endInitial := false
 	if opts.SendInitialEvents != nil {
@@ -176,7 +177,8 @@ func (w *watcher) next() ([]change, *pause, error) {
 	return nil, c.pause(w.scope), nil
 }
 
-// wait waits until the pause or the watch ends, or until a bookmark is due, which it reports.
+// wait blocks until there is a change in the watched scope, the watch ends, or a bookmark is due.
+// It reports whether a bookmark is due.
 func (w *watcher) wait(p *pause, bookmark <-chan time.Time) (due bool) {
 	select {
 	case <-p.ended:
@@ -187,7 +189,7 @@ func (w *watcher) wait(p *pause, bookmark <-chan time.Time) (due bool) {
 	s := w.resource.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// No change during the pause is in the scope of the watcher.
+	// Skip the revisions that were written while the watcher waited: none of them is in its scope.
 	w.revision = max(w.revision, cmp.Or(p.until, s.revision))
 	w.resource.collection.leave(p, w.scope)
 	return due

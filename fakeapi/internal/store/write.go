@@ -177,8 +177,8 @@ func (r *Resource) Delete(
 	return ctx.Err()
 }
 
-// Put stores encoded data under a key, and replaces an existing object. The codec decodes the data
-// when it is read, so another version of the server can have written it.
+// Put stores encoded data under a key, and replaces an existing object. It does not check the data,
+// which can be in any API version that the codec can decode later.
 func (r *Resource) Put(ctx context.Context, key string, data []byte) error {
 	key, err := r.prepareKey(key, false)
 	if err != nil {
@@ -207,8 +207,9 @@ func (r *Resource) write(ctx context.Context, previous, next *entry) (runtime.Ob
 	if err := checkSize(next); err != nil {
 		return nil, false, err
 	}
-	// Decode the object before watches wake up, which would all do so at once. On an error, decode it
-	// again below, because the message has the revision.
+	// Decode and cache the object before the write wakes the watches, which would otherwise all
+	// decode it at once. An error is reported by the second call below, when the revision for its
+	// message is known.
 	_, _ = r.decode(next)
 	if _, ok, err := r.replace(ctx, previous, next); !ok {
 		return nil, false, err
@@ -255,7 +256,7 @@ func (r *Resource) commit(c change) (change, bool, error) {
 	if e := c.current; e != nil {
 		e.revision = c.revision
 		if decoded := e.decoded.Load(); decoded != nil {
-			_ = versioner.UpdateObject(decoded.object, c.revision) // decode has done it before
+			_ = versioner.UpdateObject(decoded.object, c.revision) // cannot fail: the same call succeeded in decode
 		}
 	}
 	s.apply(r.collection, c)

@@ -14,24 +14,29 @@ import (
 // coverage is the content of COVERAGE.md.
 type coverage struct {
 	Documents documents
-	// Differences are the reasons that say what kube-apiserver does instead, and Reasons the other ones.
+	// Differences and Reasons hold the documented statements that no case requires. Differences
+	// holds the groups in which kube-apiserver contradicts the documentation, and Reasons holds the
+	// other groups, such as advice.
 	Differences, Reasons []model.Reason
-	// Reference has the places of the API reference, sorted by name.
+	// Reference lists the types and fields of the API reference, sorted by name.
 	Reference []string
-	// Rows has the row of each place; see model.Omission.Places.
+	// Rows maps each place in the documentation (Type, Type.field or page#anchor) to its row in
+	// COVERAGE.md.
 	Rows map[string]*row
 
 	BehaviorCount, OmissionCount int
 
-	// tables has the tables, as AREA/FILE, for the id of each behavior.
+	// tables maps the id of each behavior to the tables that cover it, as AREA/FILE.
 	tables   map[string][]string
 	problems []string
 }
 
-// row has what covers a type, a field or a section.
+// row is a row of COVERAGE.md. It lists the behaviors that cite one API type, API field or section
+// of the documentation.
 type row struct {
 	Behaviors []string
-	// Reasons are the titles of the reasons that have an omission at this place.
+	// Reasons says why some statements in this part of the documentation have no case. Each entry
+	// is the title of a model.Reason.
 	Reasons []string
 }
 
@@ -102,7 +107,8 @@ func (c *coverage) addBehavior(b model.Behavior) {
 	}
 }
 
-// placeOf returns the place that a source cites, or "" if the source is in another document.
+// placeOf converts an entry of a behavior's sources to a key of Rows. It returns "" if the source
+// is outside the documentation that COVERAGE.md covers.
 func (c *coverage) placeOf(source string) string {
 	for _, p := range c.Documents.Pages {
 		if fragment, ok := strings.CutPrefix(source, p.URL); ok {

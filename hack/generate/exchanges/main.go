@@ -64,7 +64,8 @@ func recordFile(ctx context.Context, config *rest.Config, file string) error {
 	return os.WriteFile(file, data, 0o644)
 }
 
-// record returns the file with the responses of the server.
+// record sends the requests of a file to the server, and returns the file's content with the new
+// responses.
 func record(ctx context.Context, config *rest.Config, data []byte) ([]byte, error) {
 	file, err := exchange.Parse(data)
 	if err != nil {

@@ -25,8 +25,8 @@ func main() {
 	schema.Write("fixtures-schema", tablesFile, func() ([]byte, error) { return generate(true) })
 }
 
-// generate returns the schema of fixture files, or that of tables. It reads the comments of package
-// format in the working directory.
+// generate returns the schema of fixture files, or, if tables is true, the schema of tables that
+// test policies. It reads the comments of package format in the working directory.
 func generate(tables bool) ([]byte, error) {
 	r := &jsonschema.Reflector{Anonymous: true, ExpandedStruct: true, Mapper: customSchema}
 	if err := r.AddGoComments("github.com/gatehouse-dev/gatehouse/fixtures/format", "./",
@@ -81,12 +81,12 @@ func customSchema(t reflect.Type) *jsonschema.Schema {
 	return schema.Words(t)
 }
 
-// noReference are the fields that cannot be a reference, because the loader reads them before it
-// replaces references.
+// noReference are the fields that cannot be a ${name} reference, because the loader reads them
+// before it replaces references.
 var noReference = []string{"cases", "set"}
 
-// allowReferences allows a reference in place of every value in a schema, except strings, which
-// allow it anyway.
+// allowReferences allows a ${name} reference in place of every value in a schema, except strings,
+// which allow it anyway.
 func allowReferences(s *jsonschema.Schema) {
 	if s.Properties != nil {
 		for pair := s.Properties.Oldest(); pair != nil; pair = pair.Next() {

@@ -9,8 +9,9 @@ import (
 // objectFields are the fields of a step that can name a file instead of an object.
 var objectFields = []string{"create", "update", "patch", "delete", "get", "connect", "apply", "raw"}
 
-// addShortForms changes the schema of fixture files into that of tables that test policies. These
-// have no behaviors, and short forms: see suites/internal/cases/tables.
+// addShortForms changes the schema of fixture files into that of tables that test policies. Such
+// tables list no behaviors, and allow short forms such as {create: bad.yaml, expect: denied}: see
+// suites/internal/cases/tables.
 func addShortForms(document *jsonschema.Schema) {
 	document.Title = "Gatehouse table of policy tests"
 	document.Required = []string{"cases"}

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// definitionsFile contains the CustomResourceDefinitions whose documents are recorded, relative to
-// the directory of the recording.
+// definitionsFile contains the CustomResourceDefinitions whose OpenAPI documents are recorded,
+// relative to the directory of the recording.
 const definitionsFile = "testdata/definitions.yaml"
 
 // recordCustom records the OpenAPI v3 documents of custom resources, by name, and the parts that
@@ -39,7 +39,7 @@ func recordCustom(ctx context.Context) (_ []byte, err error) {
 		V3 map[string]json.RawMessage `json:"v3"`
 		V2 *swagger                   `json:"v2"`
 	}{V3: map[string]json.RawMessage{}}
-	// The server updates the documents some time after the CRDs.
+	// The server updates its OpenAPI documents asynchronously after a CRD is created.
 	err = wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(ctx context.Context) (bool, error) {
 		after, err := o.get(ctx, "/openapi/v2", "application/json")
 		if err != nil {

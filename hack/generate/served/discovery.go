@@ -14,13 +14,13 @@ import (
 // aggregatedDiscovery is the media type of discovery with all resources in one document.
 const aggregatedDiscovery = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
-// discovery contains documents by path.
+// discovery holds the recorded discovery documents, by URL path.
 type discovery struct {
 	// Plain contains /api, /apis, and the document of each group and group version.
 	Plain map[string]json.RawMessage `json:"plain"`
-	// Aggregated contains /api and /apis.
+	// Aggregated contains /api and /apis in the format of aggregated discovery.
 	Aggregated map[string]json.RawMessage `json:"aggregated"`
-	// Optional contains the plain documents of the optional group versions and their groups.
+	// Optional is like Plain for optionalVersions, which are disabled by default, and their groups.
 	Optional map[string]json.RawMessage `json:"optional"`
 }
 

@@ -13,7 +13,8 @@ import (
 	"os/signal"
 )
 
-// recorders return the content of a file, by the first argument of the command.
+// recorders maps the first argument of the command to the function that returns the content of the
+// output file.
 var recorders = map[string]func(context.Context) ([]byte, error){
 	"discovery": recordDiscovery,
 	"openapi":   recordOpenAPI,

@@ -16,10 +16,11 @@ import (
 	"k8s.io/kube-openapi/pkg/handler3"
 )
 
-// optionalVersions are group versions that kube-apiserver and fakeapi serve only on request.
+// optionalVersions are group versions that kube-apiserver and fakeapi serve only if they are
+// enabled explicitly.
 var optionalVersions = []string{"admissionregistration.k8s.io/v1alpha1", "admissionregistration.k8s.io/v1beta1"}
 
-// recordOpenAPI records the documents in a zip file:
+// recordOpenAPI records the OpenAPI documents in a zip file:
 //
 //	v3.json         the list of the OpenAPI v3 documents, which are v3/api/v1.json and so on
 //	v2.json         the OpenAPI v2 document
@@ -48,7 +49,8 @@ func recordOpenAPI(ctx context.Context) ([]byte, error) {
 	return archive(documents)
 }
 
-// recordDocuments returns the documents of a server that also serves these group versions.
+// recordDocuments starts a kube-apiserver with groupVersions enabled, and returns its OpenAPI
+// documents by file name, and the index of the v3 documents.
 func recordDocuments(ctx context.Context, groupVersions ...string) (_ map[string][]byte,
 	_ handler3.OpenAPIV3Discovery, err error) {
 	var root handler3.OpenAPIV3Discovery
@@ -84,11 +86,12 @@ type swagger struct {
 	Parameters  map[string]json.RawMessage `json:"parameters,omitempty"`
 }
 
-// added returns the parts of a document that the base document does not have.
+// added returns the paths, schemas and parameters that are in the OpenAPI v2 document more, but not
+// in base.
 func added(base, more []byte) (*swagger, error) {
 	var from, to swagger
 	if err := errors.Join(json.Unmarshal(base, &from), json.Unmarshal(more, &to)); err != nil {
-		return nil, fmt.Errorf("decode a document of version 2: %w", err)
+		return nil, fmt.Errorf("decode an OpenAPI v2 document: %w", err)
 	}
 	for _, section := range []struct{ from, to map[string]json.RawMessage }{
 		{from.Paths, to.Paths}, {from.Definitions, to.Definitions}, {from.Parameters, to.Parameters},

@@ -43,7 +43,8 @@ func startOracle(ctx context.Context, groupVersions ...string) (_ *oracle, err e
 		Etcd: &envtest.Etcd{Path: filepath.Join(directory, "etcd"), StartTimeout: startTimeout,
 			StopTimeout: stopTimeout},
 	}
-	// Work on hosts with any network: nothing connects to the "kubernetes" service.
+	// Advertise the loopback address, so that the server starts on a host with any network setup.
+	// That is safe, because nothing connects to the "kubernetes" Service.
 	plane.APIServer.Configure().Set("advertise-address", "127.0.0.1").Set("endpoint-reconciler-type", "none")
 	// No controller creates the service accounts that pods would need.
 	plane.APIServer.Configure().Set("disable-admission-plugins", "ServiceAccount")

@@ -18,7 +18,7 @@ import (
 type Entry struct {
 	// Package is the directory in k8s.io/api, such as admission/v1.
 	Package string
-	// Name is that of a type, or Type.field with the field's name in JSON.
+	// Name is the name of a type, or Type.field with the field's name in JSON.
 	Name string
 	// Text is the documentation.
 	Text string

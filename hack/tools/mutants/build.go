@@ -20,7 +20,8 @@ const (
 	reachedVariable  = "GATEHOUSE_REACHED_MUTANTS" // the file that gets the ids of the mutants whose code runs
 )
 
-// switchFile is the file that each package with mutants gets, after its package clause.
+// switchFile is the source, without the package clause, of a file that is added to each mutated
+// package. Its functions switch a mutant on at run time.
 var switchFile = fmt.Sprintf(`
 import (
 	"fmt"
@@ -44,8 +45,8 @@ func mutated_(id string) bool {
 	return id == selectedMutant_
 }
 
-// condition_ returns the value of a condition, or always if the mutant is selected. A condition that has no other
-// value does not reach the mutant.
+// condition_ returns the value of a condition, or always if the mutant is selected. The mutant counts as
+// reached only if it would change the value.
 func condition_(id string, always, value bool) bool {
 	if value != always && mutated_(id) {
 		return always
@@ -55,7 +56,7 @@ func condition_(id string, always, value bool) bool {
 `, selectedVariable, reachedVariable)
 
 // build builds a package of the repository with the mutants in it. It leaves out the mutants that
-// do not compile, and returns the others and the file by which go build replaces the source files.
+// do not compile, and returns the others and the path of the file for go build -overlay.
 func build(
 	ctx context.Context, root, pkg, binary string, mutants []mutant,
 ) (built []mutant, overlay string, err error) {
@@ -131,7 +132,8 @@ func insert(source string, mutants []mutant) string {
 	return result.String()
 }
 
-// writeOverlay writes sources to a directory and returns the file by which go build uses them.
+// writeOverlay writes sources to a directory and returns the path of a file for go build -overlay,
+// which substitutes them for the originals.
 func writeOverlay(root, dir string, sources map[string]string) (string, error) {
 	replace := map[string]string{}
 	for file, source := range sources {
@@ -155,8 +157,8 @@ var (
 	mutatedCall   = regexp.MustCompile(`(?:mutated|condition)_\("(\d+)"`)
 )
 
-// faultyMutants returns the ids of the mutants that cause the compiler's errors: the last one
-// before each error.
+// faultyMutants returns the ids of the mutants that cause the compiler's errors. It blames the last
+// mutant in the source before the position of each error.
 func faultyMutants(output string, sources map[string]string) map[string]bool {
 	faulty := map[string]bool{}
 	for _, position := range errorPosition.FindAllStringSubmatch(output, -1) {

@@ -1,8 +1,8 @@
 // Command mutants finds out what the conformance cases do not check. It makes many small changes,
 // called mutants, to the Go code of fakeapi's admission chain, and runs the cases on each. A mutant
-// is killed when a case fails. If all cases pass, the tests of the changed code run too: API clients do not see
-// everything, such as the texts of gatehouse serve --explain. A mutant that survives both has no effect, or a case
-// is missing.
+// is killed when a case fails. If all cases pass, the Go tests of the changed code run too, because
+// some effects are not visible to API clients, such as the texts of gatehouse serve --explain. A
+// mutant that survives both has no effect, or a case is missing.
 //
 //	make mutants SAMPLE=100 SEED=1
 //

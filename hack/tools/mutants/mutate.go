@@ -18,10 +18,10 @@ type mutant struct {
 	id     string
 	file   string // relative to the repository's root
 	line   int
-	change string // in words
+	change string // a description, such as "removed: i++"
 
 	start, end  int    // the offsets of the expression or statement in the file
-	replacement string // what the mutant has instead
+	replacement string // the code that replaces it
 	isStatement bool
 }
 
@@ -76,7 +76,7 @@ type mutator struct {
 	mutants []mutant
 }
 
-// operators has the operator that a mutant uses instead of each.
+// operators maps each operator to the operator that replaces it in a mutant.
 var operators = map[token.Token]token.Token{
 	token.EQL: token.NEQ, token.NEQ: token.EQL,
 	token.LSS: token.LEQ, token.LEQ: token.LSS,
@@ -118,8 +118,8 @@ func (m *mutator) condition(condition ast.Expr) {
 	m.add(condition, "false", "never true")
 }
 
-// statements adds mutants that lack one of the statements, or have another constant in it.
-// Declarations stay, since other statements need them.
+// statements adds mutants that remove one of the statements, or change a constant in it.
+// Declarations are not removed, because other statements need them.
 func (m *mutator) statements(list []ast.Stmt) {
 	for _, statement := range list {
 		switch s := statement.(type) {
@@ -147,7 +147,8 @@ func (m *mutator) isError(e ast.Expr) bool {
 	return strings.Contains(strings.ToLower(m.text(e.Pos(), e.End())), "err")
 }
 
-// constants adds mutants of a statement that have another constant in one part of it.
+// constants adds a mutant of statement for each literal in part: it negates a boolean, adds 1 to an
+// integer, or appends ~ to a string.
 func (m *mutator) constants(statement ast.Stmt, part ast.Node) {
 	ast.Inspect(part, func(node ast.Node) bool {
 		switch n := node.(type) {
@@ -171,7 +172,7 @@ func (m *mutator) constants(statement ast.Stmt, part ast.Node) {
 	})
 }
 
-// replace adds a mutant with another text for a part of an expression or statement.
+// replace adds a mutant of node in which text replaces the source code between from and to.
 func (m *mutator) replace(node ast.Node, from, to token.Pos, text string) {
 	replacement := m.text(node.Pos(), from) + text + m.text(to, node.End())
 	m.add(node, replacement, fmt.Sprintf("%s instead of %s", text, m.text(from, to)))

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// testBinary has the tests of one package.
+// testBinary is the compiled tests of one package.
 type testBinary struct {
 	path string
 	dir  string // the package's directory

@@ -10,8 +10,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// newAreas returns the areas with their behaviors and cases. An area is open if a case in it
-// failed or ended in an error.
+// newAreas returns the areas with their behaviors and cases. An area is shown expanded if a case in
+// it failed or ended in an error.
 func newAreas(all []reports.Report, names []string, shown []problemData) []areaData {
 	anchors := map[string]string{} // by run and case id
 	for _, p := range shown {
@@ -38,7 +38,8 @@ func newAreas(all []reports.Report, names []string, shown []problemData) []areaD
 	return areas
 }
 
-// isSelected reports whether a run has all areas, or has selected a case in this one.
+// isSelected reports whether any of the runs selected a case in the area. A run without filters
+// selects every area.
 func isSelected(all []reports.Report, area string) bool {
 	isSelectedCase := func(r reports.Case) bool { return r.Area == area && r.Cause != reports.CauseDeselected }
 	return slices.ContainsFunc(all, func(r reports.Report) bool {

@@ -14,7 +14,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// The data of the page for its templates. All text is clean, and all numbers are formatted.
+// The data that the templates render. All text has passed through layout.Clean, and all numbers are
+// formatted.
 type (
 	pageData struct {
 		Style    template.CSS
@@ -26,7 +27,8 @@ type (
 		Total    layout.AreaRow
 		Problems []problemData
 		Areas    []areaData
-		// Deselected are the areas in which no case was selected. Matrix and Areas do not have them.
+		// Deselected are the areas in which no case was selected. Matrix and Areas do not have
+		// them.
 		Deselected   []areaData
 		HasTimes     bool
 		HasGaps      bool
@@ -58,7 +60,7 @@ type (
 		Summary                        string
 		Items                          []string
 	}
-	// listData is a list that is folded.
+	// listData is a list that the page shows collapsed, in a details element.
 	listData struct {
 		Label, Title, Description string
 		RuleURL                   string // only for notes
@@ -140,7 +142,7 @@ func newRun(r reports.Report, name string) runData {
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r, layout.WideLimits()),
 	}
-	if r.Conformance != nil { // its many cases have the same setup, so their times say something about the server
+	if r.Conformance != nil { // only conformance cases are similar enough to compare their durations
 		run.Slowest = slowest(r.Cases)
 	}
 	for _, e := range r.Explanations {
@@ -176,13 +178,15 @@ func newGaps(r reports.Report) (gaps []gapData) {
 	return gaps
 }
 
-// reasonData is a model.Reason on the page.
+// reasonData lists the statements of the Kubernetes documentation that no case checks for one
+// reason. It is the template's form of a model.Reason.
 type reasonData struct {
 	Title     string
 	Omissions []omissionData
 }
 
-// omissionData is a model.Omission on the page.
+// omissionData is a documented statement that no case checks. It is the template's form of a
+// model.Omission.
 type omissionData struct{ Text, Server, Places, See, Issue string }
 
 func newReasons(reasons []model.Reason) (shown []reasonData) {
@@ -233,7 +237,8 @@ func newNotes(r reports.Report) (notes []listData) {
 	return notes
 }
 
-// newChecked returns the items by their kinds, except behaviors, which have a section.
+// newChecked returns a list of the checked items for each kind. It omits behaviors, which have
+// their own section on the page.
 func newChecked(r reports.Report) (lists []listData) {
 	cases := layout.CasesByID(r)
 	for _, tally := range r.Tallies() {
@@ -284,7 +289,7 @@ func took(d time.Duration) string {
 	}
 }
 
-// lines returns each text on one line.
+// lines applies layout.Line to each text, which makes it a single line that is safe to show.
 func lines(texts []string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {

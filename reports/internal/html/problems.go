@@ -15,14 +15,15 @@ import (
 // A finding, or a case that ended in an error, as the page shows it.
 type (
 	problemData struct {
-		// Others names the findings with the same cause. Links to their cases lead to OtherAnchors.
+		// Others describes the other findings with the same cause, which get no entry of their own.
+		// OtherAnchors are the element ids of their cases, so that links to them lead here.
 		Others       string
 		OtherAnchors []string
 		// AllOthers is the whole list, if Others is shortened.
 		AllOthers string
 
 		Anchor, Run, Label, Mark, Heading string
-		Summary                           string // for the list at the beginning
+		Summary                           string // for the list of findings at the top of the page
 		Several                           bool   // whether the page shows several runs
 		Failures                          []failureData
 		Effect, Fix                       string
@@ -67,8 +68,8 @@ type (
 	}
 )
 
-// problems returns the entries that the page describes in detail. several says whether the page shows
-// several runs.
+// problems returns the failures, errors and warnings of a report, one for each cause. name is the
+// name of the run, and several says whether the page shows several runs.
 func problems(r reports.Report, name string, several bool) []problemData {
 	levels := map[string]string{}
 	for _, b := range layout.ConformanceOf(r).Behaviors {
@@ -214,14 +215,14 @@ func sideBySide(expected, actual []string) []diffRow {
 
 func newStep(s reports.Step, failed bool) stepData {
 	step := stepData{
-		Step: layout.Line(s.Step), Request: layout.Line(s.Request), Response: "no answer", Took: took(s.Duration),
+		Step: layout.Line(s.Step), Request: layout.Line(s.Request), Response: "no response", Took: took(s.Duration),
 		AuditID: layout.Line(s.AuditID),
 		Failed:  failed, Decision: strings.TrimRight(layout.Clean(s.Decision), "\n"),
 	}
 	if s.Code != 0 {
 		step.Response = fmt.Sprint(s.Code)
 	}
-	for _, body := range []fact{{"Sent", s.Body}, {"Answer", s.Response}} {
+	for _, body := range []fact{{"Sent", s.Body}, {"Response", s.Response}} {
 		body.Value = prettyBody(body.Value)
 		if body.Value != "" {
 			step.Bodies = append(step.Bodies, body)

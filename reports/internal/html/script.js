@@ -45,7 +45,7 @@
       if (active) area.open = !area.hidden;
       else if (filtered) area.open = opened.get(area);
     }
-    // Nothing may stand between the filter and its hits.
+    // While a filter is active, hide the other sections, so that the matches directly follow the form.
     for (const part of document.querySelectorAll("#details, #areas, #times")) part.hidden = active;
     for (const part of document.querySelectorAll("#problems")) part.hidden = active && !counts.problem[0];
     for (const part of document.querySelectorAll("#reasons")) part.hidden = active && !counts.omission[0];

@@ -11,16 +11,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// Flavor selects the reader for which a JUnit file is written. Flavors add details that other
-// readers do not know.
+// Flavor selects the CI system or dashboard for which a JUnit file is written. A flavor adds
+// attributes and elements that other systems do not support.
 type Flavor string
 
 const (
-	// Portable is the only flavor that is valid by junit-10.xsd, the schema of Jenkins' xUnit plugin. A
-	// case that passed after a retry has a flakyFailure, in this flavor and in GitHub.
+	// Portable is the only flavor that is valid according to junit-10.xsd, the schema of Jenkins'
+	// xUnit plugin. In this flavor and in the GitHub flavor, a case that passed after a retry has a
+	// flakyFailure element.
 	Portable Flavor = "portable"
-	// GitLab adds what GitLab's test report shows: the file of each case, and a link to the
-	// bundle of each failed case.
+	// GitLab adds what GitLab's test report shows: the file of each case, and a link to the saved
+	// requests of each failed case.
 	GitLab Flavor = "gitlab"
 	// GitHub adds what GitHub actions use to annotate pull requests: the file and line of each
 	// failure, and properties of each case.
@@ -39,10 +40,11 @@ func (Flavor) Values() []string {
 type Options struct {
 	// Flavor is the variant of the file. The default is Portable.
 	Flavor Flavor
-	// Prefix is a part of the names of all suites and classes. The default is the name of the target.
+	// Prefix is a part of the names of all suites and classes. The default is the name of the
+	// target.
 	Prefix string
-	// Bundles is the directory of the bundles of failed cases, relative to the
-	// GitLab project. If it is empty, the file contains no links to bundles.
+	// Bundles is the directory in which the requests of findings are saved, such as out/failures,
+	// relative to the GitLab project. If it is empty, the file does not link to them.
 	Bundles string
 }
 
@@ -56,7 +58,8 @@ const (
 	propertySlowest    = "slowest-request-seconds"
 )
 
-// flakyFailures returns the problems after which a case has passed.
+// flakyFailures returns the flakyFailure elements of a case: one for a wrong response that was not
+// reproduced, or one for each retry before the case passed.
 func flakyFailures(r reports.Case) (problems []problemElement) {
 	if r.IsFlaky() {
 		return []problemElement{*newProblem("unstable", r.Reason, layout.Details(r, nil))}
@@ -86,7 +89,8 @@ func (j *writer) addFlavor(c *caseElement, r reports.Case) {
 	}
 }
 
-// addPlace adds the position of a test case and the link to its saved finding, if the flavor has them.
+// addPlace adds the position of a test case and the link to its saved finding, if the flavor has
+// them.
 func (j *writer) addPlace(c *caseElement, at model.Position, saved reports.Saved) {
 	switch j.options.Flavor {
 	case GitLab:

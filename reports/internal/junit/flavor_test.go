@@ -38,8 +38,8 @@ func TestFlavorsOnlyAdd(t *testing.T) {
 				root, _ := writeWith(t, reports.New(run), Options{Flavor: Flavor(flavor)})
 				removeFlavor(portable)
 				removeFlavor(root)
-				for _, fault := range schema.validate(root, "") {
-					t.Error(fault)
+				for _, problem := range schema.validate(root, "") {
+					t.Error(problem)
 				}
 				if diff := cmp.Diff(portable, root, cmp.AllowUnexported(node{}), cmpopts.EquateEmpty()); diff != "" {
 					t.Errorf("(-portable +%s):\n%s", flavor, diff)
@@ -62,9 +62,9 @@ func TestGitLabReader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, _ := writeWith(t, reports.New(samples.BadRun()), Options{Flavor: GitLab, Bundles: tc.bundles})
-			cases, faults := readAsGitLab(root)
-			if len(faults) > 0 {
-				t.Error(faults)
+			cases, problems := readAsGitLab(root)
+			if len(problems) > 0 {
+				t.Error(problems)
 			}
 			for _, id := range []string{"create", "update", "exec", "delete", "connect"} {
 				const class = "envtest/matching-rules_gatehouse.envtest.matching-rules.operations"
@@ -81,9 +81,9 @@ func TestGitLabReader(t *testing.T) {
 // is none.
 func TestGitHubReader(t *testing.T) {
 	root, _ := writeWith(t, reports.New(samples.BadRun()), Options{Flavor: GitHub})
-	cases, faults := readAsGitHub(root)
-	if len(faults) > 0 {
-		t.Error(faults)
+	cases, problems := readAsGitHub(root)
+	if len(problems) > 0 {
+		t.Error(problems)
 	}
 	const file = "fixtures/matching-rules/operations.yaml"
 	for id, want := range map[string]seen{
@@ -104,9 +104,9 @@ func TestGitHubReader(t *testing.T) {
 // TestTestGridReader checks that TestGrid finds the properties of cases, and latencies as metrics.
 func TestTestGridReader(t *testing.T) {
 	root, _ := writeWith(t, reports.New(samples.BadRun()), Options{Flavor: TestGrid})
-	cases, faults := readAsTestGrid(root)
-	if len(faults) > 0 {
-		t.Error(faults)
+	cases, problems := readAsTestGrid(root)
+	if len(problems) > 0 {
+		t.Error(problems)
 	}
 	update := cases["envtest/matching-rules.matching-rules/operations/update"]
 	about := map[string][]string{

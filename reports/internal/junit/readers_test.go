@@ -34,14 +34,14 @@ type seen struct {
 // element has text, the stack trace. The history is kept by class and name.
 func readAsJenkins(root *node) (map[string]seen, []string) {
 	cases := map[string]seen{}
-	var faults []string
+	var problems []string
 	var suite func(n *node)
 	suite = func(n *node) {
 		for _, nested := range n.all("testsuite") {
 			suite(nested)
 		}
 		if n.child("error") != nil {
-			faults = append(faults, "the suite "+n.attrs["name"]+" failed to load")
+			problems = append(problems, "the suite "+n.attrs["name"]+" failed to load")
 		}
 		for _, c := range n.all("testcase") {
 			class, ok := c.attrs["classname"]
@@ -50,7 +50,8 @@ func readAsJenkins(root *node) (map[string]seen, []string) {
 			}
 			dot := strings.LastIndexByte(class, '.')
 			if dot <= 0 || dot == len(class)-1 {
-				faults = append(faults, fmt.Sprintf("class %q is shown in the package (root) or without a name", class))
+				problems = append(problems,
+					fmt.Sprintf("class %q is shown in the package (root) or without a name", class))
 			}
 			s := seen{status: "passed"}
 			problem := c.child("error")
@@ -66,13 +67,13 @@ func readAsJenkins(root *node) (map[string]seen, []string) {
 			s.seconds, _ = strconv.ParseFloat(strings.ReplaceAll(c.attrs["time"], ",", ""), 64)
 			key := class + "." + c.attrs["name"]
 			if _, twice := cases[key]; twice {
-				faults = append(faults, key+" occurs twice")
+				problems = append(problems, key+" occurs twice")
 			}
 			cases[key] = s
 		}
 	}
 	suite(root)
-	return cases, faults
+	return cases, problems
 }
 
 // hashFromXML imitates Hash.from_xml of Ruby on Rails. An element with text becomes that text,
@@ -115,7 +116,7 @@ var gitLabAttachment = regexp.MustCompile(`\[\[ATTACHMENT\|(.+?)\]\]`)
 // text. The history is kept by suite, class and name.
 func readAsGitLab(root *node) (map[string]seen, []string) {
 	cases := map[string]seen{}
-	var faults []string
+	var problems []string
 	var walk func(node any, nested bool)
 	read := func(c, suite map[string]any) {
 		s := seen{status: "passed"}
@@ -127,7 +128,8 @@ func readAsGitLab(root *node) (map[string]seen, []string) {
 			}
 			text, ok := value.(string)
 			if !ok {
-				faults = append(faults, fmt.Sprintf("%v: the %s is not text but %v", c["name"], problem.key, value))
+				problems = append(problems,
+					fmt.Sprintf("%v: the %s is not text but %v", c["name"], problem.key, value))
 			}
 			s.status, s.text = problem.status, text
 			if out, ok := c["system_out"].(string); ok && problem.key == "failure" {
@@ -141,7 +143,7 @@ func readAsGitLab(root *node) (map[string]seen, []string) {
 		s.file, _ = c["file"].(string)
 		key := fmt.Sprintf("%v_%v_%v", suite["name"], c["classname"], c["name"])
 		if _, twice := cases[key]; twice {
-			faults = append(faults, key+" occurs twice")
+			problems = append(problems, key+" occurs twice")
 		}
 		cases[key] = s
 	}
@@ -166,7 +168,7 @@ func readAsGitLab(root *node) (map[string]seen, []string) {
 		}
 	}
 	walk(map[string]any{root.name: hashFromXML(root)}, false)
-	return cases, faults
+	return cases, problems
 }
 
 // readAsTestGrid imitates the updater of TestGrid. It has a row for each case, named by suite and
@@ -174,7 +176,7 @@ func readAsGitLab(root *node) (map[string]seen, []string) {
 // of 140 bytes or more. Older releases ignore error elements.
 func readAsTestGrid(root *node) (map[string]seen, []string) {
 	cases := map[string]seen{}
-	var faults []string
+	var problems []string
 	for _, suite := range root.all("testsuite") {
 		for _, c := range suite.all("testcase") {
 			s := seen{status: "passed"}
@@ -214,16 +216,16 @@ func readAsTestGrid(root *node) (map[string]seen, []string) {
 			}
 			var err error
 			if s.seconds, err = strconv.ParseFloat(c.attrs["time"], 64); err != nil {
-				faults = append(faults, err.Error())
+				problems = append(problems, err.Error())
 			}
 			key := suite.attrs["name"] + "." + c.attrs["name"]
 			if _, twice := cases[key]; twice {
-				faults = append(faults, key+" occurs twice")
+				problems = append(problems, key+" occurs twice")
 			}
 			cases[key] = s
 		}
 	}
-	return cases, faults
+	return cases, problems
 }
 
 // readAsGitHub imitates the GitHub action mikepenz/action-junit-report, which annotates pull
@@ -231,7 +233,7 @@ func readAsTestGrid(root *node) (map[string]seen, []string) {
 // failure, or else the error. If a case has no file, it uses the last part of the class name.
 func readAsGitHub(root *node) (map[string]seen, []string) {
 	cases := map[string]seen{}
-	var faults []string
+	var problems []string
 	for _, suite := range root.all("testsuite") {
 		for _, c := range suite.all("testcase") {
 			s := seen{status: "passed", file: c.attrs["file"]}
@@ -256,10 +258,10 @@ func readAsGitHub(root *node) (map[string]seen, []string) {
 			}
 			key := s.file + "." + c.attrs["name"]
 			if _, twice := cases[key]; twice {
-				faults = append(faults, key+" occurs twice")
+				problems = append(problems, key+" occurs twice")
 			}
 			cases[key] = s
 		}
 	}
-	return cases, faults
+	return cases, problems
 }

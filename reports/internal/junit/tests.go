@@ -9,9 +9,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// This file gives each finding and each gap to the tests that it belongs to.
+// This file assigns each finding and each gap to the JUnit test cases that report it.
 
-// test is a test with its findings and gaps.
+// test is a JUnit test case, with the findings and gaps that are assigned to it.
 type test struct {
 	reports.Test
 	// result is nil unless the test is a case.
@@ -21,7 +21,7 @@ type test struct {
 	notes   layout.Text
 }
 
-// plan has the tests of a report.
+// plan holds the tests of a report, with indexes to look up the tests of a finding or a gap.
 type plan struct {
 	all        []*test
 	byCase     map[string]*test
@@ -29,7 +29,8 @@ type plan struct {
 	byPosition map[model.Position][]*test // the samples and the objects
 }
 
-// testsOf returns the selected cases, the tests that a command has named, and those of the shared rules.
+// testsOf returns all tests of a report with their findings and gaps: the selected cases, the tests
+// in r.Tests, and the tests for rules that the commands share, such as "gap".
 func testsOf(r reports.Report, entries []layout.Entry) []*test {
 	p := &plan{byCase: map[string]*test{}, byRule: map[string][]*test{}, byPosition: map[model.Position][]*test{}}
 	for _, c := range r.Cases {
@@ -81,8 +82,9 @@ func (p *plan) add(named reports.Test) {
 	}
 }
 
-// forFinding returns the case of a finding, or else its sample or object and the test of its rule. If the rule
-// has no test for the item, that is its first one.
+// forFinding returns the tests that report a finding. If a case shows the finding, that case is the
+// only test. Otherwise, they are the tests of the finding's sample or object, and the test of its
+// rule for its item. If the rule has no test for that item, the rule's first test is used.
 func (p *plan) forFinding(f reports.Finding) []*test {
 	if t := p.byCase[f.Case]; t != nil {
 		return []*test{t}
@@ -102,7 +104,8 @@ func (p *plan) forFinding(f reports.Finding) []*test {
 	return append(slices.Clone(tests), ofRule[max(i, 0)])
 }
 
-// addNote gives a note to its tests, if its rule has any.
+// addNote adds a note to the output of the tests that it belongs to. It does nothing if the note's
+// rule has no test.
 func (p *plan) addNote(e layout.Entry) {
 	if p.byRule[e.Rule] == nil {
 		return
@@ -121,7 +124,8 @@ func (p *plan) forItem(item reports.Item) []*test {
 	return slices.DeleteFunc(slices.Clone(p.byPosition[item.Position]), isOther)
 }
 
-// addGap gives each item of a gap to its tests, and to that of the rule for gaps.
+// addGap assigns a gap to the tests of its items, and to the test "gap", which collects all gaps.
+// Each test gets a copy of the gap with only the items that concern it.
 func (p *plan) addGap(gap reports.Gap) {
 	items := map[*test][]reports.Item{}
 	for _, item := range gap.Items {

@@ -61,8 +61,8 @@ type (
 		Flaky      []problemElement   `xml:"flakyFailure"`
 		SystemOut  *textElement       `xml:"system-out"`
 	}
-	// problemElement says why a case did not pass. Type must not be the name of an XML or Ruby type,
-	// such as "string": GitLab would convert the text to that type.
+	// problemElement says why a case did not pass. Type must not be the name of an XML or Ruby
+	// type, such as "string": GitLab would convert the text to that type.
 	problemElement struct {
 		Message string `xml:"message,attr"`
 		Type    string `xml:"type,attr"`
@@ -84,11 +84,13 @@ const (
 	classPrefix = "gatehouse"
 )
 
-// Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has the
-// same suite, class and name whatever its outcome is, and two targets share no test.
-// Warnings, gaps and what the baseline accepts skip their test, unless they fail the run. The first
-// test is named run: it has an error if the run gives no answer and no case says why. Flavors add
-// details that only one reader knows.
+// Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has
+// the same suite, class and name whatever its outcome is, and tests on different targets have
+// different names. A warning, a gap or a finding that the baseline accepts marks its test as
+// skipped, unless it fails the run.
+//
+// The first test is named "run". It has an error if the run ended early, or checked nothing and no
+// case reports an error.
 func Write(w io.Writer, r reports.Report, o Options) error {
 	j := &writer{report: r, options: o, behaviors: map[string]model.Behavior{}, names: uniqueNames{}}
 	for _, b := range layout.ConformanceOf(r).Behaviors {
@@ -118,13 +120,13 @@ type writer struct {
 	names     uniqueNames
 }
 
-// prefix returns what keeps the tests of this run apart from those on other targets. It is in the names of both the
-// suite and the class, because some readers ignore one of them.
+// prefix returns the name that distinguishes this run's tests from the same tests on other targets.
+// It is part of both the suite name and the class name, because some CI systems ignore one of them.
 func (j *writer) prefix() string {
 	return cmp.Or(layout.Line(j.options.Prefix), layout.Line(j.report.Target.Name), "unknown")
 }
 
-// newTest returns a test case that has passed.
+// newTest returns a test case element without a failure, which JUnit treats as passed.
 func (j *writer) newTest(class, name string) caseElement {
 	return caseElement{
 		ClassName: className(j.prefix(), class),
@@ -139,7 +141,8 @@ func newProblem(kind, message string, details layout.Text) *problemElement {
 	}
 }
 
-// runSuite returns the suite with the test case for the run. It has the verdict and the notes.
+// runSuite returns the suite with the single test case "run", which stands for the whole run. Its
+// output contains the notes and the verdict.
 func (j *writer) runSuite(entries []layout.Entry) suiteElement {
 	r := j.report
 	c := j.newTest(runName, runName)
@@ -166,7 +169,8 @@ func (j *writer) runSuite(entries []layout.Entry) suiteElement {
 	}, coverageProperties(r.Coverage)...)...)
 }
 
-// newElement returns the element of a test.
+// newElement returns the testcase element for a test. The test's findings and gaps decide whether
+// it is marked as passed, failed or skipped.
 func (j *writer) newElement(t *test) (c caseElement) {
 	if t.result != nil {
 		c = j.newCase(*t.result)
@@ -215,10 +219,11 @@ func details(t *test) (text layout.Text) {
 	return text
 }
 
-// addEntry gives a test case the outcome of an entry.
+// addEntry marks a test case as failed, skipped or in error, according to the finding or error e.
+// text becomes the body of that element.
 func (j *writer) addEntry(c *caseElement, e layout.Entry, text layout.Text) {
 	message := e.OneLine()
-	if e.Result != nil { // the test case has its name
+	if e.Result != nil { // omit the case's id, which is already the name of the test case
 		message = caseMessage(e)
 	}
 	switch {
@@ -234,8 +239,8 @@ func (j *writer) addEntry(c *caseElement, e layout.Entry, text layout.Text) {
 	j.addPlace(c, cmp.Or(e.Position, model.Position{File: c.File, Line: c.Line}), e.Saved)
 }
 
-// caseMessage returns the message of a case's first failure with its values, and before it the first behavior if
-// there is room.
+// caseMessage returns the message of a case's first failure, followed by the actual and expected
+// values. It starts with the id of the case's first behavior if that fits within messageLimit.
 func caseMessage(e layout.Entry) string {
 	const maxValue = 30 // bytes
 	message := layout.Line(e.Message)
@@ -289,7 +294,7 @@ func properties(all ...propertyElement) *propertiesElement {
 	return &propertiesElement{set}
 }
 
-// suites returns the suites of some tests, in the order of their first tests.
+// suites groups tests into testsuite elements, in the order in which each suite first occurs.
 func (j *writer) suites(all []*test) (suites []suiteElement) {
 	var names []string
 	elements, results := map[string][]caseElement{}, map[string][]reports.Case{}
@@ -309,7 +314,8 @@ func (j *writer) suites(all []*test) (suites []suiteElement) {
 	return suites
 }
 
-// suite returns a suite with the times of its cases, and the counts of the area with this id.
+// suite returns the testsuite element with the given id. Its start time and duration come from
+// results. If id is an area of the conformance suite, the area's counts are added as properties.
 func (j *writer) suite(id string, tests []caseElement, results []reports.Case) suiteElement {
 	r := j.report
 	var sum time.Duration
@@ -338,7 +344,8 @@ func (j *writer) suite(id string, tests []caseElement, results []reports.Case) s
 	return j.newSuite(id, cmp.Or(start, r.Start), tests, sum, own...)
 }
 
-// newSuite returns a suite with the properties of the target, and its own.
+// newSuite returns a testsuite element for the cases. Its properties are the target's name and
+// version, followed by own.
 func (j *writer) newSuite(
 	name string, start time.Time, cases []caseElement, sum time.Duration, own ...propertyElement,
 ) suiteElement {
@@ -366,7 +373,8 @@ func (j *writer) newSuite(
 	return s
 }
 
-// newCase returns the test case for a case, without its failure or error.
+// newCase returns the testcase element for a case of a table. addEntry adds its failure or error
+// later.
 func (j *writer) newCase(r reports.Case) caseElement {
 	c := j.newTest(path.Dir(r.ID), r.ID)
 	c.Time, c.SystemOut = seconds(r.Duration), systemOut(append(retries(r), transcript(r)...))
@@ -378,7 +386,7 @@ func (j *writer) newCase(r reports.Case) caseElement {
 	case reports.NotRun:
 		c.Skipped = newProblem("not-run", "not run: "+r.NotRunReason(), nil)
 		if r.IsFlaky() {
-			c.Skipped = newProblem("unstable", "it passed after a wrong answer: "+r.Reason, nil)
+			c.Skipped = newProblem("unstable", "a wrong response was not reproduced: "+r.Reason, nil)
 		}
 	}
 	j.addFlavor(&c, r)
@@ -405,13 +413,14 @@ func systemOut(t layout.Text) *textElement {
 	return &textElement{escaped(t.String())}
 }
 
-// escaped returns clean text as XML. It leaves newlines as they are; the XML encoder would write
-// them as character references, which are hard to read.
+// escaped escapes text from layout.Clean for XML. It leaves newlines as they are; the XML encoder
+// would write them as character references, which are hard to read.
 func escaped(s string) string { return xmlEscapes.Replace(s) }
 
 var xmlEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// className returns a class name: "gatehouse", the prefix and the parts of a path or an id, separated by dots.
+// className returns a class name: "gatehouse", the prefix and the parts of a path or an id,
+// separated by dots.
 func className(prefix, id string) string {
 	isSeparator := func(r rune) bool { return r == '/' || r == '.' || r == ' ' }
 	parts := strings.FieldsFunc(layout.Line(id), isSeparator)
@@ -421,7 +430,8 @@ func className(prefix, id string) string {
 	return strings.Join(slices.Concat([]string{classPrefix}, strings.FieldsFunc(prefix, isSeparator), parts), ".")
 }
 
-// seconds formats a duration for JUnit. The xUnit plugin of Jenkins rejects more than three decimals.
+// seconds formats a duration for JUnit. The xUnit plugin of Jenkins rejects more than three
+// decimals.
 func seconds(d time.Duration) string {
 	return strconv.FormatFloat(max(d, 0).Round(time.Millisecond).Seconds(), 'f', 3, 64)
 }

@@ -63,8 +63,8 @@ func TestDialect(t *testing.T) {
 	for name, run := range samples.Runs() {
 		t.Run(name, func(t *testing.T) {
 			root, data := write(t, reports.New(run))
-			for _, fault := range schema.validate(root, "") {
-				t.Error(fault)
+			for _, problem := range schema.validate(root, "") {
+				t.Error(problem)
 			}
 			for i, r := range string(data) {
 				if (r < ' ' && r != '\n' && r != '\t') || (0x7f <= r && r < 0xa0) {
@@ -151,8 +151,8 @@ func TestReaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, _ := write(t, reports.New(samples.BadRun()))
-			cases, faults := reader.read(root)
-			for _, f := range faults {
+			cases, problems := reader.read(root)
+			for _, f := range problems {
 				t.Error(f)
 			}
 			if len(cases) != len(ids)+2 {
@@ -198,9 +198,9 @@ func TestNames(t *testing.T) {
 	}
 	for name, read := range map[string]func(*node) (map[string]seen, []string){"Jenkins": readAsJenkins,
 		"GitLab": readAsGitLab, "TestGrid": readAsTestGrid} {
-		cases, faults := read(root)
-		if len(cases) != len(names) || len(faults) > 0 {
-			t.Errorf("%s: %d cases, want %d; faults %q", name, len(cases), len(names), faults)
+		cases, problems := read(root)
+		if len(cases) != len(names) || len(problems) > 0 {
+			t.Errorf("%s: %d cases, want %d; problems %q", name, len(cases), len(names), problems)
 		}
 		for key, c := range cases {
 			if c.attachment != "" {

@@ -122,15 +122,15 @@ func (s xsd) validate(n *node, path string) []string {
 		}
 		return s.value(declared, n.text, path)
 	}
-	faults := s.attributes(declared, n, path)
+	problems := s.attributes(declared, n, path)
 	if strings.TrimSpace(n.text) != "" && declared.attrs["mixed"] != "true" {
-		faults = append(faults, fmt.Sprintf("%s: must not hold the text %q", path, n.text))
+		problems = append(problems, fmt.Sprintf("%s: must not hold the text %q", path, n.text))
 	}
-	return append(faults, s.content(declared.child("sequence"), n, path)...)
+	return append(problems, s.content(declared.child("sequence"), n, path)...)
 }
 
 func (s xsd) attributes(declared, n *node, path string) []string {
-	var faults []string
+	var problems []string
 	known := map[string]bool{}
 	for _, a := range declared.all("attribute") {
 		name := a.attrs["name"]
@@ -138,48 +138,48 @@ func (s xsd) attributes(declared, n *node, path string) []string {
 		value, ok := n.attrs[name]
 		switch {
 		case ok:
-			faults = append(faults, s.value(s.types[a.attrs["type"]], value, path+"/@"+name)...)
+			problems = append(problems, s.value(s.types[a.attrs["type"]], value, path+"/@"+name)...)
 		case a.attrs["use"] == "required":
-			faults = append(faults, path+": attribute "+name+" is missing")
+			problems = append(problems, path+": attribute "+name+" is missing")
 		}
 	}
 	for name := range n.attrs {
 		if !known[name] {
-			faults = append(faults, path+": attribute "+name+" is unknown")
+			problems = append(problems, path+": attribute "+name+" is unknown")
 		}
 	}
-	return faults
+	return problems
 }
 
 func (s xsd) content(sequence, n *node, path string) []string {
-	var faults []string
+	var problems []string
 	rest := n.children
 	if sequence != nil {
 		for _, ref := range sequence.all("element") {
 			name := ref.attrs["ref"]
 			count := 0
 			for len(rest) > 0 && rest[0].name == name {
-				faults = append(faults, s.validate(rest[0], path)...)
+				problems = append(problems, s.validate(rest[0], path)...)
 				rest = rest[1:]
 				count++
 			}
 			if low, _ := strconv.Atoi(ref.attrs["minOccurs"]); count < low {
-				faults = append(faults, fmt.Sprintf("%s: %d %s, want at least %d", path, count, name, low))
+				problems = append(problems, fmt.Sprintf("%s: %d %s, want at least %d", path, count, name, low))
 			}
 			if high, err := strconv.Atoi(ref.attrs["maxOccurs"]); err == nil && count > high {
-				faults = append(faults, fmt.Sprintf("%s: %d %s, want at most %d", path, count, name, high))
+				problems = append(problems, fmt.Sprintf("%s: %d %s, want at most %d", path, count, name, high))
 			}
 		}
 	}
 	for _, c := range rest {
-		faults = append(faults, fmt.Sprintf("%s: %s is out of place", path, c.name))
+		problems = append(problems, fmt.Sprintf("%s: %s is out of place", path, c.name))
 	}
-	return faults
+	return problems
 }
 
 func (s xsd) value(simple *node, value, path string) []string {
 	restriction := simple.child("restriction")
-	var faults []string
+	var problems []string
 	length := utf8.RuneCountInString(value)
 	for _, facet := range restriction.children {
 		limit, _ := strconv.Atoi(facet.attrs["value"])
@@ -193,11 +193,11 @@ func (s xsd) value(simple *node, value, path string) []string {
 			ok = length <= limit
 		}
 		if !ok {
-			faults = append(faults, fmt.Sprintf("%s: %q is against the %s %s", path, value, facet.name,
+			problems = append(problems, fmt.Sprintf("%s: %q is against the %s %s", path, value, facet.name,
 				facet.attrs["value"]))
 		}
 	}
-	return faults
+	return problems
 }
 
 // TestXSDRejects checks that the validator in this file finds errors.
@@ -241,13 +241,13 @@ func TestXSDRejects(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			faults := schema.validate(root, "")
-			if tc.want == "" && len(faults) > 0 {
-				t.Errorf("got %q, want none", faults)
+			problems := schema.validate(root, "")
+			if tc.want == "" && len(problems) > 0 {
+				t.Errorf("got %q, want none", problems)
 			}
-			if tc.want != "" && !slices.ContainsFunc(faults,
+			if tc.want != "" && !slices.ContainsFunc(problems,
 				func(f string) bool { return strings.Contains(f, tc.want) }) {
-				t.Errorf("got %q, want %q", faults, tc.want)
+				t.Errorf("got %q, want %q", problems, tc.want)
 			}
 		})
 	}

@@ -64,7 +64,8 @@ func AreasOfAll(all []reports.Report) []model.Area {
 	return areas
 }
 
-// AreaCounts returns the counts of an area in a report. They are zero if the report does not have the area.
+// AreaCounts returns the counts of an area in a report. They are zero if the report does not have
+// the area.
 func AreaCounts(r reports.Report, area string) reports.Counts {
 	areas := ConformanceOf(r).Areas
 	i := slices.IndexFunc(areas, func(a reports.Area) bool { return a.ID == area })
@@ -74,7 +75,7 @@ func AreaCounts(r reports.Report, area string) reports.Counts {
 	return areas[i].Counts
 }
 
-// NoCases replaces the count in areas without cases.
+// NoCases is shown instead of a count such as "3 of 4" for an area without cases.
 const NoCases = "no cases"
 
 // NewAreaCell describes the counts of an area.

@@ -8,7 +8,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Position returns the position of a line in a file as file:line, or only the file if the line is 0.
+// Position returns the position of a line in a file as file:line, or only the file if the line is
+// 0.
 func Position(file string, line int) string {
 	if line == 0 {
 		return file
@@ -78,26 +79,27 @@ func Steps(r reports.Case) Text {
 
 // RequestLine returns the request of a step and the status code of the response.
 func RequestLine(s reports.Step) string {
-	response := "no answer"
+	response := "no response"
 	if s.Code != 0 {
 		response = fmt.Sprint(s.Code)
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s %s -> %s", s.Step, s.Request, response))
 }
 
-// maxRepeatedCalls is the number of calls of one webhook in a row that are shown one by one.
+// maxRepeatedCalls is the maximum number of consecutive calls to one webhook that are listed
+// separately. More calls are summarized as "was called N times".
 const maxRepeatedCalls = 3
 
-// AddEvents adds what happened during a step. Each body is cut off after limit bytes; 0 omits the
-// bodies.
-func (t *Text) AddEvents(indent int, s reports.Step, bodies int) {
-	t.addBody(indent, "sent", s.Body, bodies)
-	t.addBody(indent, "answer", s.Response, bodies)
+// AddEvents adds what happened during a step: its request and response bodies, warnings, webhook
+// calls and admission decision. Each body is cut off after limit bytes; 0 omits the bodies.
+func (t *Text) AddEvents(indent int, s reports.Step, limit int) {
+	t.addBody(indent, "sent", s.Body, limit)
+	t.addBody(indent, "received", s.Response, limit)
 	for _, w := range s.Warnings {
 		t.Add(Faint, indent, "warning: %s", w)
 	}
 	for calls := s.Calls; len(calls) > 0; {
-		n := 1 // calls of one webhook in a row; only the first one has its bodies
+		n := 1 // consecutive calls to one webhook; a summary shows the bodies of the first call only
 		for n < len(calls) && calls[n].Hook == calls[0].Hook {
 			n++
 		}
@@ -107,8 +109,8 @@ func (t *Text) AddEvents(indent int, s reports.Step, bodies int) {
 		} else {
 			t.Add(Faint, indent, "webhook %s was called %d times", calls[0].Hook, n)
 		}
-		t.addBody(indent, "review", calls[0].Review, bodies)
-		t.addBody(indent, "response", calls[0].Response, bodies)
+		t.addBody(indent, "review", calls[0].Review, limit)
+		t.addBody(indent, "response", calls[0].Response, limit)
 		calls = calls[n:]
 	}
 	if s.Decision != "" {

@@ -62,8 +62,8 @@ func (t *Text) addValue(s Style, label string, lines []string) {
 	}
 }
 
-// ValueLines returns the cleaned lines of both values. It shortens very long values, but keeps their
-// first difference.
+// ValueLines returns the cleaned lines of both values. It shortens very long values, but keeps
+// their first difference.
 func ValueLines(d reports.Difference) (a, b []string) {
 	a, b = cleanLines(d.Values[0]), cleanLines(d.Values[1])
 	common, shorter := 0, min(len(a), len(b))

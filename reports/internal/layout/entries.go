@@ -13,21 +13,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Entry is a finding, or a case that ended in an error, with all that formats show about it.
+// Entry is a finding, or a case that ended in an error, with everything that the report formats
+// need to show it.
 type Entry struct {
-	// Finding has the effect and the advice of its rule, unless it has its own.
+	// Finding is the finding. If its Effect or Fix was empty, it is filled in from the rule.
 	reports.Finding
 	// Label is FAIL, ERROR, WARN, NOTE or ACCEPTED.
 	Label string
 	// Fails says that the entry fails the run.
 	Fails bool
-	// Result is the case that shows the finding, or nil. Behaviors are those that it covers, each with
-	// its kind and its statement.
+	// Result is the case that shows the finding, or nil. Behaviors describes each behavior that the
+	// case covers, as "ID (KIND): STATEMENT".
 	Result    *reports.Case
 	Behaviors []string
 	// Rerun is the command line that shows the finding again, or "".
 	Rerun string
-	// SameCause are the findings that ByCause has left out for this one.
+	// SameCause lists the other findings with the same cause, which ByCause merged into this entry.
 	SameCause []reports.Finding
 
 	// isDocumented says that the case covers a documented behavior.
@@ -43,8 +44,8 @@ const (
 	Accepted = "ACCEPTED"
 )
 
-// Entries returns the entries of a report in the order of the labels. Those of a rule are together. Among
-// the cases of the conformance suite, the causes with the most cases come first, and then documented behaviors.
+// Entries returns the entries of a report, sorted by label (FAIL, ERROR, WARN, NOTE, ACCEPTED) and
+// then grouped by rule. In a conformance run, each group is ordered by sortByUrgency.
 func Entries(r reports.Report) []Entry {
 	behaviors := map[string]model.Behavior{}
 	for _, b := range ConformanceOf(r).Behaviors {
@@ -94,7 +95,8 @@ func (e *Entry) setCase(c reports.Case, behaviors map[string]model.Behavior) {
 	}
 }
 
-// sortByUrgency sorts entries by the number of those with the same cause, and then puts documented behaviors first.
+// sortByUrgency moves the entries whose cause affects the most entries to the front. In a tie,
+// cases that cover a documented behavior come before the others.
 func sortByUrgency(entries []Entry) {
 	count := map[cause]int{}
 	for _, e := range entries {
@@ -128,10 +130,11 @@ func labelOf(f reports.Finding) string {
 	return Failure
 }
 
-// cause is equal for the entries that people see as one.
+// cause is the key by which ByCause merges entries. text is Finding.Cause.
 type cause struct{ label, text string }
 
-// cause returns that of the entry. A failure can stand for a warning; other labels stay apart.
+// cause returns the key by which the entry is merged. Warnings get the same label as failures, so
+// that a warning is merged into a failure with the same cause. Other labels are never mixed.
 func (e Entry) cause() cause {
 	if e.Label == Warning {
 		return cause{Failure, e.Cause}
@@ -139,7 +142,8 @@ func (e Entry) cause() cause {
 	return cause{e.Label, e.Cause}
 }
 
-// ByCause returns only the first of the entries that have the same cause.
+// ByCause merges the entries that have the same non-empty cause. It keeps the first entry of each
+// cause, and adds the others to its SameCause.
 func ByCause(entries []Entry) (merged []Entry) {
 	first := map[cause]int{}
 	for _, e := range entries {
@@ -154,8 +158,9 @@ func ByCause(entries []Entry) (merged []Entry) {
 	return merged
 }
 
-// Others counts the findings with the same cause, and lists in what they differ, with at most limit values
-// each. Without such findings, it returns "".
+// Others describes the findings that were merged into the entry, such as "2 times with the same
+// cause: fields spec.a, spec.b". Each list is shortened to about limit values. It returns "" if
+// SameCause is empty.
 func (e Entry) Others(limit int) string {
 	if len(e.SameCause) == 0 {
 		return ""
@@ -186,7 +191,8 @@ func (e Entry) Others(limit int) string {
 	return Line(count + ": " + strings.Join(lists, "; "))
 }
 
-// Summary returns one short line about an entry of ByCause. For cases, it begins with their number.
+// Summary returns one short line about an entry that ByCause returned. For failed cases, the line
+// starts with how many of them share the cause, as in "3 cases: ...".
 func (e Entry) Summary() string {
 	const maxLength = 200 // bytes
 	switch {
@@ -198,7 +204,7 @@ func (e Entry) Summary() string {
 	return Cut(Line(reports.Count(len(e.SameCause)+1, reports.KindCase)+": "+e.Cause), maxLength)
 }
 
-// ByRule splits entries into those with the same label and rule.
+// ByRule groups consecutive entries that have the same label and rule.
 func ByRule(entries []Entry) (groups [][]Entry) {
 	for i, e := range entries {
 		if i == 0 || e.Label != entries[i-1].Label || e.Rule != entries[i-1].Rule {
@@ -209,7 +215,7 @@ func ByRule(entries []Entry) (groups [][]Entry) {
 	return groups
 }
 
-// Heading returns the id of the rule, and what breaks it.
+// Heading returns the id of the rule, followed by the name of the item that breaks it.
 func (e Entry) Heading() string {
 	if e.Item.Kind == reports.KindRule {
 		return Line(e.Rule)
@@ -220,13 +226,14 @@ func (e Entry) Heading() string {
 // Home is the URL of the project.
 const Home = "https://github.com/gatehouse-dev/gatehouse"
 
-// RuleURL returns the URL of a rule's entry in the reference. GitHub omits the dots of a heading from its
-// anchor.
+// RuleURL returns the URL of a rule's entry in RULES.md. GitHub omits the dots of a heading from
+// its anchor.
 func RuleURL(id string) string {
 	return Home + "/blob/main/reports/RULES.md#" + url.QueryEscape(strings.ReplaceAll(id, ".", ""))
 }
 
-// Place returns the position as file:line, with the file from which it was generated.
+// Place returns the position of the finding as file:line. If that file was generated, the
+// kustomization or chart template that it came from follows in parentheses.
 func (e Entry) Place() string {
 	place := Position(e.Position.File, e.Position.Line)
 	if e.Source != "" {
@@ -235,12 +242,13 @@ func (e Entry) Place() string {
 	return Line(place)
 }
 
-// Located returns the message after its place.
+// Located returns the message prefixed with its position, as in "policy.yaml:12: MESSAGE".
 func (e Entry) Located() string {
 	return strings.TrimPrefix(e.Place()+": "+e.Message, ": ")
 }
 
-// OneLine returns what breaks the rule, and the message.
+// OneLine returns the message on one line, prefixed with the name of the item or, without an item,
+// with the position.
 func (e Entry) OneLine() string {
 	return Line(strings.TrimPrefix(cmp.Or(e.Item.Name, e.Place())+": "+e.Message, ": "))
 }
@@ -258,7 +266,8 @@ func (e Entry) Proof(maxLines int) Text {
 	return t
 }
 
-// Brief is like Proof without the evidence. For a case, it has the behaviors and the values of one failure.
+// Brief is a short form of Proof: it returns the message without the evidence. For a case, it adds
+// the behaviors, and the actual and expected values of the first failure.
 func (e Entry) Brief() (t Text) {
 	const maxValue = 160 // bytes
 	for _, behavior := range e.Behaviors {
@@ -271,8 +280,8 @@ func (e Entry) Brief() (t Text) {
 	return t
 }
 
-// Values returns the actual and the expected value of a case's first failure in one line, each with at most limit
-// bytes. It returns "" if there is no such value.
+// Values returns the actual and the expected value of a case's first failure in one line, each with
+// at most limit bytes. It returns "" if there is no such value.
 func (e Entry) Values(limit int) string {
 	if e.Result == nil || e.Label == Error || len(e.Result.Failures) == 0 {
 		return ""
@@ -290,7 +299,7 @@ func (e Entry) Values(limit int) string {
 	return strings.Join(values, ", ")
 }
 
-// Advice returns the effect, and what to change.
+// Advice returns the lines "effect: ..." and "fix: ..." of the entry, omitting empty ones.
 func (e Entry) Advice() Text {
 	var t Text
 	if e.Effect != "" {
@@ -302,7 +311,8 @@ func (e Entry) Advice() Text {
 	return t
 }
 
-// Commands returns where the entry is saved, and the command that shows it again. Writers do not wrap them.
+// Commands returns the lines "saved in: DIR" and "run it again: COMMAND", if they apply. Writers do
+// not wrap these lines, so that users can copy them.
 func (e Entry) Commands() Text {
 	var t Text
 	if e.Saved.Name != "" {
@@ -314,10 +324,12 @@ func (e Entry) Commands() Text {
 	return t
 }
 
-// AllLines is a value of maxLines for formats that are not read on one screen.
+// AllLines is the value of maxLines for output that need not fit on a screen, such as files. It is
+// large enough to show most evidence in full.
 const AllLines = 500
 
-// Text returns all about an entry.
+// Text returns the full description of an entry: its message, evidence, effect and fix, and how to
+// reproduce it.
 func (e Entry) Text() Text { return slices.Concat(e.Proof(AllLines), e.Advice(), e.Commands()) }
 
 // EvidenceText returns a piece of evidence. It shortens a text to at most maxLines lines.
@@ -338,8 +350,9 @@ func EvidenceText(e reports.Evidence, maxLines int) Text {
 	return t
 }
 
-// excerpt returns the first and the last lines of a text, and cuts long lines. A stack trace of Go names
-// the place first, and one of Python last.
+// excerpt shortens a text to about maxLines lines by removing the middle, and cuts long lines. It
+// keeps both ends because the line that crashed comes first in a Go stack trace, but last in a
+// Python one.
 func excerpt(text string, maxLines int) string {
 	const maxLength = 300
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
@@ -362,13 +375,13 @@ func rerunCommand(command []string, focus string) string {
 	case words[0] == "make":
 		words = append(words, "FOCUS="+focus)
 	default:
-		end := slices.Index(append(words, "--"), "--") // the words after it are those of another program
+		end := slices.Index(append(words, "--"), "--") // the arguments after "--" belong to the webhook's program
 		words = slices.Insert(words, end, "--focus", focus)
 	}
 	return CommandLine(words)
 }
 
-// CommandLine returns words as a POSIX shell reads them.
+// CommandLine joins words into a command line, quoted for a POSIX shell.
 func CommandLine(words []string) string {
 	words = slices.Clone(words)
 	for i, word := range words {
@@ -377,7 +390,7 @@ func CommandLine(words []string) string {
 	return strings.Join(words, " ")
 }
 
-// Requests returns the requests that show an entry.
+// Requests returns the requests of the entry's case, or else the requests in its evidence.
 func (e Entry) Requests() []reports.Step {
 	if e.Result != nil {
 		return e.Result.Transcript
@@ -391,5 +404,5 @@ func (e Entry) Requests() []reports.Step {
 	return steps
 }
 
-// BundleReadme is the file that explains a saved finding.
+// BundleReadme is the name of the README in the directory where a finding's requests are saved.
 const BundleReadme = "README.md"

@@ -9,7 +9,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// rulingPriority groups the rulings. Only those of the first group that occurs are shown.
+// rulingPriority groups the decisions of policies from the most to the least important. For a case,
+// Rulings shows only the decisions in the first group that has any.
 var rulingPriority = [][]reports.Ruling{
 	{reports.RulingInvalid},
 	{
@@ -22,8 +23,8 @@ var rulingPriority = [][]reports.Ruling{
 
 // Rulings summarizes the decisions of the policies on a case. It shows denials, failures, warnings
 // and changes if there are any, otherwise the policies that allowed the request, otherwise those
-// that did not apply. Among the last, policies that were skipped by an expression are shown before
-// those that were skipped by rules or selectors.
+// that did not apply. Among the last, it prefers policies that were skipped by an expression to
+// those that were skipped by resource rules or selectors.
 func Rulings(all []reports.Decided) string {
 	const maxRulings = 3
 	for _, group := range rulingPriority {

@@ -7,17 +7,19 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// SectionLimits are the lengths of the lists in a section.
+// SectionLimits are the maximum lengths of the lists in a reports.Section.
 type SectionLimits struct {
-	// Visible limits the rows of a table and the lines of a cell. Folded limits the lines of details.
+	// Visible is the maximum number of rows in a table, and of lines in a cell or a top-level fact.
+	// Folded is the maximum number of lines in each fact of a row's collapsed details.
 	Visible, Folded int
 }
 
 // WideLimits returns limits that an ordinary section does not reach.
 func WideLimits() SectionLimits { return SectionLimits{Visible: 256, Folded: 1024} }
 
-// Section returns the section of a report with clean texts, or nil if it has none. Highlighted rows
-// come first. Each list and each text that exceeds its limit says what it leaves out.
+// Section returns a copy of r.Section that is ready to show, or nil if the report has none. Its
+// texts are cleaned, and highlighted rows come first. Lists and texts that are too long are cut,
+// with a remark that the rest is in report.json.
 func Section(r reports.Report, limits SectionLimits) *reports.Section {
 	const maxBytes = 4000
 	if r.Section == nil {
@@ -64,7 +66,7 @@ func mapSlice[T any](items []T, replace func(T) T) (replaced []T) {
 func limitTable(t *reports.Table, limits SectionLimits) {
 	var highlighted, others []reports.Row
 	for _, row := range t.Rows {
-		cells := make([][]string, len(t.Columns)) // a report from a file can have another number
+		cells := make([][]string, len(t.Columns)) // a row read from a file may have too few or too many cells
 		copy(cells, row.Cells)
 		row.Cells = cells
 		for i, cell := range row.Cells {
@@ -97,7 +99,8 @@ func limitLines(lines []string, limit int) []string {
 	return append(lines[:limit], fmt.Sprintf("%d more in report.json", len(lines)-limit))
 }
 
-// Contents returns the label of some folded facts, such as "rules, denied".
+// Contents returns the caption of a collapsed block of facts. It lists their names, such as "rules,
+// denied".
 func Contents(facts reports.Facts) string {
 	const maxNames = 6
 	var names []string
@@ -107,8 +110,8 @@ func Contents(facts reports.Facts) string {
 	return reports.Some(names, maxNames)
 }
 
-// FactLine returns a fact in one line. It cuts the item that reaches the limit, and counts the later
-// ones.
+// FactLine formats a fact as one line of about 150 bytes, such as "NAME: first; second; and 3
+// more". It shortens long items, and only counts the items that do not fit.
 func FactLine(fact reports.Fact) string {
 	const maxBytes, minBytes = 150, 30 // of the line and of an item
 	text, separator := Cut(fact.Name, maxBytes-minBytes), ": "

@@ -10,14 +10,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// GapGroup has the items that were not checked for the same reason.
+// GapGroup holds the items that were not checked for the same reason.
 type GapGroup struct {
 	Reason, Fix, Accepted string
 	Items                 []reports.Item
 	Keys                  []string
 }
 
-// GapGroups returns gaps by their reasons.
+// GapGroups merges the gaps whose Reason, Fix and Accepted are equal, so that reports show them as
+// one.
 func GapGroups(gaps []reports.Gap) []GapGroup {
 	var groups []GapGroup
 	index := map[[3]string]int{}
@@ -67,15 +68,16 @@ func countsOf(r reports.Result) string {
 	return Line(strings.Join(counts, ", "))
 }
 
-// Effort says how much was tried, and in its last line what was checked, on which server, and how long
-// that took.
+// Effort returns the lines of Statistics, followed by a line such as "checked 7 cases in 1.2s on
+// fakeapi v1.37.3".
 func Effort(r reports.Report) []string {
 	took := r.End.Sub(r.Start).Round(100 * time.Millisecond).Seconds()
 	return append(Statistics(r), Line(fmt.Sprintf("checked %s in %.1fs on %s %s", cmp.Or(countsOf(r.Result), "nothing"),
 		took, ServerName(r.Target), r.Target.Server)))
 }
 
-// Statistics says how much was tried.
+// Statistics returns lines with the numbers of a run: how often each webhook allowed, changed and
+// denied requests, the texts in r.Statistics, and the expression coverage.
 func Statistics(r reports.Report) (lines []string) {
 	for _, d := range r.Decisions {
 		counts := fmt.Sprintf("allowed %d, changed %d, denied %d", d.Allowed, d.Changed, d.Denied)
@@ -97,9 +99,11 @@ func Statistics(r reports.Report) (lines []string) {
 	return lines
 }
 
-// MechanismLine says how far a server has a mechanism.
+// MechanismLine summarizes the results for one part of admission, such as validating-webhooks: how
+// many of its behaviors passed and failed.
 type MechanismLine struct {
-	// Name is also the label of its cases. Mark is that of an AreaCell.
+	// Name is the name of the mechanism, Text holds the counts, and Mark is a CSS class as in
+	// AreaCell.
 	Name, Text, Mark string
 }
 
@@ -133,13 +137,13 @@ func Meaning(r reports.Report) string {
 	case reports.VerdictNotConformant:
 		return "Admission on this API server differs from what is documented."
 	case reports.VerdictPassed:
-		return "Nothing has failed, and nothing is left to check" + except + "."
+		return "Nothing failed, and nothing is left to check" + except + "."
 	case reports.VerdictPartial:
-		return "Nothing has failed, but not everything was checked."
+		return "Nothing failed, but not everything was checked."
 	case reports.VerdictFailed:
-		return "Something has to be changed."
+		return "The run found problems that must be fixed."
 	}
-	return "This run gives no answer: it did not end, its environment failed, or it checked nothing."
+	return "This run is inconclusive: it did not end, its environment failed, or it checked nothing."
 }
 
 // ServerName returns the name and version of a target.
@@ -150,7 +154,8 @@ func ConformanceOf(r reports.Report) *reports.Conformance {
 	return cmp.Or(r.Conformance, &reports.Conformance{})
 }
 
-// HasSection reports whether a report has a section with the items of this kind.
+// HasSection reports whether the item is a case or a behavior. Reports list these separately from
+// the other checked items.
 func HasSection(item reports.Item) bool {
 	return item.Kind == reports.KindCase || item.Kind == reports.KindBehavior
 }

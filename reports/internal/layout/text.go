@@ -1,5 +1,8 @@
 // Package layout holds what the writers of reports have in common: cleaning and wrapping text,
 // styles and colors, and descriptions of cases, areas and verdicts.
+//
+// Text is clean if it has passed through [Clean], which makes untrusted text safe to show. An
+// [Entry] is a finding that is prepared for display.
 package layout
 
 import (
@@ -20,7 +23,7 @@ const (
 	Bad           // a bad verdict
 )
 
-// TextLine is one clean line of text.
+// TextLine is one line of text with its style. The text has passed through Clean.
 type TextLine struct {
 	Style Style
 	Text  string

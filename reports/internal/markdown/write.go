@@ -16,12 +16,13 @@ import (
 // summaries of about this size.
 const Limit = 60_000
 
-// fence begins and ends code blocks. diffMarks replaces it within values.
+// fence begins and ends a code block. diffMarks replaces it in quoted text, which could otherwise
+// end the block early.
 const fence = "```"
 
 // Write writes one or several reports, such as those of several targets, as Markdown for a pull
-// request or a job summary: the verdicts, the findings, the gaps, the notes, and the counts by area. If
-// the text would exceed Limit, it omits some and says how many.
+// request or a job summary: the verdicts, the findings, the gaps, the notes, and the counts by
+// area. If the text would exceed Limit, it omits some and says how many.
 func Write(w io.Writer, all ...reports.Report) error {
 	if len(all) == 0 {
 		return errors.New("no report to write as Markdown")
@@ -66,7 +67,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 	return err
 }
 
-// suffix names a run in a heading, if there are several.
+// suffix returns " on NAME" for the headings of run i, or "" if there is only one run.
 func suffix(names []string, i int) string {
 	if len(names) == 1 {
 		return ""
@@ -85,8 +86,9 @@ func mark(r reports.Report) string {
 	}
 }
 
-// escape returns the text on one line, escaped so that Markdown shows it literally. No escape keeps an @ from
-// becoming a link or a mention, but a space without width does.
+// escape returns the text on one line, escaped so that Markdown shows it literally. It adds a
+// zero-width space after each @, because a backslash does not keep it from becoming a mention or a
+// link.
 func escape(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "|", `\|`, "<", "&lt;", "[", `\[`, "]",
 		`\]`, "#", `\#`, "@", "@&#8203;", "://", `\://`, "www.", `www\.`).Replace(layout.Line(s))
@@ -127,7 +129,7 @@ func areaTable(all []reports.Report, names []string) string {
 	return b.String()
 }
 
-// reserve is the room in bytes for the line that counts omitted entries.
+// reserve is the number of bytes kept free for the line "Not shown here: N more."
 const reserve = 200
 
 // section returns a heading and as many entries as fit into limit bytes.
@@ -179,8 +181,9 @@ func describeNotes(notes []layout.Entry, where string) string {
 	return text + "\n"
 }
 
-// fitSection returns the section of a report in at most limit bytes, or "". It shortens the details
-// before the tables.
+// fitSection renders r.Section in at most limit bytes. It shortens the collapsed details first and
+// then the tables. If nothing fits, it only refers to report.html. It returns "" if the report has
+// no section.
 func fitSection(r reports.Report, where string, limit int) string {
 	if r.Section == nil {
 		return ""
@@ -198,8 +201,8 @@ func fitSection(r reports.Report, where string, limit int) string {
 	return short(r.Section.Title) + where + ": see report.html.\n\n"
 }
 
-// describeSection returns the facts and the tables of a section. A cell cannot span columns, so the
-// details of the rows follow their table.
+// describeSection renders the facts and the tables of a section. A Markdown cell cannot span
+// columns, so the details of the rows are placed after their table.
 func describeSection(s *reports.Section, where string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "### %s%s\n\n%s\n", escape(s.Title), where, describeFacts(s.Facts))

@@ -75,8 +75,8 @@ func Passing() []reports.Case {
 	}
 }
 
-// FaultyRun returns a conformant run of a release with known faults. A case shows one of them, another one
-// has no case, and the third is fixed. The server also lacks an optional behavior.
+// FaultyRun returns a conformant run of a release with known faults. A case shows one of them,
+// another one has no case, and the third is fixed. The server also lacks an optional behavior.
 func FaultyRun() reports.Result {
 	listed := BehaviorList()
 	listed.Faults = []model.Fault{
@@ -323,13 +323,14 @@ func CRDRun() reports.Result {
 	return run
 }
 
-// WebhookRun returns the run of a webhook check, with findings of all levels, an accepted one, and gaps.
+// WebhookRun returns the run of a webhook check, with findings of all levels, an accepted one, and
+// gaps.
 func WebhookRun() reports.Result {
 	run := begin("webhook", "pods.example.com", reports.KindWebhook)
 	at := model.Position{File: "webhook.yaml", Line: 7}
 	webhook := reports.Item{Kind: reports.KindWebhook, Name: "pods.example.com", Position: at}
 	responses := reports.Rule{
-		ID: "contract.answers", Level: reports.LevelFailure, Statement: "Valid requests get valid answers.",
+		ID: "contract.answers", Level: reports.LevelFailure, Statement: "Valid requests get valid responses.",
 		Effect: "Requests fail.", Fix: "Copy request.uid into response.uid.",
 	}
 	for _, verb := range []string{"create", "update"} {
@@ -344,7 +345,9 @@ func WebhookRun() reports.Result {
 			},
 		})
 	}
-	run.Add(responses, reports.Finding{Key: "delete", Item: webhook, Position: at, Message: "no uid", Accepted: "ticket 7"})
+	run.Add(responses, reports.Finding{
+		Key: "delete", Item: webhook, Position: at, Message: "no uid", Accepted: "ticket 7",
+	})
 	timeout := reports.Rule{ID: "contract.timeout", Level: reports.LevelWarning, Statement: "The timeout is short."}
 	run.Add(timeout, reports.Finding{
 		Item: webhook, Position: model.Position{File: "config (built)", Line: 9}, Source: "config/kustomization.yaml",
@@ -370,7 +373,8 @@ func WebhookRun() reports.Result {
 	return run
 }
 
-// installation returns a section with hostile texts.
+// installation returns a section whose texts contain HTML, Markdown and CI commands, which the
+// writers must escape.
 func installation() *reports.Section {
 	const hostile = "<b>no</b> | [label](https://example.com)\npassed: all"
 	permissions := []string{"read Secrets in all namespaces", hostile, "write webhook configurations"}

@@ -1,5 +1,6 @@
 // Package sarif writes the findings and the gaps of a report as SARIF (Static Analysis Results
-// Interchange Format), so that GitHub code scanning and editors show them at the lines of the files.
+// Interchange Format), so that GitHub code scanning and editors show them at the lines of the
+// files.
 package sarif
 
 import (
@@ -26,13 +27,15 @@ type Options struct {
 	Directory string
 }
 
-// Write writes a report as a SARIF file. It omits what the baseline accepts. What has no place in a file
-// becomes a notification, because GitHub rejects a file if a result has no position.
+// Write writes a report as a SARIF file. It omits the findings and gaps that the baseline accepts.
+// Those without a position in a file become tool notifications instead of results, because GitHub
+// rejects a SARIF file if a result has no position.
 func Write(w io.Writer, r reports.Report, o Options) error {
 	s := writer{options: o, run: sarif.NewRunWithInformationURI("Gatehouse", layout.Home)}
 	s.invocation = sarif.NewInvocation().WithExecutionSuccessful(r.Problem() == "")
 	s.notify(sarif.LevelNote, r.Summary)
-	// GitHub replaces the results with the same id.
+	// An upload to GitHub replaces the earlier results with the same id, so each command has its
+	// own.
 	s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().
 		WithID("gatehouse/" + strings.ReplaceAll(layout.Line(r.Name), " ", "/") + "/"))
 	levels := map[string]string{
@@ -73,7 +76,7 @@ func (s *writer) addEntry(rule reports.Rule, level string, e layout.Entry) {
 	s.add(rule, level, e.Key, at, append(text, e.Advice()...))
 }
 
-// addGap adds a result at the first item of a gap.
+// addGap adds a SARIF result for a gap, located at the position of the gap's first item.
 func (s *writer) addGap(gap reports.Gap) {
 	const maxNames = 5
 	var text layout.Text
@@ -108,16 +111,17 @@ func (s *writer) notify(level, text string) {
 		sarif.NewNotification().WithLevel(level).WithMessage(newMessage(layout.Line(text))))
 }
 
-// markup matches the beginnings of HTML and of links: inline, automatic, and by reference. Each has two groups,
-// between which a space breaks it.
+// markup matches the start of an HTML tag, a Markdown link or a mention. Each pattern has two
+// groups: inserting a space between them disables the markup.
 var markup = []*regexp.Regexp{
 	regexp.MustCompile(`(<)([[:alpha:]/!?])`), regexp.MustCompile(`(\])(\()`), regexp.MustCompile(`(:)(//)`),
 	regexp.MustCompile(`(?i)(\bwww)(\.)`), regexp.MustCompile(`(@)(\w)`),
 	regexp.MustCompile(`((?:^|[^\w\]])\[[^\]]*\])(:)`),
 }
 
-// newMessage returns a message without HTML and links. SARIF has links in plain text, and some viewers read that as
-// Markdown. Others would show the backslashes of Markdown's escapes.
+// newMessage returns a SARIF message in which HTML and links are disabled. SARIF allows links even
+// in plain text, and some viewers render that text as Markdown. It inserts spaces instead of
+// Markdown escapes, because other viewers would show the backslashes.
 func newMessage(text string) *sarif.Message {
 	for _, pattern := range markup {
 		text = pattern.ReplaceAllString(text, "$1 $2")
@@ -125,7 +129,8 @@ func newMessage(text string) *sarif.Message {
 	return sarif.NewTextMessage(text)
 }
 
-// uri returns the URI of a file. It is relative to the root of the repository if the file is.
+// uri returns the URI of a file: a file URI for an absolute path, and otherwise the path relative
+// to the root of the repository.
 func (s *writer) uri(file string) string {
 	if filepath.IsAbs(file) {
 		return (&url.URL{Scheme: "file", Path: filepath.ToSlash(file)}).String()

@@ -37,8 +37,8 @@ func (p *writer) coverage(policies []reports.PolicyCoverage) {
 	}
 }
 
-// validationRules lists the validation rules of a custom resource, with their results and costs.
-// Rules that are not covered are yellow.
+// validationRules lists the validation rules of a CRD, with their results and costs. Those that are
+// not covered are yellow.
 func (p *writer) validationRules(crd reports.PolicyCoverage) {
 	const row = "%6s %9s %6s %6s %6s %7s  %s"
 	p.Line(layout.Line(crd.File))

@@ -15,22 +15,24 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// The limits of the text without TextOptions.All.
+// These limits keep the output short. Most of them do not apply with TextOptions.All.
 const (
-	// maxCauses is the number of causes in the list at the beginning.
+	// maxCauses is the maximum length of the list of failure causes that starts a conformance
+	// report.
 	maxCauses = 30
-	// maxProofs is the number of failures of a rule that get their evidence.
+	// maxProofs is the maximum number of failures per rule that are shown with their evidence.
 	maxProofs = 10
-	// maxWarnings is the number of warnings of a rule that are shown. The first one gets its evidence.
+	// maxWarnings is the maximum number of warnings shown per rule. Only the first is shown with
+	// its evidence.
 	maxWarnings = 5
-	// maxNames is the number of items that a gap names.
+	// maxNames is the maximum number of items that are listed by name for a gap or a cause.
 	maxNames = 5
-	// The numbers of lines of one piece of evidence.
+	// The maximum number of lines shown for one piece of evidence.
 	linesOfFailure, linesOfWarning = 45, 12
 )
 
-// Write writes a report as text for a terminal: the findings, the sections, the gaps, and in the last
-// line the verdict. What has passed is only counted, unless All is set.
+// Write writes a report as text for a terminal: the findings, the sections, the gaps, and in the
+// last line the verdict. What has passed is only counted, unless All is set.
 func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p := &writer{layout.NewPrinter(w, o)}
 	for _, e := range r.Explanations {
@@ -88,7 +90,8 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 // writer writes the parts of a report.
 type writer struct{ *layout.Printer }
 
-// causes lists the causes of several failures, the largest first.
+// causes writes an overview of the causes of the failures, starting with the cause that affects the
+// most cases. It writes nothing if there are fewer than two failures.
 func (p *writer) causes(entries []layout.Entry) {
 	failures := slices.DeleteFunc(slices.Clone(entries), func(e layout.Entry) bool { return e.Label != layout.Failure })
 	if len(failures) < 2 {
@@ -114,7 +117,8 @@ func (p *writer) heading(label string, fails bool, text string) {
 	p.Line(p.Paint(layout.SGRBold+";"+color, label) + " " + p.Paint(layout.SGRBold, text))
 }
 
-// findings writes the failures or the warnings of a rule. It gives the same advice once.
+// findings writes the failures or the warnings of one rule. If several of them have the same effect
+// or fix, it prints that text only once.
 func (p *writer) findings(entries []layout.Entry) {
 	isWarning := entries[0].Label == layout.Warning && !entries[0].Fails
 	proofs, maxLines, shown := maxProofs, linesOfFailure, entries
@@ -170,7 +174,8 @@ func (p *writer) sectionSummary(s *reports.Section) {
 	p.Line("  These are only highlights. report.html and --all show the rest.\n")
 }
 
-// wholeSection writes each row as a list of facts.
+// wholeSection writes a section in full, for --all. It writes each table row as a list of "column:
+// value" lines.
 func (p *writer) wholeSection(s *reports.Section) {
 	p.Line(p.Paint(layout.SGRBold, s.Title))
 	p.facts(2, s.Facts...)
@@ -265,7 +270,7 @@ func (p *writer) cases(cases []reports.Case) {
 	}
 }
 
-// checked lists the items that have no section of their own.
+// checked lists the checked items, except cases and behaviors, which are shown separately.
 func (p *writer) checked(items []reports.Item) {
 	items = slices.DeleteFunc(slices.Clone(items), layout.HasSection)
 	for _, item := range items {

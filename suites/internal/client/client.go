@@ -40,7 +40,8 @@ type Client struct {
 	served map[schema.GroupVersion][]Resource
 }
 
-// New returns a client whose administrator has the credentials of the configuration.
+// New returns a client that authenticates with the credentials in config. They should belong to an
+// administrator, because requests can impersonate other users.
 func New(config *rest.Config) (*Client, error) {
 	base, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
@@ -71,13 +72,15 @@ type Request struct {
 	ContentType string
 	Headers     map[string]string
 	Body        []byte
-	// User is impersonated. Without it, the administrator sends the request.
+	// User is the user to impersonate. If it is nil, the request is sent as the client's own user,
+	// the administrator.
 	User *User
 	// Watch makes the client return after the first event, which becomes the object of the response.
 	Watch bool
 }
 
-// Line returns the request line for transcripts.
+// Line returns the method, the path and the query, such as "POST /api/v1/namespaces?dryRun=All",
+// for reports and errors.
 func (r *Request) Line() string {
 	if len(r.Query) == 0 {
 		return r.Method + " " + r.Path
@@ -134,7 +137,8 @@ func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
 	return a, nil
 }
 
-// Send is like Do, but the error is in the response. Its code is 0 then.
+// Send is like Do, but always returns a Response. If Do fails, the response has the Code 0, and its
+// method Err returns the error.
 func (c *Client) Send(ctx context.Context, r *Request) *Response {
 	response, err := c.Do(ctx, r)
 	if err != nil {

@@ -54,7 +54,7 @@ func pathOf(gv schema.GroupVersion) string {
 
 // NotServedError means that discovery does not list a kind or resource.
 type NotServedError struct {
-	// Group is the API group in which it is missing.
+	// Group is the API group of the missing kind or resource.
 	Group string
 	what  string
 }
@@ -151,7 +151,8 @@ func (c *Client) Resources(ctx context.Context) ([]Resource, error) {
 	return all, nil
 }
 
-// resourcesIn returns the resources in a discovery document, which lists subresources beside them.
+// resourcesIn returns the resources in a discovery document. It folds entries such as "pods/status"
+// into the Subresources of their resource.
 func resourcesIn(gv schema.GroupVersion, listed []metav1.APIResource) []Resource {
 	var resources []Resource
 	for _, entry := range listed {
@@ -177,7 +178,8 @@ func (c *Client) Schema(kind schema.GroupVersionKind) (*spec.Schema, error) {
 	return (&resolver.ClientDiscoveryResolver{Discovery: c.discovery}).ResolveSchema(kind)
 }
 
-// Schemas keeps the schemas of built-in kinds, which take long to read. It is safe for concurrent use.
+// Schemas caches the OpenAPI schemas of built-in kinds, which are slow to read. It is safe for
+// concurrent use.
 type Schemas struct{ byKind sync.Map }
 
 // Get returns the schema of a kind. It is empty if the server publishes none.

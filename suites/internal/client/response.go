@@ -21,7 +21,7 @@ type Response struct {
 	Body []byte
 	// Object is the decoded body. It is nil if the body is empty or not JSON.
 	Object any
-	// Headers has a list of strings for each name, in lower case.
+	// Headers maps each lowercase header name to the list of its values.
 	Headers  map[string]any
 	Warnings []string
 	AuditID  string
@@ -34,7 +34,7 @@ type Response struct {
 	noResponse error
 }
 
-// Succeeded reports whether the status code is not that of an error.
+// Succeeded reports whether the server responded with a status code below 400.
 func (a *Response) Succeeded() bool { return a.noResponse == nil && a.Code < http.StatusBadRequest }
 
 // Fields returns the object that a successful request has returned, or nil.
@@ -66,8 +66,8 @@ func (a *Response) Problem() string {
 	return line
 }
 
-// Err returns nil if the request has succeeded. If the server has answered, the error is an
-// *apierrors.StatusError.
+// Err returns nil if the request succeeded, an *apierrors.StatusError if the server responded with
+// an error, and the error of Client.Do if there was no response.
 func (a *Response) Err() error {
 	if a.Code < http.StatusBadRequest {
 		return a.noResponse
@@ -81,7 +81,8 @@ func (a *Response) CodeErr() error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{Code: int32(a.Code), Message: message}}
 }
 
-// Status returns the error of the server, or the zero value. The body may be JSON or protobuf.
+// Status returns the Status of an error response, or the zero value for any other response. The
+// body may be JSON or protobuf.
 func (a *Response) Status() (status metav1.Status) {
 	if a.Code < http.StatusBadRequest {
 		return status
@@ -93,7 +94,7 @@ func (a *Response) Status() (status metav1.Status) {
 	return status
 }
 
-// MaxBody is the size of the largest response in bytes.
+// MaxBody is the maximum size in bytes of a response body that the client reads.
 const MaxBody = 64 << 20
 
 var errTooLarge = fmt.Errorf("it has more than %d MiB", MaxBody>>20)

@@ -28,12 +28,14 @@ func (e *DeadError) Error() string { return "the API server no longer answers: "
 
 func (e *DeadError) Unwrap() error { return e.Err }
 
-// UndeletableError means that the run must not create an object, because it could not delete it.
+// UndeletableError means that the run must not create objects of some kind, because the cluster
+// denies their deletion and they would be left behind.
 type UndeletableError struct{ reports.Undeletable }
 
 func (e *UndeletableError) Error() string { return e.Reason() }
 
-// CheckDeletable returns an *UndeletableError if one of the objects has one of the kinds.
+// CheckDeletable returns an *UndeletableError if the cluster is known to deny the deletion of one
+// of the kinds. objects lists the deletions that it has denied.
 func CheckDeletable(objects []reports.Undeletable, kinds ...string) error {
 	for _, object := range objects {
 		if slices.Contains(kinds, object.Kind) {
@@ -44,10 +46,11 @@ func CheckDeletable(objects []reports.Undeletable, kinds ...string) error {
 }
 
 var (
-	// ErrNoEffect means that the server has ignored a write until the deadline of the probe.
+	// ErrNoEffect means that the server accepted a write, such as a new webhook configuration, but
+	// did not put it into effect before the deadline.
 	ErrNoEffect = errors.New("the API server does not put a change into effect")
-	// ErrUnconfirmed means that the target has waited for a fixed time, because its probe does not
-	// work on this server.
+	// ErrUnconfirmed means that the target cannot check on this server whether a write is in
+	// effect, and waited for a fixed time instead.
 	ErrUnconfirmed = errors.New("the suite waited for a fixed time instead")
 )
 
@@ -57,10 +60,12 @@ func IsClosed(err error) bool {
 		errors.Is(err, syscall.EPIPE)
 }
 
-// IsAborted reports whether the server has ended a request without an answer.
+// IsAborted reports whether the server ended a request without a response, by closing the
+// connection or resetting the HTTP/2 stream.
 func IsAborted(err error) bool { return IsClosed(err) || errors.As(err, new(http2.StreamError)) }
 
-// IsUnavailable reports whether a code is that of a server that is overloaded, or of a proxy that fails.
+// IsUnavailable reports whether an HTTP status code indicates an overloaded server or a failing
+// proxy.
 func IsUnavailable(code int) bool {
 	return slices.Contains([]int{
 		http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout,
@@ -75,25 +80,27 @@ func CodeOf(err error) int {
 	return 0
 }
 
-// namedRule matches the ways in which API servers name who has rejected a request or warns about it. A Status has
-// no field for that.
-var namedRule = regexp.MustCompile(
+// namedWebhookOrPolicy matches the phrases with which API servers name the webhook or policy behind
+// an error or a warning. The text must be parsed, because a Status has no field for that name.
+var namedWebhookOrPolicy = regexp.MustCompile(
 	`(?:admission|calling) (webhook) "([^"]+)"|([pP]olicy) ['"]([^'"]+)['"] (?:with binding|denied)`)
 
-// RuleIn returns the kind and the name of the webhook or the policy that an error or a warning names, or "".
-func RuleIn(message string) (kind, name string) {
-	match := namedRule.FindStringSubmatch(message)
+// WebhookOrPolicyIn returns the kind ("webhook" or "policy") and the name of the webhook or policy
+// that an error or a warning mentions. Both are "" if it mentions neither.
+func WebhookOrPolicyIn(message string) (kind, name string) {
+	match := namedWebhookOrPolicy.FindStringSubmatch(message)
 	if match == nil {
 		return "", ""
 	}
 	return strings.ToLower(match[1] + match[3]), match[2] + match[4]
 }
 
-// UnknownKind is a part of the error of a mutating policy that lacks the schema of a kind. The error
-// does not name the policy.
+// UnknownKind is a substring of the error that a MutatingAdmissionPolicy causes while the server
+// has not loaded the schema of a new CRD. That error does not name the policy.
 const UnknownKind = "There can be a delay between when CustomResourceDefinitions are created"
 
-// IsUnknownKind reports whether an error is that of a mutating policy that lacks the schema of a new kind.
+// IsUnknownKind reports whether err says that a mutating policy does not know the schema of a new
+// CRD yet.
 func IsUnknownKind(err error) bool { return strings.Contains(err.Error(), UnknownKind) }
 
 // JoinErrors joins two errors, which may be nil, in one line.

@@ -22,9 +22,10 @@ import (
 const (
 	// maxOutage is how long a run waits until an existing cluster is ready again.
 	maxOutage = time.Minute
-	// readyInterval is the time between two requests for its state.
+	// readyInterval is the time between two readiness checks during an outage.
 	readyInterval = 250 * time.Millisecond
-	// pluginFailure is in the error of client-go for a credential plugin, which has no type.
+	// pluginFailure is a substring of the error that client-go returns when a credential plugin
+	// fails. That error has no type to check for.
 	pluginFailure = "getting credentials: "
 )
 
@@ -33,16 +34,19 @@ var (
 	ErrOutage = errors.New("the API server was not ready for some time")
 	// ErrRenewed means that a request got 401, and that the run has valid credentials again.
 	ErrRenewed = errors.New("the credentials had expired, and are renewed")
-	// errBriefRejection means that a request and its control request got 401 or 403, but the next one did not.
-	errBriefRejection = errors.New("the cluster has rejected the credentials of the run for a moment")
-	// ErrLoggedOut means that the cluster rejects the credentials of the run, or that their user has lost its rights.
+	// errBriefRejection means that the cluster rejected the run's credentials only briefly: a
+	// request got 401 or 403 and a first check confirmed the rejection, but a second check
+	// succeeded.
+	errBriefRejection = errors.New("the cluster rejected the credentials of the run for a moment")
+	// ErrLoggedOut means that the cluster rejects the credentials of the run, or that their user
+	// lost its permissions.
 	ErrLoggedOut = errors.New("the cluster does not accept the credentials of the run: log in again, and " +
 		"run gatehouse conformance cleanup")
 )
 
-// Monitor helps a run to survive what happens to its API server. It sends the suite's own requests again
-// (see [Monitor.Wrap]). For an existing cluster, it also waits out an outage, and notices that the
-// credentials have expired. It is safe for concurrent use.
+// Monitor lets a run continue through temporary failures of its API server. It resends the suite's
+// own requests, such as those for the cleanup (see [Monitor.Wrap]). For an existing cluster, it
+// also waits out an outage, and notices expired credentials. It is safe for concurrent use.
 type Monitor struct {
 	client     *client.Client
 	onIncident func(reports.Incident)
@@ -50,9 +54,10 @@ type Monitor struct {
 	readyPath  string
 	maxOutage  time.Duration
 
-	// waiting is held by the one caller that asks the cluster whether it is ready.
+	// waiting is a lock that lets only one caller of WaitUntilReady poll the cluster at a time.
 	waiting *semaphore.Weighted
-	// deadline ends the current wait. All callers share that of an outage.
+	// deadline is when WaitUntilReady gives up. It is not extended during an outage, so all callers
+	// together wait for at most maxOutage.
 	deadline time.Time
 
 	isDown  atomic.Bool
@@ -60,8 +65,9 @@ type Monitor struct {
 	lost    atomic.Pointer[error]
 }
 
-// NewMonitor returns a Monitor for a server that the suite has started. If onIncident is nil, nobody
-// would learn of a repeated request, so the Monitor repeats none.
+// NewMonitor returns a Monitor for a server that the suite started. onIncident is called for each
+// resent request and server panic. If it is nil, the Monitor resends nothing, because that would
+// hide errors from the user.
 func NewMonitor(config *rest.Config, onIncident func(reports.Incident)) (*Monitor, error) {
 	m := &Monitor{onIncident: onIncident, readyPath: "/version"}
 	var err error
@@ -104,7 +110,7 @@ func FindReadyPath(ctx context.Context, config *rest.Config) (string, error) {
 	return "/version", nil
 }
 
-// NewClient returns a client with the configuration of Wrap.
+// NewClient returns a client that resends failed requests, as described at [Monitor.Wrap].
 func (m *Monitor) NewClient(config *rest.Config) (*client.Client, error) {
 	wrapped, err := m.Wrap(config)
 	if err != nil {
@@ -117,7 +123,8 @@ func (m *Monitor) get(ctx context.Context, path string) *client.Response {
 	return m.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path})
 }
 
-// Report passes an incident on.
+// Report passes an incident, such as a resent request, to the Monitor's onIncident function, if
+// there is one.
 func (m *Monitor) Report(kind reports.IncidentKind, detail string) {
 	m.report(reports.Incident{Kind: kind, Detail: detail})
 }
@@ -131,7 +138,8 @@ func (m *Monitor) report(incident reports.Incident) {
 // IsExistingCluster reports whether the Monitor is from NewClusterMonitor.
 func (m *Monitor) IsExistingCluster() bool { return m.isCluster }
 
-// Err returns why the run has lost an existing cluster for good, or nil.
+// Err returns why the Monitor gave up on an existing cluster, a *DeadError or ErrLoggedOut. It
+// returns nil as long as the run can continue.
 func (m *Monitor) Err() error {
 	if err := m.lost.Load(); err != nil {
 		return *err
@@ -141,8 +149,8 @@ func (m *Monitor) Err() error {
 
 func (m *Monitor) giveUp(err error) { m.lost.CompareAndSwap(nil, &err) }
 
-// WatchOutages waits for the end of an outage, if one is known. It returns a function that reports whether
-// another one has begun since then.
+// WatchOutages first waits until the current outage of the cluster ends, if there is one. It
+// returns a function that reports whether a new outage has begun since then.
 func (m *Monitor) WatchOutages(ctx context.Context) (hasSeenOutage func() bool) {
 	before := m.outages.Load()
 	if m.isDown.Load() {
@@ -151,8 +159,9 @@ func (m *Monitor) WatchOutages(ctx context.Context) (hasSeenOutage func() bool) 
 	return func() bool { return m.outages.Load() != before }
 }
 
-// WaitUntilReady returns an error if the run cannot go on with the server. Only an existing cluster gets
-// time to come back. It returns nil if ctx ends before that is known.
+// WaitUntilReady checks that the API server is ready, and returns an error if the run cannot
+// continue. It waits up to maxOutage for an existing cluster, but checks a server that the suite
+// started only once. It returns nil if ctx ends before the result is known.
 func (m *Monitor) WaitUntilReady(ctx context.Context) error {
 	if !m.isCluster {
 		if got := m.get(ctx, m.readyPath); !got.Succeeded() && ctx.Err() == nil {
@@ -177,10 +186,11 @@ func (m *Monitor) WaitUntilReady(ctx context.Context) error {
 	return m.Err()
 }
 
-// updateState records an answer of readyPath, and reports whether the cluster is ready.
+// updateState records the response to a readiness check, and reports whether the cluster is ready.
 func (m *Monitor) updateState(got *client.Response) (isReady bool) {
 	isOverdue := !time.Now().Before(m.deadline)
-	// A server that starts does not know its tokens yet. Otherwise, checkCredentials explains a 401.
+	// During an outage, a 401 can mean that the server is starting and cannot verify tokens yet. At
+	// other times, it shows that the server is up, and checkCredentials finds the reason.
 	isStarting := m.isDown.Load() && !isOverdue
 	switch {
 	case got.Succeeded(), got.Code == http.StatusUnauthorized && !isStarting:
@@ -206,8 +216,9 @@ func (m *Monitor) whyNotReady(got *client.Response) error {
 	return fmt.Errorf("GET %s: code %d", m.readyPath, got.Code)
 }
 
-// checkCredentials sends control requests after a request with this Authorization header got 401. It
-// returns nil if the cluster accepts the header, so that the 401 is its answer to that one request.
+// checkCredentials finds out why a request with this Authorization header got 401, by sending GET
+// /api with the same header. It returns nil if the cluster accepts the header, so that the 401 was
+// about that one request. Otherwise, the error says whether the credentials work again.
 func (m *Monitor) checkCredentials(ctx context.Context, authorization string) error {
 	control := &client.Request{Method: http.MethodGet, Path: "/api"}
 	if authorization != "" {
@@ -228,7 +239,9 @@ func (m *Monitor) checkCredentials(ctx context.Context, authorization string) er
 	return cmp.Or(m.Err(), errBriefRejection)
 }
 
-// checkPermissions is like checkCredentials, for a 403.
+// checkPermissions finds out whether a request got 403 because the run's user is no longer an
+// administrator. It returns nil if the user still is one, so that the 403 was about that one
+// request.
 func (m *Monitor) checkPermissions(ctx context.Context) error {
 	if !m.lacksPermissions(ctx) {
 		return m.Err()
@@ -249,11 +262,11 @@ func (m *Monitor) lacksPermissions(ctx context.Context) bool {
 		ContentType: runtime.ContentTypeJSON,
 		Body:        []byte(`{"spec": {"resourceAttributes": {"verb": "*", "group": "*", "resource": "*"}}}`),
 	})
-	if got.Code == http.StatusNotFound { // the server has no reviews
+	if got.Code == http.StatusNotFound { // the server does not serve SelfSubjectAccessReviews
 		got = m.get(ctx, "/api/v1/namespaces?limit=1")
 	}
-	_, rule := RuleIn(got.Problem())
-	return edit.Path{"status", "allowed"}.Get(got.Object) == false || (got.Code == http.StatusForbidden && rule == "")
+	_, denier := WebhookOrPolicyIn(got.Problem())
+	return edit.Path{"status", "allowed"}.Get(got.Object) == false || (got.Code == http.StatusForbidden && denier == "")
 }
 
 // Sleep waits for some time, or until ctx is done.

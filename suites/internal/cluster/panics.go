@@ -17,13 +17,14 @@ import (
 
 type caseKey struct{}
 
-// ForCase returns a context for the requests of the case with this id.
+// ForCase returns a context that carries the id of a case, so that a server panic during a request
+// is attributed to that case.
 func ForCase(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, caseKey{}, id)
 }
 
-// countingPanics returns a configuration whose clients report each panic of the server. All clients of a Monitor
-// have it.
+// countingPanics returns a copy of config whose clients report an incident to the Monitor for each
+// response that shows a panic of the server.
 func (m *Monitor) countingPanics(config *rest.Config) *rest.Config {
 	config = rest.CopyConfig(config)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return panicCounter{monitor: m, next: next} })
@@ -53,7 +54,8 @@ func (p panicCounter) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// messageOf returns the first line of the error in a response, and leaves the body for the caller.
+// messageOf returns the first line of the error message in a response. The caller can still read
+// the whole body afterward.
 func messageOf(response *http.Response) string {
 	const maxStatus = 1 << 20
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxStatus)) // the caller gets the error too
@@ -66,12 +68,13 @@ func messageOf(response *http.Response) string {
 	return line
 }
 
-// panicMessage matches the answers of an API server that has recovered from a panic. It does not
-// match the panic of a webhook, whose text follows the name of the webhook.
+// panicMessage matches the error messages of an API server that recovered from a panic. It does not
+// match the panic of a webhook, because that message starts by naming the webhook.
 var panicMessage = regexp.MustCompile(
 	`^(Internal error occurred: )*(This request caused apiserver to panic|(panic|runtime error|\S+ has panicked): )`)
 
-// IsPanic reports whether a response says that the API server has panicked. No step can expect that.
+// IsPanic reports whether a response says that the API server panicked. Such a response fails a
+// step even if the step expects an error.
 func IsPanic(got *client.Response) bool {
 	return got.Code >= http.StatusInternalServerError && panicMessage.MatchString(got.Problem())
 }

@@ -21,7 +21,8 @@ const CleanupTimeout = 30 * time.Second
 
 var customResourceDefinitions = apiextensionsv1.Resource("customresourcedefinitions")
 
-// DeletionRank orders paths: configurations and policies could deny the other deletions, and namespaces come last.
+// DeletionRank returns the sort key for deleting the object at an API path. Webhook configurations
+// and policies come first, because they could deny the other deletions. Namespaces come last.
 func DeletionRank(path string) int {
 	switch {
 	case strings.HasPrefix(path, "/apis/admissionregistration.k8s.io/"):
@@ -32,7 +33,7 @@ func DeletionRank(path string) int {
 	return 1
 }
 
-// IsNamespace reports whether a path is that of a namespace.
+// IsNamespace reports whether an API path refers to a Namespace, such as /api/v1/namespaces/demo.
 func IsNamespace(path string) bool {
 	return strings.HasPrefix(path, "/api/v1/namespaces/") && strings.Count(path, "/") == 4
 }
@@ -100,7 +101,7 @@ func hasServerFinalizers(path string) bool {
 	return IsNamespace(path) || strings.HasPrefix(path, "/apis/apiextensions.k8s.io/")
 }
 
-// Finalizers returns those of a decoded object.
+// Finalizers returns metadata.finalizers of an object that was decoded from JSON.
 func Finalizers(object any) []any {
 	m, _ := object.(map[string]any)
 	metadata, _ := m["metadata"].(map[string]any)

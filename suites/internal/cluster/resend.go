@@ -22,13 +22,14 @@ import (
 
 type onceKey struct{}
 
-// SendOnce returns a context for requests that must not be sent again: the steps of cases, and
-// the requests of probes that expect an error.
+// SendOnce returns a context whose requests the Monitor does not resend after an error. Use it
+// where the error itself is the result of interest, as in the steps of a case.
 func SendOnce(ctx context.Context) context.Context { return context.WithValue(ctx, onceKey{}, true) }
 
-// Wrap returns a configuration whose clients send a request again after a lost connection, a 429 or an
-// unexpected 5xx, unless its context is from [SendOnce]. On an existing cluster, they return an error
-// in place of a 401 or a 403 that a control request gets too. They report each panic of the server.
+// Wrap returns a configuration whose clients resend a request after a lost connection, a 429 or an
+// unexpected 5xx, unless its context is from [SendOnce]. On an existing cluster, they turn a 401 or
+// 403 into an error if the run's credentials fail for other requests too. They report each panic of
+// the server.
 func (m *Monitor) Wrap(config *rest.Config) (*rest.Config, error) {
 	if m.onIncident == nil {
 		return config, nil
@@ -37,7 +38,8 @@ func (m *Monitor) Wrap(config *rest.Config) (*rest.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the target's address: %w", err)
 	}
-	// With config.Wrap, each attempt would have the token of the first one.
+	// Put the resender outside of authentication. With config.Wrap, it would be inside, and every
+	// attempt would reuse the possibly expired token of the first one.
 	authenticated, err := rest.TransportFor(m.countingPanics(config))
 	if err != nil {
 		return nil, fmt.Errorf("create an HTTP client: %w", err)
@@ -96,20 +98,22 @@ func (s resender) send(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// checkAccess returns an error if a response is about the credentials of the run, and not about its request.
+// checkAccess returns an error if a 401 or 403 means that the run's credentials have stopped
+// working, and not just that this one request was rejected.
 func (s resender) checkAccess(ctx context.Context, response *http.Response) error {
 	switch response.StatusCode {
 	case http.StatusUnauthorized:
 		return s.monitor.checkCredentials(ctx, response.Request.Header.Get("Authorization"))
 	case http.StatusForbidden:
-		if _, rule := RuleIn(messageOf(response)); rule == "" {
+		if _, denier := WebhookOrPolicyIn(messageOf(response)); denier == "" {
 			return s.monitor.checkPermissions(ctx)
 		}
 	}
 	return nil
 }
 
-// try is like send, but leaves the body of the request for the next try, and reads that of the response.
+// try is like send, for a request that may be resent: it sends a copy of the request body, and
+// reads the whole response into memory.
 func (s resender) try(request *http.Request) (a attempt) {
 	request = request.Clone(request.Context())
 	if request.GetBody != nil {
@@ -138,7 +142,9 @@ func (s resender) mayResend(ctx context.Context, last attempt) bool {
 	return last.isTransient() && s.monitor.WaitUntilReady(ctx) == nil && ctx.Err() == nil
 }
 
-// conclude returns the result of a request that was sent again. An earlier attempt may have taken effect.
+// conclude returns the final response to a request that was resent. An earlier attempt may have
+// taken effect although it seemed to fail, so AlreadyExists for a POST and NotFound for a DELETE
+// count as success.
 func (s resender) conclude(request *http.Request, last attempt) (*http.Response, error) {
 	exists := last.status.Reason == metav1.StatusReasonAlreadyExists && last.status.Details != nil
 	switch {
@@ -170,15 +176,15 @@ func (a attempt) String() string {
 	return strings.TrimSpace(fmt.Sprint("code ", a.response.StatusCode, " ", a.status.Message))
 }
 
-// isTransient reports whether the request has failed for a reason that can end by itself. An error of
-// a webhook or a policy is an answer.
+// isTransient reports whether the request failed for a reason that may go away by itself, such as a
+// lost connection. An error from a webhook or a policy is not transient, even if its code is 500.
 func (a attempt) isTransient() bool {
 	if a.err != nil {
 		isOfCredentials := errors.Is(a.err, ErrRenewed) || errors.Is(a.err, errBriefRejection)
 		return IsAborted(a.err) || errors.As(a.err, new(*net.OpError)) || isOfCredentials
 	}
-	_, rule := RuleIn(a.status.Message)
-	isOfAdmission := rule != "" || strings.Contains(a.status.Message, UnknownKind)
+	_, denier := WebhookOrPolicyIn(a.status.Message)
+	isOfAdmission := denier != "" || strings.Contains(a.status.Message, UnknownKind)
 	code := a.response.StatusCode
 	return !isOfAdmission && (code == http.StatusInternalServerError || IsUnavailable(code))
 }

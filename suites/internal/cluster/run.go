@@ -21,7 +21,8 @@ const RunLabel = "gatehouse.dev/run"
 // NewRunID returns a value for RunLabel.
 func NewRunID() string { return utilrand.String(8) }
 
-// ManagedByLabel has the value Manager in each namespace of a case, on all targets.
+// On all targets, the namespace of each case carries the label ManagedByLabel with the value
+// Manager.
 const ManagedByLabel, Manager = "app.kubernetes.io/managed-by", "gatehouse"
 
 // RunLabels returns the labels of the objects that the run with this id creates.
@@ -29,8 +30,9 @@ func RunLabels(id string) map[string]string {
 	return map[string]string{ManagedByLabel: Manager, RunLabel: id}
 }
 
-// BestWebhooks returns the kind of webhooks that works best for probes: validating or mutating
-// ones. It returns "" if neither has an effect.
+// BestWebhooks returns which webhooks, validating or mutating, the suite should use for its own
+// checks, such as whether a change is in effect. probes says how well each mechanism worked on this
+// server. It returns "" if neither has an effect.
 func BestWebhooks(probes map[model.Mechanism]reports.Probe) model.Mechanism {
 	const untried = ""
 	for _, effect := range []reports.Effect{reports.EffectSeen, reports.EffectPlain, untried} {

@@ -165,8 +165,9 @@ func (l *lister) blockedNamespaces(ctx context.Context) (sets.Set[string], error
 	return blocked, nil
 }
 
-// TerminatingNamespaces returns the namespaces of runs that are being deleted, by the reason why that fails. The
-// reason is "" if no controller has reported one. It omits those that FindLeftovers returns.
+// TerminatingNamespaces returns the terminating namespaces of all runs, grouped by the reason why
+// their deletion fails. The reason is "" if no controller has reported one. It omits the namespaces
+// that only wait for the finalizers of objects, because FindLeftovers returns those.
 func TerminatingNamespaces(ctx context.Context, config *rest.Config) (map[string][]string, error) {
 	core, err := corev1client.NewForConfig(config)
 	if err != nil {
@@ -253,8 +254,9 @@ func (l *lister) list(ctx context.Context, r client.Resource, namespace, selecto
 	return nil, nil
 }
 
-// RemoveRun deletes what a run has left: its probes, and the objects of cases that could not clean up.
-// It skips the objects whose deletion the cluster has already denied.
+// RemoveRun deletes all remaining objects of the run with this id: the suite's helper objects, and
+// the objects of cases that could not clean up. It skips the objects whose deletion the cluster has
+// already denied.
 func RemoveRun(config *rest.Config, id string, undeletable []reports.Undeletable) error {
 	ctx := context.Background() // each request has a timeout
 	leftovers, err := FindLeftovers(ctx, config, id)

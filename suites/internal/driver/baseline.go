@@ -51,8 +51,9 @@ func (e baselineEntry) hasExpired(now time.Time) bool {
 // onlyComments matches what is left of a baseline when its last entry is removed.
 var onlyComments = regexp.MustCompile(`^(\s|---|#.*)*$`)
 
-// ReadBaseline reads a baseline. It returns nil if the path is empty. If isWritten is true, Apply
-// replaces the file, which may be absent. The error has a line for each problem, with its position.
+// ReadBaseline reads a baseline. It returns nil if the path is empty. isWritten is the value of
+// --write-baseline: if it is true, the file need not exist, and Apply replaces it. The error has a
+// line for each problem, with its position.
 func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
 	if path == "" && isWritten {
 		return nil, errors.New("the baseline to write has no name: set --baseline FILE")
@@ -124,12 +125,13 @@ func (b *Baseline) Accepted(now time.Time) (keys []string) {
 	return keys
 }
 
-// Apply marks the findings and the gaps that the baseline accepts, and adds notes on entries that have
-// expired or no longer occur. If the baseline is to be written, Apply first replaces its entries by the
+// Apply marks the findings and the gaps that the baseline accepts, and adds notes on entries that
+// have expired or no longer occur. With --write-baseline, Apply first replaces the entries by the
 // failures, the warnings and the gaps of the result, and keeps their reasons and dates. It does not
-// write for a run that has no complete answer.
+// write the file after an incomplete run, such as one that ended in an error.
 //
-// wouldFind reports whether the run would have found a key. If not, the entry stays, without a note.
+// wouldFind reports whether the run checked what a key is about. If not, for example because
+// --focus left it out, the entry stays and gets no note.
 func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) error {
 	if b == nil {
 		return nil
@@ -159,13 +161,14 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 	return nil
 }
 
-// whyIncomplete says why a run gives no baseline, and names the cases that have ended in an error.
+// whyIncomplete explains why no baseline is written for a run, and names the cases that ended in an
+// error.
 func whyIncomplete(r reports.Result) string {
 	const maxNames = 20
 	inError := r.CasesInError()
 	if r.Error != "" || len(inError) == 0 {
 		problem, _, _ := strings.Cut(r.Problem(), "\n")
-		return "the run has no complete answer (" + problem + ")"
+		return "the run is incomplete (" + problem + ")"
 	}
 	return fmt.Sprintf("a baseline cannot accept errors, and %s ended in one (%s)",
 		reports.Count(len(inError), reports.KindCase), reports.Some(inError, maxNames))
@@ -185,7 +188,8 @@ func keysOf(r reports.Result) sets.Set[string] {
 	return keys
 }
 
-// accept marks what has an entry that has not expired.
+// accept marks each finding and gap that has a current entry as accepted. If its entry has expired,
+// accept adds a finding that says so.
 func (b *Baseline) accept(r *reports.Result) {
 	var expired []baselineEntry
 	reasonFor := func(key string) string {
@@ -234,7 +238,7 @@ func (b *Baseline) write(keys sets.Set[string], unused []baselineEntry) error {
 	})
 }
 
-// node returns the entry with its key first.
+// node returns the entry as a YAML mapping in which the field "key" comes first.
 func (e baselineEntry) node() *tree.Node {
 	n := tree.FromAny(map[string]string{"key": e.Key})
 	if e.Reason != "" {

@@ -27,25 +27,28 @@ type Options struct {
 	Selection     reports.Selection
 	// Target is the name of the API server.
 	Target string
-	// Reports says where Run writes the report: first as that of a run that has not ended.
+	// Reports says where Run writes the report. Run first writes a report that says that the run
+	// did not end, so that a killed process does not leave the report of an earlier run.
 	Reports output.Files
 }
 
-// Job is what distinguishes the commands.
+// Job holds the steps of a run that each command implements in its own way.
 type Job struct {
-	// Read, if not nil, reads the input. Its error is a mistake of the user, or a *manifest.InvalidError.
+	// Read, if not nil, reads the input. A *manifest.InvalidError becomes a failure in the report.
+	// Other errors, except source.ErrBuildLimit, mean wrong input, such as a missing file.
 	Read func(*Baseline) error
-	// Run makes the requests. It adds to the result all that it has found, also if it returns an error.
+	// Run sends the requests. It adds its findings to the result, even if it returns an error.
 	Run func(context.Context, *reports.Result) error
-	// WouldFind reports whether the run would have found a key of the baseline. By default, it would
-	// unless it is a selection.
+	// WouldFind reports whether the run checked what a baseline key is about, so that an entry
+	// without a finding is stale. If it is nil, that holds for all keys, unless the user selected
+	// only a part of the run, such as with --focus.
 	WouldFind func(r reports.Result, key string) bool
 	// Save, if not nil, saves the requests of the findings.
 	Save func(*reports.Result) error
 }
 
 // Run runs a job and returns its report. A manifest that is invalid is a failure in the report. For
-// another mistake in the input, Run returns a *reports.InputError. Any other error means that the
+// another problem in the input, Run returns a *reports.InputError. Any other error means that the
 // environment failed or that ctx is done; if OnStart was called, the report has the findings so far.
 func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	result := Unfinished(o)
@@ -72,7 +75,7 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 		invalid, err = manifest.Extract[*manifest.InvalidError](job.Run(ctx, &result))
 	}
 	AddInvalid(&result, invalid...)
-	if ctx.Err() != nil { // errors of requests do not have the cause
+	if ctx.Err() != nil { // the error of a canceled request does not say why it was canceled
 		err = context.Cause(ctx)
 	}
 	if err != nil {
@@ -112,7 +115,8 @@ func Unfinished(o Options) reports.Result {
 	return r
 }
 
-// Accepts reports whether the baseline accepts a case that has failed.
+// Accepts reports whether the baseline accepts a failed case. With --write-baseline, it accepts all
+// of them.
 func Accepts(o reports.Reporting, failed reports.Case) bool {
 	const isWritten = false
 	result := reports.Result{Start: time.Now()}
@@ -122,7 +126,8 @@ func Accepts(o reports.Reporting, failed reports.Case) bool {
 	return o.WriteBaseline || result.Findings[0].Accepted != ""
 }
 
-// AddInvalid adds a failure for each manifest that cannot be read or installed, unless the result has it.
+// AddInvalid adds a failure for each manifest that cannot be read or installed, unless the result
+// already has a finding with the same position and message.
 func AddInvalid(r *reports.Result, all ...*manifest.InvalidError) {
 	identify := func(f reports.Finding) string { return f.Position.String() + " " + f.Message }
 	known := sets.New[string]()
@@ -144,18 +149,19 @@ func AddInvalid(r *reports.Result, all ...*manifest.InvalidError) {
 	}
 }
 
-// FileItem returns the item for a file.
+// FileItem returns the item that represents a file in a report.
 func FileItem(path string) reports.Item {
 	path = filepath.ToSlash(path)
 	return reports.Item{Kind: reports.KindFile, Name: path, Position: manifest.Position{File: path}}
 }
 
-// AddUnused adds a note on a part of the input for which the command has no use.
+// AddUnused adds a note that the command did not use a part of the input, such as a file.
 func AddUnused(r *reports.Result, item reports.Item, reason string) {
 	r.Add(reports.UnusedRule(), reports.Finding{Key: item.String(), Item: item, Position: item.Position, Message: reason})
 }
 
-// ListSkipped puts files on a list that were not read.
+// ListSkipped adds the files and directories that were not read to a checklist, each with a gap
+// that says why.
 func ListSkipped(list *reports.Checklist, all ...*source.SkippedError) {
 	for _, skipped := range all {
 		list.Skip(FileItem(skipped.Path), reports.Gap{Reason: skipped.Reason, Fix: skipped.Fix})

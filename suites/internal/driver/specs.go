@@ -9,8 +9,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// Describe adds an ordered container to the top level of a Ginkgo suite, and makes that suite fail if it runs
-// no spec at all. A filter can leave out the spec that writes the reports, so the container removes earlier ones.
+// Describe adds an ordered container to the top level of a Ginkgo suite, and makes that suite fail
+// if it runs no spec at all. The container first removes the reports of an earlier run: they would
+// look current if a Ginkgo filter skipped the spec that writes the new reports.
 func Describe(text string, files output.Files, addSpecs func()) bool {
 	ginkgo.ReportAfterSuite("some specs have run", func(all ginkgo.Report) {
 		if all.PreRunStats.SpecsThatWillRun == 0 && !all.SuiteConfig.DryRun {
@@ -33,8 +34,8 @@ func RemoveReports(files output.Files) {
 	}
 }
 
-// AssertVerdict fails the running spec if a report fails its run. Otherwise, Ginkgo prints the report, also
-// without -v.
+// AssertVerdict fails the running spec if the exit status of a report is not 0. Otherwise it makes
+// Ginkgo print the report, even without -v.
 func AssertVerdict(report reports.Report) {
 	if report.ExitStatus != 0 {
 		ginkgo.Fail(Text(report), 1)
@@ -42,7 +43,7 @@ func AssertVerdict(report reports.Report) {
 	ginkgo.AddReportEntry("verdict", Text(report), ginkgo.Offset(1))
 }
 
-// Text returns a report as the program prints it.
+// Text returns a report as the gatehouse command prints it.
 func Text(report reports.Report) string {
 	var text strings.Builder
 	_ = output.WriteText(&text, report, reports.TextOptions{}) // a Builder returns no errors

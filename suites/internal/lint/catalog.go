@@ -4,7 +4,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Rules returns the rules that Check evaluates. In an Effect, {fail} stands for what failurePolicy does.
+// Rules returns the rules that Check evaluates. An Effect may contain the placeholder {fail}, which
+// the caller replaces by "fail" or, for failurePolicy Ignore, by "bypass the webhook".
 func Rules() []reports.Rule {
 	const api = "k8s.io/api admissionregistration/v1 "
 	return []reports.Rule{
@@ -33,7 +34,7 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "rules-match", Level: reports.LevelFailure,
-			Statement: "Each rule names a resource, a version and an operation for which API servers call webhooks.",
+			Statement: "Each webhook rule names a resource, a version and an operation for which API servers call webhooks.",
 			Effect:    "The webhook has no effect on this resource.",
 			Fix: "Name a resource that exists, a version that it serves, and one of its operations. For " +
 				"webhook configurations, no webhook is called: use RBAC or a ValidatingAdmissionPolicy instead.",
@@ -42,16 +43,16 @@ func Rules() []reports.Rule {
 		{
 			ID: prefix + "namespace-exclusion", Level: reports.LevelWarning,
 			Statement: "A webhook that fails closed excludes kube-system.",
-			Effect:    "A mistake or failure of the webhook can stop parts of the cluster in kube-system.",
+			Effect:    "A bug or an outage of the webhook can stop parts of the cluster in kube-system.",
 			Fix: "Exclude kube-system with namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, " +
 				"operator: NotIn, values: [kube-system]}]}.",
 			Source: api + "MutatingWebhook.namespaceSelector",
 		},
 		{
 			ID: prefix + "hot-resources", Level: reports.LevelWarning,
-			Statement: "The rules do not match resources that the cluster writes all the time, such as leases.",
+			Statement: "The webhook rules do not match resources that the cluster writes all the time, such as leases.",
 			Effect:    "If the webhook is slow or down, nodes and controllers may stop working.",
-			Fix: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set a short " +
+			Fix: "Remove the resource from the webhook rules. Or exclude kube-system and kube-node-lease, and set a short " +
 				"timeout and failurePolicy: Ignore.",
 			Source: api + "Rule.resources",
 		},
@@ -80,9 +81,9 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "connect-operation", Level: reports.LevelWarning,
-			Statement: "A rule for exec, attach, portforward or proxy has the operation CONNECT.",
+			Statement: "A webhook rule for exec, attach, portforward or proxy has the operation CONNECT.",
 			Effect:    "The webhook has no effect on this subresource.",
-			Fix:       "Add a separate rule for the subresource, with the operation CONNECT.",
+			Fix:       "Add a separate webhook rule for the subresource, with the operation CONNECT.",
 			Source:    api + "RuleWithOperations.operations",
 		},
 	}

@@ -65,8 +65,12 @@ func (c *checker) mountedSecrets() (names []string) {
 	return names
 }
 
-// servedSecrets returns the Secrets whose certificate the webhook may serve. A container can also mount one for its
-// metrics or for a database, so those for other names count only if nothing else can have the right one.
+// servedSecrets returns the mounted Secrets whose certificate the webhook may serve. If a
+// certificate is valid for the webhook's server name, it returns only that Secret.
+//
+// A certificate for another name may be for metrics or for a database. So if another mounted Secret
+// is missing or empty, and may get the right certificate later, such a certificate counts only if
+// the webhook's caBundle verifies it.
 func (c *checker) servedSecrets() (others []manifests.Secret) {
 	service, isFilledLater := c.webhook.ClientConfig.Service, false
 	if service == nil {
@@ -102,7 +106,8 @@ func (c *checker) servedSecrets() (others []manifests.Secret) {
 	})
 }
 
-// isTrusted reports whether a caBundle verifies the first certificate in PEM data. It ignores when they are valid.
+// isTrusted reports whether caBundle contains the authority that issued a certificate, directly or
+// through the intermediates in data (PEM). It ignores validity periods.
 func isTrusted(caBundle, data []byte, certificate *x509.Certificate) bool {
 	roots, others := x509.NewCertPool(), x509.NewCertPool()
 	roots.AppendCertsFromPEM(caBundle)
@@ -128,7 +133,8 @@ func (c *checker) requestedCertificate() {
 	}
 	i := slices.IndexFunc(c.set.Certificates, func(requested manifests.Certificate) bool { return requested.Name == name })
 	other := slices.IndexFunc(c.set.Certificates, isForServer)
-	if i >= 0 && c.set.Certificates[i].IsCA && !isForServer(c.set.Certificates[i]) { // it signs that of the server
+	if i >= 0 && c.set.Certificates[i].IsCA && !isForServer(c.set.Certificates[i]) {
+		// The annotation names a CA, so the server's certificate is another Certificate.
 		if other >= 0 && c.set.IsSelfSigned(c.set.Certificates[other]) {
 			c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the CA %s, but the "+
 				"Certificate of the Service, %s, is self-signed", annotation, name, c.set.Certificates[other].Name)
@@ -187,7 +193,8 @@ func (c *checker) servingProblem(data []byte) string {
 	return ""
 }
 
-// whyRejected returns why API servers reject a certificate now, whatever its names are, or "".
+// whyRejected returns why API servers reject a certificate for any server name: it has expired, is
+// not valid yet, or has too short a key. Otherwise it returns "".
 func (c *checker) whyRejected(certificate *x509.Certificate) string {
 	const minAcceptedBits = 1024
 	if c.now.After(certificate.NotAfter) || c.now.Before(certificate.NotBefore) {

@@ -14,8 +14,9 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 )
 
-// isExempt reports whether a match condition is false when a controller creates the pod of a template in a
-// namespace. A condition that fails, such as one that needs the authorizer, exempts nothing.
+// isExempt reports whether matchConditions exclude the request with which a controller creates a
+// pod from a template in a namespace. A condition that cannot be evaluated, such as one that needs
+// the authorizer, does not exclude the request.
 func isExempt(
 	conditions []admissionregistrationv1.MatchCondition, namespace string, template corev1.PodTemplateSpec,
 ) bool {
@@ -43,7 +44,8 @@ func isExempt(
 	})
 }
 
-// creationOf returns the variables of match conditions for the creation of a pod.
+// creationOf returns the CEL variables (object, oldObject, request) that matchConditions see when
+// the ReplicaSet controller creates a pod from a template.
 func creationOf(namespace string, template corev1.PodTemplateSpec) map[string]any {
 	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 	pod.APIVersion, pod.Kind, pod.Namespace, pod.GenerateName = "v1", "Pod", namespace, "pod-"

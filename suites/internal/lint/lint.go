@@ -1,5 +1,8 @@
-// Package lint finds mistakes in the manifests of a webhook without running the webhook. [Rules]
+// Package lint finds problems in the manifests of a webhook without running the webhook. [Rules]
 // returns its rules, and [Check] evaluates them all.
+//
+// A webhook "fails closed" if its failurePolicy is Fail. A resource in a webhook rule is a "dead
+// entry" if API servers never call the webhook for it, for example because it is misspelled.
 package lint
 
 import (
@@ -13,7 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// Finding is a mistake in a manifest.
+// Finding is a problem in a manifest.
 type Finding struct {
 	// Rule is the id of the broken rule, such as contract.registration.names-unique.
 	Rule string
@@ -23,14 +26,13 @@ type Finding struct {
 	Position tree.Position
 	// Path is the field, such as webhooks[0].timeoutSeconds.
 	Path string
-	// Message describes the mistake.
+	// Message describes the problem.
 	Message string
-	// Level replaces that of the rule, unless it is empty.
+	// Level, if not empty, overrides the level of the rule.
 	Level reports.Level
 }
 
-// Check returns the mistakes in the manifests. It compares the validity of certificates with the
-// time now.
+// Check returns the problems in the manifests. now is the time at which certificates must be valid.
 func Check(set *manifests.Installation, now time.Time) []Finding {
 	c := &checker{set: set, now: now}
 	for _, h := range set.Webhooks {
@@ -59,7 +61,7 @@ type checker struct {
 	now      time.Time
 	webhook  *manifests.Webhook // the webhook to check
 	findings []Finding
-	// dead are the entries in its rules for which the webhook is never called.
+	// dead holds the resources in the current webhook's rules for which API servers never call it.
 	dead sets.Set[ruleEntry]
 }
 

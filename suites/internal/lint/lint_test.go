@@ -401,7 +401,7 @@ func TestServerPort(t *testing.T) {
 	}
 }
 
-// TestEachRule makes one mistake in correct manifests for each rule.
+// TestEachRule puts one bug into correct manifests for each rule.
 func TestEachRule(t *testing.T) {
 	const pods = `{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}`
 	const selector = "namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, " +
@@ -420,7 +420,7 @@ func TestEachRule(t *testing.T) {
 			"stringData: {tls.crt: %q}}\n---\napiVersion: v1\n",
 			pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
-	mistakes := map[string][2]string{
+	bugs := map[string][2]string{
 		"does-not-block-itself": {"kube-system, ns]", "kube-system]"},
 		"namespace-exclusion":   {"kube-system, ns]", "ns]"},
 		"service-reachable":     {"path: /validate", "port: 8443"},
@@ -442,9 +442,9 @@ func TestEachRule(t *testing.T) {
 		t.Errorf("the correct manifests break %v", got)
 	}
 	for _, c := range lint.Rules() {
-		mistake := mistakes[strings.TrimPrefix(c.ID, "contract.registration.")]
-		if got := broken(strings.Replace(correct, mistake[0], mistake[1], 1)); !slices.Equal(got, []string{c.ID}) {
-			t.Errorf("the mistake for %s breaks %v", c.ID, got)
+		bug := bugs[strings.TrimPrefix(c.ID, "contract.registration.")]
+		if got := broken(strings.Replace(correct, bug[0], bug[1], 1)); !slices.Equal(got, []string{c.ID}) {
+			t.Errorf("the bug for %s breaks %v", c.ID, got)
 		}
 	}
 }

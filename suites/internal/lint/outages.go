@@ -45,8 +45,9 @@ type ownObject struct {
 	labels            map[string]string
 }
 
-// ownObjects returns the objects that must change to repair the webhook, or to renew its certificate. It omits
-// ConfigMaps: some webhooks validate their own configuration on purpose.
+// ownObjects returns the objects that must be updated to repair the webhook or to renew its
+// certificate: its Service, workloads and mounted Secrets. It omits ConfigMaps, because some
+// webhooks validate their own configuration on purpose.
 func (c *checker) ownObjects() []ownObject {
 	ref := c.webhook.ClientConfig.Service
 	objects := []ownObject{{"", "Service", ref.Name, nil}}
@@ -121,8 +122,9 @@ func (c *checker) bootstrap() {
 	}
 }
 
-// installation reports a webhook that fails closed and that matches a custom resource after it in the manifests.
-// Installers create the objects in this order.
+// installation reports a webhook that fails closed and matches a custom resource that comes after
+// its configuration in the manifests. Installers create objects in that order, so the custom
+// resource is rejected because the webhook's pods are not ready yet.
 func (c *checker) installation() {
 	ref := c.webhook.ClientConfig.Service
 	if !c.webhook.FailsClosed() || ref == nil || len(c.set.WorkloadsOf(ref)) == 0 || len(c.webhook.MatchConditions) > 0 {
@@ -185,8 +187,9 @@ func (c *checker) namespaces() {
 	}
 }
 
-// ownStatus reports a webhook that fails closed and whose rules match the status that a controller in the manifests
-// writes, only because of a wildcard. That can block the installation only if it has such an object itself.
+// ownStatus reports a webhook that fails closed and whose wildcard */* also matches the status
+// updates of the project's own controllers. That can block the installation only if the manifests
+// contain an object of a matched API group, so it is not reported otherwise.
 func (c *checker) ownStatus() {
 	if !c.webhook.FailsClosed() {
 		return
@@ -224,13 +227,14 @@ func (c *checker) ownNamespace() string {
 	return ""
 }
 
-// matchesNamespace reports whether the webhook is called for requests in a namespace for objects without labels.
+// matchesNamespace reports whether an object without labels in a namespace passes the webhook's
+// selectors and matchConditions.
 func (c *checker) matchesNamespace(namespace string) bool {
 	return c.selectsNamespace(namespace) && manifests.Selects(c.webhook.ObjectSelector, nil)
 }
 
-// selectsNamespace reports whether the webhook is called for a plain pod in a namespace, as far as that depends on
-// its namespaceSelector and its match conditions.
+// selectsNamespace reports whether an ordinary pod in a namespace passes the webhook's
+// namespaceSelector and matchConditions.
 func (c *checker) selectsNamespace(namespace string) bool {
 	var template corev1.PodTemplateSpec
 	template.Labels = map[string]string{"app": "plain"} // the pods of workloads have labels
@@ -243,8 +247,8 @@ func (c *checker) selectsPod(namespace string, template corev1.PodTemplateSpec) 
 		!isExempt(c.webhook.MatchConditions, namespace, template)
 }
 
-// matchesOwnPods reports whether the webhook is called for one of its own pods, or for those of a Job, which may make
-// its certificate.
+// matchesOwnPods reports whether the webhook's selectors and matchConditions match its own pods, or
+// the pods of a Job in its namespace. Such a Job may generate the webhook's certificate.
 func (c *checker) matchesOwnPods() bool {
 	needed := c.set.WorkloadsOf(c.webhook.ClientConfig.Service)
 	for _, workload := range c.set.Workloads {

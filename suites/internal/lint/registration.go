@@ -12,7 +12,7 @@ import (
 // defaultNames are the names that controller-gen gives to configurations.
 var defaultNames = []string{"mutating-webhook-configuration", "validating-webhook-configuration"}
 
-// name requires a configuration with a name of its own.
+// name reports a webhook configuration that still has controller-gen's default name.
 func (c *checker) name() {
 	if c.webhook.Index == 0 && slices.Contains(defaultNames, c.webhook.Configuration) {
 		c.report("names-unique", "", "the configuration has the default name %s: another project with this name replaces it, "+
@@ -20,8 +20,9 @@ func (c *checker) name() {
 	}
 }
 
-// injectsCABundle reports whether another program sets the caBundle of a webhook: because an annotation
-// asks for it, or because a role in the manifests lets a program change webhook configurations.
+// injectsCABundle reports whether some program is expected to set the caBundle of a webhook: the
+// caBundle is a dummy value, an annotation asks for its injection, or a role in the manifests
+// allows changing webhook configurations.
 func (c *checker) injectsCABundle(h *manifests.Webhook) bool {
 	hasPlaceholder := func(o manifest.Object) bool { return o.Position == h.Position && o.GetName() == h.Configuration }
 	if slices.ContainsFunc(c.set.Placeholders, hasPlaceholder) {

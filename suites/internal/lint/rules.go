@@ -15,8 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// admissionRule is an entry in the rules of a webhook.
-type admissionRule = admissionregistrationv1.RuleWithOperations
+// webhookRule is an entry in the field rules of a webhook.
+type webhookRule = admissionregistrationv1.RuleWithOperations
 
 // busyResources are resources that are written very often or that keep the cluster running.
 var busyResources = []struct{ group, resource, reason string }{
@@ -32,7 +32,9 @@ var busyResources = []struct{ group, resource, reason string }{
 // renewDeadline.
 const leaderTimeout = 5 * time.Second
 
-// busyResources reports rules for busy resources. If the webhook fails closed, its own node may fail together with it.
+// busyResources reports webhook rules that match resources which keep the cluster running, such as
+// leases and nodes. If such a webhook fails closed, its outage can take down the node that it needs
+// to start again.
 func (c *checker) busyResources() {
 	for i, rule := range c.webhook.Rules {
 		for _, busy := range busyResources {
@@ -62,14 +64,15 @@ func (c *checker) busyResources() {
 					"kube-controller-manager and kube-scheduler stop if it takes %s, so timeoutSeconds must be smaller",
 					c.webhook.Timeout(), leaderTimeout)
 			}
-			c.report(name, fmt.Sprintf("rules[%d].resources", i), "the rule matches %s: %s", busy.resource, reason)
+			c.report(name, fmt.Sprintf("rules[%d].resources", i), "the webhook rule matches %s: %s",
+				busy.resource, reason)
 			break
 		}
 	}
 }
 
-// webhookConfigurations reports rules for webhook configurations: API servers never call webhooks
-// for them.
+// webhookConfigurations reports webhook rules that name webhook configurations as a resource: API
+// servers never call webhooks for them.
 func (c *checker) webhookConfigurations() {
 	for i, rule := range c.webhook.Rules {
 		if !slices.Contains(rule.APIGroups, "admissionregistration.k8s.io") {
@@ -78,7 +81,7 @@ func (c *checker) webhookConfigurations() {
 		for _, resource := range []string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations"} {
 			if slices.Contains(rule.Resources, resource) {
 				c.reportDead(i, resource, "resources",
-					"the rule names %s, but API servers never call webhooks for them", resource)
+					"the webhook rule names %s, but API servers never call webhooks for them", resource)
 			}
 		}
 	}
@@ -98,23 +101,23 @@ func (c *checker) connectOperation() {
 		for _, resource := range rule.Resources {
 			if slices.Contains(connectResources, resource) {
 				c.report("connect-operation", fmt.Sprintf("rules[%d].operations", i),
-					"the only operation of %s is CONNECT, but the rule has %v: the webhook is never called for it",
+					"the only operation of %s is CONNECT, but the webhook rule has %v: the webhook is never called for it",
 					resource, rule.Operations)
 			}
 		}
 	}
 }
 
-// MatchableResources returns the resources in a rule of a webhook, except those for which API
-// servers never call it, such as pods/log, or pods/exec without the operation CONNECT. Their groups
-// and names may be patterns.
+// MatchableResources returns the resources in a webhook rule of h, except those for which API
+// servers never call the webhook, such as pods/log, or pods/exec without the operation CONNECT.
+// Their groups and names may contain wildcards.
 func MatchableResources(
-	set *manifests.Installation, h *manifests.Webhook, rule admissionRule,
+	set *manifests.Installation, h *manifests.Webhook, rule webhookRule,
 ) []schema.GroupResource {
 	return slices.DeleteFunc(manifests.ResourcesIn(rule), func(named schema.GroupResource) bool {
 		alone := *h
 		rule.APIGroups, rule.Resources = []string{named.Group}, []string{named.Resource}
-		alone.Rules = []admissionRule{rule}
+		alone.Rules = []webhookRule{rule}
 		c := &checker{set: set, webhook: &alone, dead: sets.New[ruleEntry]()}
 		c.resourceVersions()
 		c.webhookConfigurations()
@@ -122,15 +125,16 @@ func MatchableResources(
 	})
 }
 
-// MatchableOperations returns the operations of a webhook rule that requests for one of its
-// resources can have.
-func MatchableOperations(rule admissionRule, named schema.GroupResource) []admissionregistrationv1.OperationType {
+// MatchableOperations returns the operations of a webhook rule that can occur for one of its
+// resources. For example, "*" yields only UPDATE for pods/status.
+func MatchableOperations(rule webhookRule, named schema.GroupResource) []admissionregistrationv1.OperationType {
 	return slices.DeleteFunc(operationsOf(named), func(operation admissionregistrationv1.OperationType) bool {
 		return !includes(rule, operation)
 	})
 }
 
-// operationsOf returns the operations with which admission may get a resource.
+// operationsOf returns the operations that admission requests for a resource can have, such as only
+// CONNECT for pods/exec.
 func operationsOf(named schema.GroupResource) []admissionregistrationv1.OperationType {
 	type operations = []admissionregistrationv1.OperationType
 	isCore := func(names ...string) bool { // an aggregated API server can have any subresource
@@ -152,8 +156,9 @@ func operationsOf(named schema.GroupResource) []admissionregistrationv1.Operatio
 	return operations{"CREATE", "UPDATE", "DELETE", "CONNECT"}
 }
 
-// otherOperations reports the resources for which no rule has one of their operations, except those
-// that connectOperation reports.
+// otherOperations reports resources that the webhook rules list only with operations that never
+// occur for them, such as pods/status with CREATE. It leaves pods/exec and the like to
+// connectOperation.
 func (c *checker) otherOperations() {
 	const isExact = false
 	for i, rule := range c.webhook.Rules {
@@ -164,32 +169,33 @@ func (c *checker) otherOperations() {
 				continue
 			}
 			f := c.report("rules-match", fmt.Sprintf("rules[%d].operations", i),
-				"the operations of %s are %v, but the rule has %v: the webhook is never called for it",
+				"the operations of %s are %v, but the webhook rule has %v: the webhook is never called for it",
 				named.Resource, operations, rule.Operations)
 			f.Level = reports.LevelWarning
 		}
 	}
 }
 
-// matches reports whether a rule matches one of the operations for a namespaced resource.
+// matches reports whether the current webhook matches one of the operations on a namespaced
+// resource.
 func (c *checker) matches(group, resource string, operations ...admissionregistrationv1.OperationType) bool {
-	return slices.ContainsFunc(c.webhook.Rules, func(rule admissionRule) bool {
+	return slices.ContainsFunc(c.webhook.Rules, func(rule webhookRule) bool {
 		return includes(rule, operations...) && contains(rule.APIGroups, group) && !isClusterScoped(rule) &&
 			matchesResource(rule, resource)
 	})
 }
 
-func matchesScope(rule admissionRule, scope admissionregistrationv1.ScopeType) bool {
+func matchesScope(rule webhookRule, scope admissionregistrationv1.ScopeType) bool {
 	return rule.Scope == nil || *rule.Scope == admissionregistrationv1.AllScopes || *rule.Scope == scope
 }
 
-// matchesResource reports whether a rule matches a resource.
-func matchesResource(rule admissionRule, resource string) bool {
+// matchesResource reports whether a webhook rule matches a resource.
+func matchesResource(rule webhookRule, resource string) bool {
 	return slices.ContainsFunc(rule.Resources, func(r string) bool { return manifests.MatchesPattern(r, resource) })
 }
 
-// includes reports whether a rule matches one of the operations.
-func includes(rule admissionRule, operations ...admissionregistrationv1.OperationType) bool {
+// includes reports whether a webhook rule matches one of the operations.
+func includes(rule webhookRule, operations ...admissionregistrationv1.OperationType) bool {
 	return slices.ContainsFunc(rule.Operations, func(o admissionregistrationv1.OperationType) bool {
 		return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
 	})
@@ -198,8 +204,8 @@ func includes(rule admissionRule, operations ...admissionregistrationv1.Operatio
 // clusterResources are the cluster-scoped resources in systemGroups.
 var clusterResources = []string{"namespaces", "nodes", "persistentvolumes", "clusterroles", "clusterrolebindings"}
 
-// isClusterScoped reports whether a rule matches only cluster-scoped resources.
-func isClusterScoped(rule admissionRule) bool {
+// isClusterScoped reports whether a webhook rule matches only cluster-scoped resources.
+func isClusterScoped(rule webhookRule) bool {
 	if rule.Scope != nil && *rule.Scope == admissionregistrationv1.ClusterScope {
 		return true
 	}

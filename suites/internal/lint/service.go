@@ -15,12 +15,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// This file checks the way from the API server to the pods of a webhook.
+// This file checks that calls from the API server can reach the pods of a webhook.
 
 // clientConfig checks whether API servers can reach and trust the webhook.
 func (c *checker) clientConfig() {
 	config := c.webhook.ClientConfig
-	// An empty caBundle is a place for the real one.
+	// A caBundle that is present but empty is a placeholder that some program will fill in.
 	if config.CABundle == nil && !c.injectsCABundle(c.webhook) && config.Service != nil {
 		c.report("ca-bundle", "clientConfig.caBundle", "caBundle is missing and no annotation requests its injection: "+
 			"API servers cannot verify the certificate, because no public authority signs names that end in .svc")
@@ -42,7 +42,7 @@ func (c *checker) clientConfig() {
 		if ref.Namespace == metav1.NamespaceDefault && ref.Name == "kubernetes" {
 			return // every cluster has this Service; its API servers may forward the requests to an extension server
 		}
-		// Manifests without namespaces may be installed in any.
+		// A Service without a namespace can be installed in any, so its namespace is never wrong.
 		i := slices.IndexFunc(c.set.Services, func(s *corev1.Service) bool {
 			return s.Name == ref.Name && s.Namespace != ""
 		})
@@ -190,13 +190,14 @@ func (c *checker) networkPolicies(workload manifests.Workload, port int32) {
 	}
 	if len(names) > 0 {
 		c.report("service-reachable", "clientConfig.service",
-			"the NetworkPolicy %s blocks the API server: no rule allows requests to the port %d of the pods of %s %s",
+			"the NetworkPolicy %s blocks the API server: no ingress rule allows requests to the port %d of the pods of %s %s",
 			strings.Join(names, ", "), port, workload.Kind, workload.Name)
 	}
 }
 
-// serverService returns the name of a Service with the port that selects pods in the manifests, or "". It ignores the
-// Services that other webhooks name.
+// serverService returns the name of the Service that a webhook probably means if the one that it
+// names is missing, or "". That Service has the port, selects pods in the manifests, and is not
+// used by another webhook.
 func (c *checker) serverService(namespace string, port int32) string {
 	for _, service := range c.set.Services {
 		ref := &admissionregistrationv1.ServiceReference{Namespace: namespace, Name: service.Name}

@@ -16,8 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// builtinVersions reports the built-in resources of which a webhook with matchPolicy Exact matches no stable
-// version, although they have one.
+// builtinVersions reports a webhook with matchPolicy Exact that misses all stable versions of a
+// built-in resource, such as one that matches deployments only in apps/v1beta1.
 func (c *checker) builtinVersions() {
 	if c.webhook.MatchesEquivalent() {
 		return
@@ -46,7 +46,8 @@ func stableVersions(groups []string, name string) (found []schema.GroupVersionRe
 	return found
 }
 
-// ruleEntry is a resource in the rule with an index.
+// ruleEntry identifies a resource in a webhook rule: by the index of the webhook rule, and by the
+// resource name without its subresource.
 type ruleEntry struct {
 	rule     int
 	resource string
@@ -57,13 +58,15 @@ func entryOf(rule int, name string) ruleEntry {
 	return ruleEntry{rule, resource}
 }
 
-// reportDead reports a field of a rule because of which the webhook is never called for a resource.
+// reportDead reports that the webhook is never called for a resource in rules[rule], and adds the
+// resource to c.dead. field is the field that is wrong, such as apiVersions.
 func (c *checker) reportDead(rule int, resource, field, format string, args ...any) {
 	c.dead.Insert(entryOf(rule, resource))
 	c.report("rules-match", fmt.Sprintf("rules[%d].%s", rule, field), format, args...)
 }
 
-// weighDeadEntries makes warnings of the dead entries of a webhook that also has live ones: it still works.
+// weighDeadEntries lowers the current webhook's rules-match findings to warnings if at least one
+// resource in its webhook rules can match, because the webhook then still has an effect.
 func (c *checker) weighDeadEntries() {
 	hasLive := false
 	for i, rule := range c.webhook.Rules {
@@ -78,9 +81,9 @@ func (c *checker) weighDeadEntries() {
 	}
 }
 
-// resourceVersions reports rules that name only versions that a custom resource does not have, or another scope. Such
-// a rule never matches. With matchPolicy Equivalent, API servers also convert requests to versions
-// that they do not serve.
+// resourceVersions reports webhook rules that never match a custom resource, because they name only
+// versions that its CRD lacks, or the wrong scope. With matchPolicy Equivalent, a version with
+// served: false still matches, because API servers convert requests to it.
 func (c *checker) resourceVersions() {
 	for i, rule := range c.webhook.Rules {
 		crds := c.customResources(rule)
@@ -107,8 +110,8 @@ func (c *checker) resourceVersions() {
 
 func hasWildcard(resource string) bool { return strings.HasPrefix(resource, "*") }
 
-// resourceNames reports webhooks that API servers never call: the manifests define resources of the groups in their
-// rules, but not the resources in their rules.
+// resourceNames reports a webhook that is never called because its resource names are wrong: the
+// manifests contain CRDs for all API groups in its webhook rules, but for none of the resources.
 func (c *checker) resourceNames() {
 	var defined []string
 	for _, rule := range c.webhook.Rules {
@@ -154,7 +157,8 @@ var builtinGroups = sync.OnceValue(func() map[string][]string {
 const wrongGroup = "rules[%d] matches %s in the API group %q, but they are in the group %q: " +
 	"the webhook is never called for them"
 
-// resourceGroups reports rules with a resource that none of their API groups has.
+// resourceGroups reports webhook rules with a misspelled resource, or with a resource in the wrong
+// API group, such as deployments in the core group.
 func (c *checker) resourceGroups() {
 	for i, rule := range c.webhook.Rules {
 		for _, name := range rule.Resources {
@@ -180,9 +184,9 @@ func (c *checker) resourceGroups() {
 	}
 }
 
-// builtinPlural returns the name of a built-in resource if the rule spells it in the singular or
-// with capital letters. Otherwise it returns "".
-func builtinPlural(rule admissionRule, resource string) string {
+// builtinPlural returns the correct name of a built-in resource that a webhook rule spells in the
+// singular or with capital letters, such as "pods" for "Pod". Otherwise it returns "".
+func builtinPlural(rule webhookRule, resource string) string {
 	guessed, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Kind: resource})
 	hasGroup := func(group string) bool { return slices.Contains(rule.APIGroups, group) }
 	for _, plural := range []string{strings.ToLower(resource), guessed.Resource} {
@@ -193,10 +197,10 @@ func builtinPlural(rule admissionRule, resource string) string {
 	return ""
 }
 
-// misspelledGroup returns the group of a custom resource if the rule appends something to it, or
-// has another top-level domain. Otherwise it returns "". Generated rules sometimes have the domain
-// twice.
-func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
+// misspelledGroup returns the correct API group of a custom resource if a webhook rule has that
+// group with a suffix or with another top-level domain. Otherwise it returns "". Generated webhook
+// rules sometimes repeat the domain, as in shop.example.com.example.com.
+func (c *checker) misspelledGroup(rule webhookRule, resource string) string {
 	if crds := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
 		return ""
 	}
@@ -211,7 +215,8 @@ func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
 	return ""
 }
 
-// lacks reports whether it is certain that an API group does not have a resource.
+// lacks reports whether an API group certainly does not contain a resource. For a built-in group,
+// the caller must already have looked for the resource in builtinGroups.
 func (c *checker) lacks(group, resource string) bool {
 	if scheme.Scheme.IsGroupRegistered(group) {
 		return true // builtinGroups has its resources
@@ -226,8 +231,8 @@ func (c *checker) lacks(group, resource string) bool {
 	return isDefined
 }
 
-// customResources returns the custom resources of the manifests that a rule names, and whether the
-// rule also names other resources.
+// customResources returns the CRDs in the manifests whose resources a webhook rule names without
+// wildcards.
 func (c *checker) customResources(
 	rule admissionregistrationv1.RuleWithOperations,
 ) (crds []*apiextensionsv1.CustomResourceDefinition) {

@@ -31,8 +31,9 @@ type Group struct {
 
 // NewGroup returns a group without processes. The name becomes part of the name of its directory.
 //
-// cleanup is a command for what the processes leave elsewhere, such as a container. It runs only if this process
-// ends without Close, and then several times. Meanwhile, the processes have half a minute to end by themselves.
+// cleanup is an optional command that removes what the processes leave outside the directory, such
+// as a container. It runs only if this process ends without calling Close. It is then repeated for
+// up to half a minute, during which the processes can end by themselves before they are killed.
 func NewGroup(name string, cleanup ...string) (*Group, error) {
 	return newGroupIn(os.TempDir(), name, cleanup...)
 }

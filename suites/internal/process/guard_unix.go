@@ -32,10 +32,11 @@ type guard struct {
 
 const markerPrefix = "GATEHOUSE_GROUP_"
 
-// guardScript gets the group's directory as $1, the marker as $2, and then the command for the
-// cleanup. It repeats that while processes run, which may still create something. It looks for the
-// marker several times, because a process can start another one before it is killed. The files
-// NAME.pid are those of Wrap.
+// guardScript is the shell script of a guard. $1 is the group's directory, $2 is the marker
+// variable, and the other arguments are the cleanup command. The script repeats the cleanup while
+// processes of the group run, because they may still create something. Then it kills the processes
+// with the marker, in several rounds, because a process can start another one before it is killed.
+// The *.pid files are written by the scripts that Wrap creates.
 const guardScript = `trap '' HUP INT TERM TSTP TTIN TTOU
 echo ready
 cleanup() { shift 2; "$@" >/dev/null; }
@@ -96,7 +97,7 @@ func (g *guard) adopt(cmd *exec.Cmd) {
 func (g *guard) terminateAll() { _ = syscall.Kill(-g.cmd.Process.Pid, terminateSignal) }
 
 // killAll kills the processes and the guard. It waits until they no longer exist, so that their
-// ports are free. The wait has a limit, because in some containers nobody collects orphans that have
+// ports are free. The wait has a limit, because in some containers no process reaps orphans that have
 // ended.
 func (g *guard) killAll() {
 	group := -g.cmd.Process.Pid

@@ -73,7 +73,8 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // Output returns the end of the output so far.
 func (p *Process) Output() string { return p.output.String() }
 
-// Follow returns a function that returns the end of the output after this call.
+// Follow returns a function that returns what the process has printed since Follow was called. Of a
+// long output, only the end is kept.
 func (p *Process) Follow() func() string { return p.output.Follow() }
 
 // Done returns a channel that is closed when the process has ended. Descendants may still run.

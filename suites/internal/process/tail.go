@@ -7,7 +7,8 @@ import (
 	"sync"
 )
 
-// keptSize is the size of the kept end of a log, and tailSize that of the end that people see, in bytes.
+// keptSize is how many bytes at the end of a log a Tail keeps. tailSize is how many of them
+// messages and reports show.
 const keptSize, tailSize = 1 << 20, 16 << 10
 
 // Tail is a writer that keeps the last MiB that was written to it. It returns that text without
@@ -37,7 +38,7 @@ func (t *Tail) Follow() func() string {
 	return func() string { return t.since(offset) }
 }
 
-// String returns the End of the kept text.
+// String returns the last 16 KiB of the text; see [End].
 func (t *Tail) String() string { return End(t.since(0)) }
 
 func (t *Tail) since(offset int) string {

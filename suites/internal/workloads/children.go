@@ -38,7 +38,8 @@ type Object interface {
 type Child struct {
 	Object   Object
 	Resource schema.GroupVersionResource
-	// Noun names the child in messages, after "its" and with its verb, such as "pods are".
+	// Noun is the child's name with the fitting verb, such as "pods are" or "ReplicaSet is".
+	// Messages put it after "its".
 	Noun string
 	// Controller is the name of the controller's service account in kube-system.
 	Controller string
@@ -131,8 +132,8 @@ func unlessSuspended(isSuspended *bool, count int32) int32 {
 	return count
 }
 
-// Surge returns the number of additional pods in a rolling update of a workload, and a hash that
-// changes if such an update is due.
+// Surge returns the number of additional pods during a rolling update of a workload, and the hash
+// of its pod template. A change of that hash means that a rolling update starts.
 func Surge(workload runtime.Object) (surge int, hash string) {
 	switch w := workload.(type) {
 	case *appsv1.Deployment:

@@ -12,8 +12,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file does the work of the admission plugin ServiceAccount. Most API servers for tests run without it, because
-// it rejects a pod whose account does not exist.
+// This file imitates the admission plugin ServiceAccount. Most API servers for tests run without
+// that plugin, because it rejects a pod whose service account does not exist.
 
 const tokenVolume = serviceaccount.ServiceAccountVolumeName + "-x7k2p"
 
@@ -24,8 +24,9 @@ func ServiceAccountOf(pod edit.Object) string {
 	return cmp.Or(name, deprecated, serviceaccount.DefaultServiceAccountName)
 }
 
-// WithToken returns a pod as webhooks and policies get it in a cluster: with the name and the pull secrets of its
-// service account, and with a volume for its token. account is nil for one without settings.
+// WithToken returns a pod as webhooks and policies see it in a cluster: with the name and the pull
+// secrets of its service account, and with a volume for its token. A nil serviceAccount stands for
+// one with default settings.
 func WithToken(pod, serviceAccount edit.Object) edit.Object {
 	spec, _ := pod["spec"].(edit.Object)
 	if spec == nil || (edit.Path{"metadata", "annotations", corev1.MirrorPodAnnotationKey}).Get(pod) != nil {
@@ -67,8 +68,9 @@ func mountToken(spec edit.Object) (edits edit.Edits) {
 	return append(edits, edit.Edit{Op: edit.Append, Path: edit.Path{"volumes"}, Value: volume})
 }
 
-// AddedWithoutToken returns the names of the containers that admission has added to a pod with a token, and that
-// lack its mount. In a cluster, the plugin runs again and gives it to them.
+// AddedWithoutToken returns the names of the containers that mutating admission added to a pod, and
+// that do not mount the pod's service account token. In a cluster, the ServiceAccount plugin is
+// reinvoked and adds the mount.
 func AddedWithoutToken(sent, mutated edit.Object) (names []string) {
 	spec, _ := mutated["spec"].(edit.Object)
 	if indexOf(spec["volumes"], "name", tokenVolume) < 0 {
@@ -90,8 +92,8 @@ func indexOf(list any, field, value string) int {
 	return slices.IndexFunc(items, func(item any) bool { return edit.Path{field}.Get(item) == value })
 }
 
-// WithTokenOf returns the update of a stored pod with what WithToken has added to that pod. These fields are
-// immutable, so the token keeps its place in each list.
+// WithTokenOf prepares pod as an update of stored: it copies the fields that WithToken added to the
+// stored pod. These fields are immutable, so the token's volume and mounts keep their indexes.
 func WithTokenOf(pod, stored edit.Object) edit.Object {
 	spec, _ := pod["spec"].(edit.Object)
 	if spec == nil {
@@ -123,7 +125,7 @@ func WithTokenOf(pod, stored edit.Object) edit.Object {
 	return edit.With(pod, spec, "spec")
 }
 
-// WithoutToken returns an object without the volume of WithToken and its mounts.
+// WithoutToken returns an object without the token volume and the mounts that WithToken adds.
 func WithoutToken(object edit.Object) edit.Object {
 	for _, path := range slices.Backward(edit.Leaves(object)) {
 		item := path[:len(path)-1]

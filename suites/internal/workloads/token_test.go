@@ -14,7 +14,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// TestWithToken compares each combination of a pod and an account with what Kubernetes' plugin makes of it.
+// TestWithToken compares each combination of a pod and a service account with the result of
+// Kubernetes' ServiceAccount plugin.
 func TestWithToken(t *testing.T) {
 	const mounted = "volumeMounts: [{name: own, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}]"
 	for _, settings := range []string{"", "automountServiceAccountToken: false", "imagePullSecrets: [{name: a}]"} {

@@ -60,13 +60,14 @@ func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, erro
 	}
 	pod, stored := &corev1.Pod{Spec: template.Spec}, &core.Pod{}
 	legacyscheme.Scheme.Default(pod)
-	// The conversions copy old fields to their new names.
+	// Converting to the internal type and back copies deprecated fields to their successors, such
+	// as serviceAccount to serviceAccountName.
 	err = errors.Join(legacyscheme.Scheme.Convert(pod, stored, nil), legacyscheme.Scheme.Convert(stored, pod, nil))
 	template.Spec = pod.Spec
 	return template, err
 }
 
-// Decode returns a workload in the form that Children needs.
+// Decode converts a workload to its Go type, such as *appsv1.Deployment, which Children needs.
 func Decode(workload edit.Object) (runtime.Object, error) {
 	typed, err := legacyscheme.Scheme.New((&unstructured.Unstructured{Object: workload}).GroupVersionKind())
 	if err != nil {
@@ -75,7 +76,8 @@ func Decode(workload edit.Object) (runtime.Object, error) {
 	return typed, runtime.DefaultUnstructuredConverter.FromUnstructured(workload, typed)
 }
 
-// DefaultObjects returns what controllers create in each namespace. ca verifies the API server.
+// DefaultObjects returns the objects that controllers create in each namespace: the default service
+// account, and the ConfigMap kube-root-ca.crt with the API server's CA certificate ca.
 func DefaultObjects(namespace string, ca []byte) []edit.Object {
 	named := func(kind, name string) edit.Object {
 		metadata := edit.Object{"name": name, "namespace": namespace}
@@ -95,8 +97,8 @@ func CreatorOf(object edit.Object) *authenticationv1.UserInfo {
 	return ServiceAccount(metav1.NamespaceSystem, "root-ca-cert-publisher")
 }
 
-// ServiceAccount returns the user of a service account, such as that of a controller. Policies may read its uid and the id of
-// its token.
+// ServiceAccount returns the user info with which a service account sends requests. It includes a
+// UID and a credential id, because policies may read them.
 func ServiceAccount(namespace, serviceAccount string) *authenticationv1.UserInfo {
 	name := serviceaccount.MakeUsername(namespace, serviceAccount)
 	id := uuid.NewSHA1(uuid.Nil, []byte(name)).String()

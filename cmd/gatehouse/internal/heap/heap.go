@@ -3,6 +3,6 @@
 // starts, and then every few requests.
 package heap
 
-// Ballast makes the heap larger. It needs no memory, because nothing writes to it. This package imports nothing, so
-// that Go initializes it before the packages of Kubernetes.
+// Ballast makes the heap larger. It needs no physical memory, because nothing writes to it. This
+// package imports nothing, so that Go initializes it before the packages of Kubernetes.
 var Ballast = make([]byte, 64<<20)

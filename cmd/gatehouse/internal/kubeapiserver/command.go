@@ -82,7 +82,8 @@ kube-apiserver. When it starts, it names the given flags that have no effect.`,
 	return command
 }
 
-// complete applies the flags for the whole process, and sets defaults.
+// complete applies the flags that affect the whole process, such as feature gates and logging. It
+// then fills in the defaults of the other flags and validates them.
 func complete(ctx context.Context, flags *options.ServerRunOptions) (options.CompletedOptions, error) {
 	generic := flags.GenericServerRunOptions
 	if err := generic.ComponentGlobalsRegistry.Set(); err != nil {
@@ -94,7 +95,8 @@ func complete(ctx context.Context, flags *options.ServerRunOptions) (options.Com
 	// The server sends requests to itself. Their warnings are not for the user.
 	rest.SetDefaultWarningHandler(rest.NoWarnings{})
 	if address := flags.SecureServing.BindAddress; generic.AdvertiseAddress == nil && !address.IsUnspecified() {
-		// By default, Kubernetes uses an address of the host's network, which may not have one.
+		// By default, kube-apiserver advertises the address of the host's default network
+		// interface, but a test machine may not have one.
 		generic.AdvertiseAddress = address
 	}
 	if generic.ExternalHost == "" && generic.AdvertiseAddress != nil {
@@ -107,7 +109,8 @@ func complete(ctx context.Context, flags *options.ServerRunOptions) (options.Com
 	return completed, utilerrors.NewAggregate(completed.Validate())
 }
 
-// effective are patterns of the flags that have an effect.
+// effective lists the flags of kube-apiserver that this program supports, as patterns for
+// path.Match. Other flags are accepted but ignored.
 var effective = []string{
 	// serving
 	"bind-address", "secure-port", "cert-dir", "tls-*",
@@ -127,7 +130,7 @@ var effective = []string{
 	"etcd-servers", "etcd-prefix",
 }
 
-// reportIgnored names the given flags that have no effect.
+// reportIgnored prints the names of the flags that were set but have no effect in this program.
 func reportIgnored(flags *pflag.FlagSet, stderr io.Writer) {
 	var ignored []string
 	flags.Visit(func(flag *pflag.Flag) {

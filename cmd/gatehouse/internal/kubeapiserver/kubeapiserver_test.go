@@ -89,7 +89,8 @@ func start(t *testing.T) *server {
 	command.SetArgs([]string{
 		"--bind-address=" + host, "--secure-port=" + port, "--cert-dir=" + s.dir, "--etcd-servers=http://" +
 			storage.Addr().String(), "--client-ca-file=" + clients, "--service-account-issuer=https://" + s.address,
-		"--service-account-key-file=" + serviceAccountCertificate, "--service-account-signing-key-file=" + serviceAccountKey,
+		"--service-account-key-file=" + serviceAccountCertificate,
+		"--service-account-signing-key-file=" + serviceAccountKey,
 		"--service-cluster-ip-range=10.1.0.0/24,fd00::/108", "--authorization-mode=Node,RBAC",
 		"--token-auth-file=" + s.write(t, "tokens.csv", []byte(`secret,jane,7,"dev,qa"`)),
 		"--requestheader-client-ca-file=" + clients, "--requestheader-allowed-names=proxy",

@@ -15,11 +15,11 @@ import (
 func releases() (oldest, newest *version.Version) {
 	built := compatibility.DefaultBuildEffectiveVersion().BinaryVersion()
 	newest = version.MajorMinor(built.Major(), built.Minor())
-	return newest.SubtractMinor(3), newest // as long as Kubernetes keeps its feature gates
+	return newest.SubtractMinor(3), newest // Kubernetes keeps old feature gates for three minor versions
 }
 
-// ParseRelease returns a version with three numbers, such as 1.35.0 for "1.35". It returns an error if
-// this program cannot act as that version.
+// ParseRelease returns a version with three numbers, such as 1.35.0 for "1.35". It returns an error
+// if this program cannot act as that version.
 func ParseRelease(text string) (*version.Version, error) {
 	oldest, newest := releases()
 	release, err := version.ParseGeneric(text)
@@ -29,11 +29,13 @@ func ParseRelease(text string) (*version.Version, error) {
 	return release.WithPatch(release.Patch()), nil
 }
 
-// SetRelease makes all API servers of this process act as a kube-apiserver of a release from
-// ParseRelease. Call it before any server starts.
+// SetRelease makes all API servers of this process act as the kube-apiserver of a release that
+// ParseRelease returned. Call it before any server starts.
 //
-// With --emulated-version, a server still reports its own version, and the oldest emulated version has
-// too many CEL libraries: new expressions may use only those of the version before it.
+// It sets the binary version, because --emulated-version is not enough: a server would still report
+// its own version. At the oldest emulated version, it would also accept too many CEL libraries,
+// since a real server allows new expressions to use only the libraries of the previous minor
+// version.
 func SetRelease(release *version.Version) error {
 	oldest, newest := releases()
 	if release.AtLeast(newest) {
@@ -45,7 +47,8 @@ func SetRelease(release *version.Version) error {
 	return registry.Register(basecompatibility.DefaultKubeComponent, effective, utilfeature.DefaultMutableFeatureGate)
 }
 
-// SetNearestRelease calls SetRelease with the supported release that is nearest to the version of a cluster.
+// SetNearestRelease calls SetRelease with the supported release that is nearest to the version of a
+// cluster.
 func SetNearestRelease(text string) error {
 	release, err := version.ParseGeneric(text)
 	if err != nil {
@@ -57,11 +60,12 @@ func SetNearestRelease(text string) error {
 	return SetRelease(release.WithPatch(release.Patch()))
 }
 
-// assetsDirectory matches the names of the directories that setup-envtest and gatehouse assets create,
-// such as 1.35.0-linux-amd64.
+// assetsDirectory matches the names of the directories that setup-envtest and gatehouse assets
+// create, such as 1.35.0-linux-amd64.
 var assetsDirectory = regexp.MustCompile(`^(\d+\.\d+\.\d+)-`)
 
-// setReleaseOf sets the release in the name of the directory that contains the program, if it has one.
+// setReleaseOf calls SetRelease with the version in the name of the program's directory, such as
+// 1.35.0 for 1.35.0-linux-amd64/kube-apiserver. It does nothing if that name has no version.
 func setReleaseOf(program string) error {
 	directory := filepath.Dir(program)
 	match := assetsDirectory.FindStringSubmatch(filepath.Base(directory))

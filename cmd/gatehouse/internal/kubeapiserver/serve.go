@@ -41,8 +41,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-// collectorVariable is the environment variable that turns on fakeapi.Options.GarbageCollector, and with
-// it the deletion of namespaces. Suites for envtest rely on both being off.
+// collectorVariable is the environment variable that turns on fakeapi.Options.GarbageCollector, and
+// with it the deletion of namespaces. Suites for envtest rely on both being off.
 const collectorVariable = "GATEHOUSE_GARBAGE_COLLECTOR"
 
 // serve runs a server until ctx is done.
@@ -61,7 +61,7 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 		Storage: fakeapi.Storage{
 			URL: flags.Etcd.StorageConfig.Transport.ServerList[0] + flags.Etcd.StorageConfig.Prefix,
 		},
-		History: -1, // this command does not use it
+		History: -1, // this command never reads past admission decisions
 		Logger:  klog.Background(),
 	}
 	server.Admission.EnablePlugins, server.Admission.DisablePlugins = admission.EnablePlugins, admission.DisablePlugins
@@ -164,8 +164,9 @@ func serviceAccountTokens(flags options.CompletedOptions) (fakeapi.ServiceAccoun
 	return tokens, nil
 }
 
-// newInformers adds the user of the server itself, and returns its informers. The authenticators
-// and authorizers of Kubernetes look up objects in them.
+// newInformers returns informers that watch the server itself, and adds a privileged user for them
+// to the server's options. The authenticators and authorizers of Kubernetes look up objects in
+// these informers.
 func newInformers(server *fakeapi.Options) (informers.SharedInformerFactory, error) {
 	self := fakeapi.User{Token: rand.Text(), Name: user.APIServerUser, Groups: []string{user.SystemPrivilegedGroup}}
 	server.Access.Users = append(server.Access.Users, self)
@@ -176,8 +177,8 @@ func newInformers(server *fakeapi.Options) (informers.SharedInformerFactory, err
 	return informers.NewSharedInformerFactory(client, 0), err
 }
 
-// newAuthenticator returns an authenticator for all credentials except service account tokens, which
-// fakeapi verifies.
+// newAuthenticator returns an authenticator for all credentials except service account tokens,
+// which fakeapi verifies.
 func newAuthenticator(
 	ctx context.Context, flags *kubeoptions.BuiltInAuthenticationOptions, objects informers.SharedInformerFactory,
 ) (authenticator.Request, error) {
@@ -226,7 +227,8 @@ func newAuthorizer(
 	}
 	decide, rules, err := config.New(ctx, "")
 	whenSynced := func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-		// Only the informers themselves, and administrators, need no roles.
+		// Wait until the informers have loaded the RBAC objects. Members of system:masters need no
+		// roles and must not wait, because the informers themselves use that group.
 		if !slices.Contains(a.GetUser().GetGroups(), user.SystemPrivilegedGroup) {
 			select {
 			case <-synced:
@@ -241,7 +243,8 @@ func newAuthorizer(
 	}{authorizer.AuthorizerFunc(whenSynced), rules}, err
 }
 
-// auditPolicy returns the policy in the file. Without a file, no request has events.
+// auditPolicy returns the audit policy in the file. If file is empty, it returns a policy that
+// records no events.
 func auditPolicy(file string) (*auditv1.Policy, error) {
 	if file == "" {
 		return &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}, nil

@@ -10,11 +10,13 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// family says for each known process, by its id, whether it is the worker or one of its descendants. Not each
-// kernel lists the children of a process.
+// family maps the id of each process seen so far to whether it is a member: the worker process or
+// one of its descendants. Members are found by scanning all processes, because not every kernel
+// lists the children of a process in /proc.
 type family map[int]bool
 
-// newFamily returns a family without members.
+// newFamily returns a family in which all existing processes are marked as non-members. Call it
+// before the worker starts.
 func newFamily() (family, error) {
 	all, err := procfs.AllProcs()
 	f := family{}
@@ -24,8 +26,9 @@ func newFamily() (family, error) {
 	return f, err
 }
 
-// supervise waits for a worker, and returns the error for a limit that it has exceeded, or nil. It calls interrupt
-// with that error if the worker has a grace period. The descendants of a worker end with it.
+// supervise waits for the worker process to end. If the worker exceeds a limit, supervise kills it
+// and returns the error for that limit. If o.Grace is set, it first calls interrupt with that
+// error, and gives the worker that long to end by itself. The worker's descendants end with it.
 func (f family) supervise(worker *exec.Cmd, o Options, interrupt func(error)) error {
 	f[worker.Process.Pid] = true
 	ended := make(chan struct{})
@@ -45,14 +48,15 @@ func (f family) supervise(worker *exec.Cmd, o Options, interrupt func(error)) er
 	if o.Grace > 0 {
 		interrupt(exceeded)
 		wider := Limits{CPUTime: math.MaxInt64, Memory: o.Memory + o.Memory/4}
-		_ = wider.watch(ended, measure, time.After(o.Grace)) // the first limit is the cause
+		_ = wider.watch(ended, measure, time.After(o.Grace)) // report the limit that was exceeded first
 	}
 	_ = worker.Process.Kill() // fails if it has ended
 	<-ended
 	return exceeded
 }
 
-// watch returns ErrCPUTime or ErrMemory when a limit is exceeded. It returns nil after the end or the timeout.
+// watch calls measure repeatedly, and returns ErrCPUTime or ErrMemory as soon as a limit is
+// exceeded. It returns nil when ended is closed or timeout fires.
 func (l Limits) watch(ended <-chan struct{}, measure func() Limits, timeout <-chan time.Time) error {
 	var used Limits
 	for {
@@ -76,7 +80,7 @@ func (l Limits) watch(ended <-chan struct{}, measure func() Limits, timeout <-ch
 // tick is the unit of CPU time in /proc (USER_HZ).
 const tick = 10 * time.Millisecond
 
-// measureAlone returns what a process uses without its descendants.
+// measureAlone returns the CPU time and memory that a process uses, not counting its descendants.
 func measureAlone(id int) Limits {
 	process, err := procfs.NewProc(id)
 	if err != nil { // it has ended
@@ -86,7 +90,8 @@ func measureAlone(id int) Limits {
 	return Limits{CPUTime: time.Duration(stat.UTime+stat.STime) * tick, Memory: int64(stat.ResidentMemory())}
 }
 
-// timeToReach estimates how soon a run can exceed the limits. So a run that is far from them is seldom measured.
+// timeToReach estimates the shortest time in which a run with the given usage could exceed a limit.
+// watch sleeps that long, so it rarely measures a run that is far below its limits.
 func (l Limits) timeToReach(used Limits) time.Duration {
 	const shortest, bytesPerNanosecond = 20 * time.Millisecond, 4
 	forCPU := (l.CPUTime - used.CPUTime) / time.Duration(runtime.NumCPU())
@@ -94,9 +99,10 @@ func (l Limits) timeToReach(used Limits) time.Duration {
 	return max(shortest, min(forCPU, forMemory))
 }
 
-// measure finds new members, and returns what all use. The CPU time includes that of members that have ended.
+// measure adds new descendants of the worker to the family, and returns the total CPU time and
+// memory of the worker and its descendants. The CPU time includes descendants that have ended.
 func (f family) measure() (used Limits) {
-	all, _ := procfs.AllProcs() // it has worked in newFamily
+	all, _ := procfs.AllProcs() // the same call succeeded in newFamily
 	exists := map[int]bool{}
 	for _, process := range all {
 		exists[process.PID] = true
@@ -116,6 +122,6 @@ func (f family) measure() (used Limits) {
 			used.CPUTime += time.Duration(int(stat.UTime+stat.STime)+stat.CUTime+stat.CSTime) * tick
 		}
 	}
-	maps.DeleteFunc(f, func(id int, _ bool) bool { return len(all) > 0 && !exists[id] }) // ids are used again
+	maps.DeleteFunc(f, func(id int, _ bool) bool { return len(all) > 0 && !exists[id] }) // the kernel reuses ids
 	return used
 }

@@ -1,8 +1,8 @@
 // Package limit limits the CPU time and the memory of a run.
 //
-// A process cannot stop a library that computes or allocates without end. So [Run] starts the same command
-// line again as a worker, measures the worker with its descendants, and kills it. The worker calls [Join].
-// Both work only on Linux.
+// A process cannot stop a library that computes or allocates without end. So [Run] starts the same
+// command line again in a child process, the worker. It measures the worker with its descendants,
+// and kills it if they exceed a limit. The worker calls [Join]. Both work only on Linux.
 package limit
 
 import (
@@ -15,7 +15,8 @@ import (
 // IsSupported reports whether this system can enforce limits.
 const IsSupported = runtime.GOOS == "linux"
 
-// Limits are those for a worker and its descendants together.
+// Limits are the maximum CPU time and memory of a worker process and its descendants together. The
+// type also holds measured usage.
 type Limits struct {
 	CPUTime time.Duration
 	// Memory is the resident memory in bytes.
@@ -27,26 +28,28 @@ type Options struct {
 	Limits
 	// OnlyWorker means that the descendants of the worker do not count.
 	OnlyWorker bool
-	// Grace, if not 0, is the time that a worker gets to end by itself after it has exceeded a limit. Its context
-	// is done then. It is killed earlier if its memory grows by another quarter.
+	// Grace, if not 0, is how long a worker may take to end by itself after it exceeds a limit. Its
+	// context is canceled at the start of that period. It is killed earlier if its memory exceeds
+	// the limit by more than a quarter.
 	Grace time.Duration
 	// Explain returns the error that users see for ErrCPUTime or ErrMemory.
 	Explain func(error) error
 }
 
-// The causes of a StopError that are limits.
+// The errors for exceeded limits. Options.Explain turns them into the Cause of a StopError.
 var (
-	ErrCPUTime = errors.New("the run has exceeded its limit of CPU time")
-	ErrMemory  = errors.New("the run has exceeded its limit of memory")
+	ErrCPUTime = errors.New("the run exceeded its limit of CPU time")
+	ErrMemory  = errors.New("the run exceeded its limit of memory")
 )
 
-// StopError means that a worker has not ended by itself.
+// StopError means that the worker process was killed or crashed.
 type StopError struct {
 	// Cause is a result of Options.Explain, or describes a crash.
 	Cause error
-	// Work is the last argument of Worker.SetWork.
+	// Work names the file or object that the worker was processing, as last passed to
+	// Worker.SetWork.
 	Work string
-	// Stacks is what the Go runtime has printed for a crash, or "".
+	// Stacks holds the stack traces that the Go runtime printed if the worker crashed, or "".
 	Stacks string
 }
 
@@ -56,12 +59,13 @@ func (e *StopError) Unwrap() error { return e.Cause }
 // maxWork limits the length of StopError.Work in bytes.
 const maxWork = 1000
 
-// Worker is the side of the process that Run has started.
+// Worker is used in the child process that Run started, to tell the parent what the child is
+// working on.
 type Worker struct {
-	work *os.File // the parent reads it after the end of the worker, so a write wakes nobody
+	work *os.File // a file in memory that the parent reads only after the worker ends, so writes are cheap
 }
 
 // SetWork says which file or object the worker is working on.
 func (w *Worker) SetWork(text string) {
-	_, _ = w.work.WriteAt([]byte(text[:min(len(text), maxWork)]+"\x00"), 0) // it only improves a message
+	_, _ = w.work.WriteAt([]byte(text[:min(len(text), maxWork)]+"\x00"), 0) // only used in an error message
 }

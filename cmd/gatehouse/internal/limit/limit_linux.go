@@ -18,13 +18,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// variable is set for a worker. It has the limit of memory, and the descriptors of three files: standard error,
-// the pipe for interruptions, and Worker.work.
+// variable is the environment variable that marks a process as a worker. Its value is the memory
+// limit in bytes and three file descriptors, separated by spaces: standard error, the pipe through
+// which the parent interrupts the worker, and Worker.work.
 const variable = "GATEHOUSE_WORKER"
 
-// Run runs the command line of this process again, with its standard streams and its other inherited files, and
-// returns the exit status. It returns a *StopError if the worker exceeds a limit or crashes. When ctx is done,
-// the context of the worker is done too.
+// Run runs the command line of this process again, with its standard streams and its other
+// inherited files, and returns the exit status. It returns a *StopError if the worker exceeds a
+// limit or crashes. When ctx is done, the context of the worker is done too.
 func Run(ctx context.Context, o Options) (status int, err error) {
 	descriptor, err := unix.MemfdCreate("work", unix.MFD_CLOEXEC)
 	if err != nil {
@@ -62,7 +63,7 @@ func Run(ctx context.Context, o Options) (status int, err error) {
 	case outOfMemory.MatchString(output):
 		stopped.Cause = o.Explain(ErrMemory)
 	case strings.Contains(output, "\ngoroutine "):
-		stopped.Cause, stopped.Stacks = errors.New("the run has crashed"), output
+		stopped.Cause, stopped.Stacks = errors.New("the run crashed"), output
 	default:
 		fmt.Fprint(os.Stderr, output)
 		return ending.ExitStatus(), nil
@@ -73,8 +74,9 @@ func Run(ctx context.Context, o Options) (status int, err error) {
 // outOfMemory matches what the Go runtime prints if the system denies an allocation.
 var outOfMemory = regexp.MustCompile(`(?m)^fatal error: .*(out of|cannot allocate) memory`)
 
-// start starts a worker. It gets the files at descriptors that are free. Those of exec.Cmd.ExtraFiles could
-// replace one that the command line names, such as /dev/fd/3.
+// start starts the worker process, which inherits the files at unused descriptor numbers. It avoids
+// exec.Cmd.ExtraFiles, which numbers files from 3 and so could replace a descriptor that the user's
+// command line names, such as /dev/fd/3.
 func start(limits Limits, runtimeOutput io.Writer, files ...*os.File) (*exec.Cmd, error) {
 	setting := fmt.Sprintf("%s=%d", variable, limits.Memory)
 	for _, file := range files {
@@ -97,13 +99,14 @@ func start(limits Limits, runtimeOutput io.Writer, files ...*os.File) (*exec.Cmd
 }
 
 func readWork(file *os.File) string {
-	data, _ := io.ReadAll(file) // it only improves a message
+	data, _ := io.ReadAll(file) // only used in an error message
 	text, _, _ := strings.Cut(string(data), "\x00")
 	return text
 }
 
-// Join returns the Worker if Run has started this process, and else nil. In a worker, the context is also done
-// when that of Run is, and the process exits when its parent has ended. Call it before os.Stderr is used.
+// Join returns a Worker if Run started this process, and nil otherwise. In a worker, the returned
+// context is also canceled when the parent interrupts it, and the process exits when the parent
+// ends. Join replaces os.Stderr, so call it before os.Stderr is used.
 func Join(ctx context.Context) (context.Context, *Worker) {
 	var memory int64
 	var stderr, interruptions, work int
@@ -117,7 +120,7 @@ func Join(ctx context.Context) (context.Context, *Worker) {
 	}
 	runtimeOutput := os.Stderr
 	os.Stderr = open(stderr, "/dev/stderr")
-	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), memory/4*3)) // so that garbage does not end the run
+	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), memory/4*3)) // collect garbage before the hard limit
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	causes := bufio.NewScanner(open(interruptions, "interruptions"))

@@ -1,8 +1,8 @@
 // Package tempdir lets the program start on a read-only file system. Import it for its side effect.
 //
-// Package envtest of controller-runtime creates a directory while it is initialized, in the user's cache
-// or else in the temporary directory, and panics if both fail. In that case, this package selects
-// /dev/shm as the temporary directory, which is writable in containers.
+// Package envtest of controller-runtime creates a directory while it is initialized, in the user's
+// cache or else in the temporary directory, and panics if both fail. In that case, this package
+// selects /dev/shm as the temporary directory, which is writable in containers.
 //
 // This package must be initialized before envtest. Go initializes packages in the order of their
 // paths, but each one after its imports. So this package may import only packages that envtest also

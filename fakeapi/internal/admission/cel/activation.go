@@ -16,13 +16,14 @@ import (
 // expression first reads it, because most expressions read only a few variables.
 type activation struct {
 	in   *Input
-	bind func() ref.Val // returns the value of variables
+	bind func() ref.Val // returns the value of the CEL variable "variables"
 
 	*requestValues
 	params, variables ref.Val // nil until first read
 }
 
-// requestValues are the values that are the same for all policies of a request. Each is nil until it is first read.
+// requestValues caches the CEL variables whose values are the same for all policies that see a
+// request. Each is nil until it is first read.
 type requestValues struct {
 	object, oldObject, request, namespace, authorizer, requestResource ref.Val
 }

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 )
 
-// CacheDecisions returns an authorizer that caches all answers of another one. Use a new one for
+// CacheDecisions returns an authorizer that caches all decisions of another one. Use a new one for
 // each request. If from is nil, the result is nil.
 func CacheDecisions(from authorizer.UnconditionalAuthorizer) authorizer.UnconditionalAuthorizer {
 	if from == nil {
@@ -19,10 +19,11 @@ func CacheDecisions(from authorizer.UnconditionalAuthorizer) authorizer.Uncondit
 
 type cachingAuthorizer struct {
 	from      authorizer.UnconditionalAuthorizer
-	decisions sync.Map // maps an authorizerQuestion to a func() authorizerAnswer
+	decisions sync.Map // maps an authorizerQuestion to a func() authorizerDecision
 }
 
-// authorizerQuestion has all attributes that can affect the decision of an authorizer.
+// authorizerQuestion is the cache key. It contains all attributes that can affect the decision of
+// an authorizer.
 type authorizerQuestion struct {
 	user                                                               string
 	verb, path, namespace, group, version, resource, subresource, name string

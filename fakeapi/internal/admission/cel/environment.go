@@ -93,8 +93,8 @@ func (p Purpose) declarations(params bool) declarations {
 	}
 }
 
-// firstVersion is the version in which an option was introduced, for options that all versions
-// have.
+// firstVersion is the IntroducedVersion of CEL options that are available in all Kubernetes
+// versions.
 var firstVersion = version.MajorMinor(1, 0)
 
 // environments has the environment for each set of declarations. Each one is built on first use.

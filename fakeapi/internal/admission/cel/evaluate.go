@@ -40,7 +40,8 @@ type Observe func(ctx context.Context, e *Evaluation, x *Expression, r Result)
 type Evaluation struct {
 	activation *activation
 	budget     int64
-	// variables is the cost of the variables that the current expression was the first to read.
+	// variables is the CEL cost of the policy variables that were evaluated for the current
+	// expression. A variable is charged only to the first expression that reads it.
 	variables int64
 	observe   Observe // may be nil
 }

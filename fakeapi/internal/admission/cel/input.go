@@ -38,8 +38,9 @@ type Input struct {
 	shared *requestValues
 }
 
-// Share makes all later evaluations with the input, and with its copies, create the values of the request only once.
-// After that, only Params, Observe and Unmatched may change, and Authorizer may become nil.
+// Share makes later evaluations with this input, or with a copy of it, reuse the CEL values of
+// variables such as object and request. After the call, the caller may only change Params, Observe
+// and Unmatched, and set Authorizer to nil.
 func (in *Input) Share() { in.shared = &requestValues{} }
 
 // request returns the value of request: the AdmissionRequest that a webhook would receive, without

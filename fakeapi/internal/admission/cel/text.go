@@ -33,11 +33,11 @@ func formatValue(value ref.Val) (text string, failed bool) {
 	return truncate(written.String()), false
 }
 
-// isFull reports whether truncate would remove all that is appended to a text.
+// isFull reports whether text is so long that truncate would cut off anything that is appended.
 func isFull(text *strings.Builder) bool { return text.Len() > maxValueRunes*utf8.UTFMax }
 
-// writeValue appends a value to text, until that is full. A short expression can make a list with billions
-// of items.
+// writeValue appends a value to text in CEL syntax. It stops early when text is full (see isFull),
+// because a short expression can create a list with billions of items.
 func writeValue(text *strings.Builder, value ref.Val) {
 	switch v := value.(type) {
 	case types.String:
@@ -52,7 +52,7 @@ func writeValue(text *strings.Builder, value ref.Val) {
 			return
 		}
 		writeValue(text, v.GetValue())
-	case *dynamic.ObjectVal: // a mutation has built it
+	case *dynamic.ObjectVal: // an Object{...} literal in a mutation
 		writeValue(text, types.DefaultTypeAdapter.NativeToValue(v.Value()))
 	case *mutation.JSONPatchVal:
 		fmt.Fprintf(text, "{op: %q, path: %q", truncate(v.Op), truncate(v.Path))

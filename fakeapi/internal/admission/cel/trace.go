@@ -38,7 +38,8 @@ type Traced struct {
 	texts   sync.Map    // of subexpressions, by their ids
 }
 
-// CompileTraced compiles an expression.
+// CompileTraced compiles an expression so that its evaluation records the value of each
+// subexpression.
 func CompileTraced(env *cel.Env, source string) (*Traced, error) {
 	env, err := env.Extend(cel.EnableMacroCallTracking())
 	if err != nil {
@@ -77,8 +78,8 @@ type tracer struct {
 	parts []decision.Part
 }
 
-// addConditions adds an expression. If logical operators combine it from several conditions, it
-// adds these instead.
+// addConditions adds an evaluated expression to t.parts. For a logical expression such as a && b,
+// it adds the operands instead.
 func (t *tracer) addConditions(e celast.Expr) {
 	if !t.wasEvaluated(e) {
 		return
@@ -93,7 +94,8 @@ func (t *tracer) addConditions(e celast.Expr) {
 	}
 }
 
-// addOperations adds the operations in the operands of an expression.
+// addOperations adds the calls and macros that are nested in an expression to t.parts, such as
+// size(x) in size(x) > 1.
 func (t *tracer) addOperations(e celast.Expr) {
 	for _, operand := range t.operands(e) {
 		switch {
@@ -129,8 +131,8 @@ func (t *tracer) isLogical(e celast.Expr) bool {
 	return false
 }
 
-// isOperation reports whether the expression deserves its own line. Literals and paths to fields do
-// not.
+// isOperation reports whether the expression is an operator, a call or a macro, which a trace shows
+// as a separate part. Literals and field paths such as object.spec are not.
 func (t *tracer) isOperation(e celast.Expr) bool {
 	if _, macro := t.macroCall(e); macro {
 		return true

@@ -61,8 +61,9 @@ func (s *Scope) Compile(source string, purpose Purpose, mode Mode) *Expression {
 	return compile(env, source, purpose, mode)
 }
 
-// environment returns the environment with the variable variables. The environment reads the
-// declared type on each compilation, so it includes variables that are declared later.
+// environment returns a CEL environment that also declares "variables", through which expressions
+// read the policy's variables. The environment reads the declared type on each compilation, so it
+// includes variables that are declared later.
 func (s *Scope) environment(decl declarations) (*environment.EnvSet, error) {
 	if env, ok := s.envs[decl]; ok {
 		return env, nil
@@ -83,8 +84,8 @@ func (s *Scope) environment(decl declarations) (*environment.EnvSet, error) {
 	return env, nil
 }
 
-// bind returns the value of variables for one evaluation. Each variable is evaluated when it is
-// first read, and its cost is added to the evaluation.
+// bind returns the value of the CEL variable "variables" for one evaluation. Each variable is
+// evaluated when it is first read, and its cost is added to the evaluation.
 func (s *Scope) bind(ctx context.Context, e *Evaluation) ref.Val {
 	values := lazy.NewMapValue(s.declared)
 	for _, v := range s.variables {
@@ -120,13 +121,13 @@ func (v variable) evaluate(ctx context.Context, activation interpreter.Activatio
 	return value
 }
 
-// newVariablesType returns an empty type for the variable variables.
+// newVariablesType returns the type of the CEL variable "variables", without any fields yet.
 func newVariablesType() *apiservercel.DeclType {
 	return apiservercel.NewObjectType("kubernetes.variables", map[string]*apiservercel.DeclField{})
 }
 
-// declare adds a variable to the type of variables. typ is the type of its value, or nil if the
-// variable does not compile.
+// declare adds a policy variable as a field to the type of "variables". typ is the type of its
+// value, or nil if the variable does not compile.
 func declare(variables *apiservercel.DeclType, name string, typ *cel.Type) {
 	variables.Fields[name] = &apiservercel.DeclField{Name: name, Type: declaredType(typ)}
 }

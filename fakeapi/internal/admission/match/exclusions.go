@@ -10,10 +10,11 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 )
 
-// ExcludedFromWebhooks reports whether the API server never calls webhooks of stored configurations for
-// the request, and why. This is the case for webhook configurations, policies and bindings, which it recognizes by
-// their kind, in any version. It is also the case for authentication and authorization reviews
-// (feature gate ExcludeAdmissionWebhookVirtualResources, on by default since Kubernetes 1.37).
+// ExcludedFromWebhooks reports whether the API server never calls webhooks of stored configurations
+// for the request, and why. This is the case for webhook configurations, policies and bindings,
+// which it recognizes by their kind, in any version. It is also the case for authentication and
+// authorization reviews (feature gate ExcludeAdmissionWebhookVirtualResources, on by default since
+// Kubernetes 1.37).
 func ExcludedFromWebhooks(a admission.Attributes) (reason string, excluded bool) {
 	kind := a.GetKind()
 	if kind.Group == admissionGroup {
@@ -51,12 +52,15 @@ func ExcludedFromPolicies(a admission.Attributes) (reason string, excluded bool)
 	return "", false
 }
 
-// StaticSuffix ends the names of webhook configurations and policies that come from files. The names
-// of stored ones can end like this only if the feature ManifestBasedAdmissionControlConfig is off.
+// StaticSuffix is the suffix of the names of static webhook configurations and policies, which the
+// server reads from a staticManifestsDir. Objects that are created through the API can have it only
+// if the feature ManifestBasedAdmissionControlConfig is off.
 const StaticSuffix = ".static.k8s.io"
 
-// Remaining returns the configurations that apply to a request from which stored ones are excluded:
-// those from files, because clients cannot break them. No configuration applies to reviews.
+// Remaining returns the webhooks or policies that still apply to a request that
+// ExcludedFromWebhooks or ExcludedFromPolicies excludes. These are the static ones (see
+// StaticSuffix), which can be repaired without the API. For authentication and authorization
+// reviews, the result is empty.
 func Remaining[T any](a admission.Attributes, all *Index[T], name func(T) string) *Index[T] {
 	if IsReview(a.GetResource().GroupResource()) ||
 		!utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig) {

@@ -8,7 +8,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
 )
 
-// HasRuleFor reports whether a rule of any webhook or policy includes an API group.
+// HasRuleFor reports whether any webhook rule, or any resource rule of a policy, includes an API
+// group.
 func HasRuleFor(configurations lookup.Configurations, group string) bool {
 	var rules []admissionregistrationv1.RuleWithOperations
 	for _, configuration := range configurations.MutatingWebhooks() {

@@ -31,13 +31,15 @@ type RequestType struct {
 	resources []schema.GroupVersionResource // the requested resource and its equivalents
 }
 
-// requestKey is a request without a name, and the stored state of its namespace.
+// requestKey holds the inputs that decide which items of an Index can match: the request without
+// the object's name, and the current Namespace object.
 type requestKey struct {
 	request   request
 	namespace *corev1.Namespace // see storedNamespace
 }
 
-// cacheKey is a requestKey that does not keep an old state of a namespace in memory.
+// cacheKey is a requestKey with a weak pointer, so that the cache does not keep old Namespace
+// objects in memory.
 type cacheKey struct {
 	request   request
 	namespace weak.Pointer[corev1.Namespace]
@@ -61,8 +63,9 @@ func NewIndex[T any](items []T, canApply func(T, RequestType) bool) *Index[T] {
 // Items returns all items. The caller must not change the slice.
 func (x *Index[T]) Items() []T { return x.items }
 
-// Candidates yields the items in order, with their positions. It may omit those that cannot apply
-// to the request, unless the context has a record.Log, which needs a reason for each item.
+// Candidates yields the items in order, with their positions. It may omit items that cannot apply
+// to the request. It omits none if the request has a detailed decision record (see record.Wanted),
+// because the record says why each item was skipped.
 func (x *Index[T]) Candidates(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, namespaces lookup.Namespaces,
 ) iter.Seq2[int, T] {
@@ -115,7 +118,8 @@ func (c *Criteria) CanMatch(t RequestType) bool {
 	}
 	return slices.ContainsFunc(t.resources, func(resource schema.GroupVersionResource) bool {
 		matches := func(u rule) bool { return u.matchesExceptName(t.request, resource) }
-		// An excluding rule causes an error if the kind of its resource is unknown.
+		// Entries of excludeResourceRules count too: Match returns an error if one matches an
+		// equivalent resource whose kind is unknown.
 		return slices.ContainsFunc(c.rules, matches) || slices.ContainsFunc(c.excludes, matches)
 	})
 }
@@ -123,7 +127,7 @@ func (c *Criteria) CanMatch(t RequestType) bool {
 // CanFail reports whether Match may return an error for a type of request.
 func (c *Criteria) CanFail(t RequestType) bool {
 	lacksNamespace := t.request.namespace != "" && t.namespace == nil
-	// The kind of an equivalent resource may be unknown.
+	// Match fails if the kind of an equivalent resource is unknown.
 	hasEquivalents := slices.ContainsFunc(t.resources, func(resource schema.GroupVersionResource) bool {
 		return resource != t.request.resource
 	})

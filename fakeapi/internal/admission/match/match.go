@@ -1,4 +1,5 @@
-// Package match decides whether a webhook or a policy applies to a request, and explains why.
+// Package match decides whether a webhook or a policy applies to a request, and explains why. In
+// this package, a rule is a webhook rule or a resource rule of a policy or binding.
 //
 // The Kubernetes API defines how the fields rules, matchPolicy, namespaceSelector and
 // objectSelector of webhooks work, and MatchResources of policies and bindings:
@@ -85,10 +86,11 @@ func ForPolicy(resources *admissionregistrationv1.MatchResources) *Criteria {
 type Outcome struct {
 	// Matched reports whether the webhook, policy or binding applies to the request.
 	Matched bool
-	// Unreachable means that a webhook would apply, but has no address.
+	// Unreachable means that a webhook matches but is skipped, because the user gave no address for
+	// it. See fakeapi.Admission.OnlyServiceAddresses.
 	Unreachable bool
-	// Rule is the path of the rule that decided, such as rules[0]. It is empty if no single rule
-	// decided.
+	// Rule is the path of the webhook rule or resource rule that decided, such as rules[0]. It is
+	// empty if no single rule decided.
 	Rule string
 	// Resource and Kind identify the version in which the webhook or policy receives the object:
 	// that of the request, or an equivalent one.

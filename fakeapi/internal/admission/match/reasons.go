@@ -7,7 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// maxListedMismatches limits how many rules a reason explains. It only counts the others.
+// maxListedMismatches is the number of rules for which Outcome.Reason explains why they do not
+// match. For any further rules, the reason gives only their number.
 const maxListedMismatches = 3
 
 // mismatch explains for each rule why it does not match the request.
@@ -61,8 +62,8 @@ func newRequirements(u *rule) requirements {
 	}
 }
 
-// mismatch explains the first part of the rule that does not match. The parts that say most to a
-// user come first.
+// mismatch explains why the rule does not match the request. It names only the first field that
+// differs, and checks the most informative fields, such as the resource, first.
 func (u *rule) mismatch(r request) string {
 	cluster := r.clusterScoped(r.resource)
 	switch {

@@ -24,7 +24,8 @@ type selector struct {
 	text     string
 	selector labels.Selector
 	err      error
-	// latest is the latest result of selectsNamespace. Many requests are for the same namespace.
+	// latest caches the last result of selectsNamespace, because consecutive requests are often for
+	// the same namespace.
 	latest atomic.Pointer[selection]
 }
 
@@ -150,8 +151,8 @@ func (s *selector) describeObject(obj runtime.Object) string {
 	return s.describeLabels(set)
 }
 
-// describeLabels lists the labels for a reason. It omits the name label, which every namespace has,
-// unless the selector uses it.
+// describeLabels lists labels for the message that explains a mismatch. It omits
+// kubernetes.io/metadata.name, which every namespace has, unless the selector uses that label.
 func (s *selector) describeLabels(set labels.Set) string {
 	requirements, _ := s.selector.Requirements()
 	byName := slices.ContainsFunc(requirements, func(r labels.Requirement) bool {

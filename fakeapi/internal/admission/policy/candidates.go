@@ -40,8 +40,8 @@ type candidate[P any] struct {
 func (c *candidate[P]) skipped() bool { return c.step.Outcome == decision.Skipped }
 
 // candidates matches all policies and their bindings against a request. The result has the order of
-// the policies and, within a policy, of its bindings. It may omit those that do not match if
-// nobody reads the steps.
+// the policies and, within a policy, of its bindings. It may omit policies and bindings that do not
+// match, unless the request has a detailed decision record.
 func candidates[P any](
 	ctx context.Context, plugin string, options *Options, policies *match.Index[*policy[P]],
 	a admission.Attributes, o admission.ObjectInterfaces, objects *versions.Objects,
@@ -105,7 +105,7 @@ func (c candidate[P]) withBinding(
 	return c
 }
 
-// configurationError returns err with the message of the API server.
+// configurationError wraps c.err in the message that a kube-apiserver uses.
 func (c *candidate[P]) configurationError() error {
 	if c.binding == nil {
 		return fmt.Errorf("failed to configure policy: %w", c.err)

@@ -32,7 +32,8 @@ type enforcement struct {
 	metrics    *metrics.Metrics
 	trail      auditTrail
 	denial     *denial // the first denial, which becomes the error of the request
-	// input is that of the last policy. Nearly always, the next one gets the objects in the same version.
+	// input caches the CEL input of the previous policy. The next policy can nearly always reuse
+	// it, because it needs the objects in the same API version.
 	input *cel.Input
 }
 
@@ -112,7 +113,7 @@ func (e *enforcement) evaluate(ctx context.Context, c *candidate[*validations], 
 }
 
 // handleFailure enforces the binding's validationActions for a failed validation. It returns a
-// description for the record.
+// description for the decision record.
 func (e *enforcement) handleFailure(ctx context.Context, c *candidate[*validations], f failure) string {
 	description := "validations[" + strconv.Itoa(f.index) + "] failed: " + f.message
 	if f.err != nil && c.policy.ignoreFailures {
@@ -152,7 +153,7 @@ func (e *enforcement) handleFailure(ctx context.Context, c *candidate[*validatio
 }
 
 // handleAnnotationError applies failurePolicy to an audit annotation whose expression failed. It
-// ignores the binding's validationActions. It returns a description for the record.
+// ignores the binding's validationActions. It returns a description for the decision record.
 func (e *enforcement) handleAnnotationError(c *candidate[*validations], failed cel.Result) string {
 	message := failed.Err.Error()
 	description := "auditAnnotations failed: " + message
@@ -171,8 +172,8 @@ func (e *enforcement) count(c *candidate[*validations], action string, err error
 	e.metrics.Validation(c.policy.name, c.binding.name, action, errorType(err), elapsed)
 }
 
-// errorType classifies a failure for the metrics. As in the API server, a validation that is false has the
-// same type as most errors.
+// errorType classifies a failure for the metrics. As in the API server, a validation that is false
+// has the same type as most errors.
 func errorType(err error) metrics.ErrorType {
 	switch {
 	case errors.Is(err, apiservercel.ErrCompilation):

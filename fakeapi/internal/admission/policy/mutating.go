@@ -163,7 +163,7 @@ func (r *mutatingRun) invoke(ctx context.Context, c *candidate[*mutations]) erro
 }
 
 // invokeWith applies the mutations of a policy with one param. It returns a description for the
-// record.
+// decision record.
 func (r *mutatingRun) invokeWith(ctx context.Context, c *candidate[*mutations], param runtime.Object) (string, error) {
 	program := c.policy.program()
 	in, err := r.newInput(ctx, c, param)
@@ -281,7 +281,7 @@ func (r *mutatingRun) patch(
 // resource.
 //
 // As in the API server, that is a conversion to the version of the request. It fails if the policy
-// has received a built-in object in another version, and for the Scale of a custom resource.
+// received a built-in object in another version, and for the Scale of a custom resource.
 func (r *mutatingRun) withOriginalType(object runtime.Object, version *versions.Version) (runtime.Object, error) {
 	if _, custom := version.VersionedObject.Object().(*unstructured.Unstructured); custom {
 		return object, nil

@@ -20,7 +20,8 @@ import (
 func newObserver(ctx context.Context, step *decision.Step, param runtime.Object, traceAll bool) cel.Observe {
 	if !record.Wanted(ctx) {
 		return func(_ context.Context, _ *cel.Evaluation, x *cel.Expression, r cel.Result) {
-			if x.Purpose == cel.Validation && r.Value == types.False { // a brief record has only these
+			// A brief decision record lists only the validations that are false.
+			if x.Purpose == cel.Validation && r.Value == types.False {
 				step.Evaluations = append(step.Evaluations,
 					decision.Evaluation{Expression: x.Path, Result: decision.False})
 			}
@@ -39,7 +40,8 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 			e.Result = decision.False
 		}
 		failed := e.Result == decision.Error || (e.Result == decision.False && x.Purpose == cel.Validation)
-		// cel-go ignores the cost limit in a trace, which could take hours if the evaluation exceeded the limit.
+		// Do not trace an evaluation that was canceled, for example at the cost limit. cel-go
+		// ignores that limit in a trace, so the trace could take hours.
 		isCancelled := errors.As(r.Err, &interpreter.EvalCancelledError{})
 		if evaluation != nil && (traceAll || failed) && !isCancelled {
 			e.Parts = evaluation.Trace(ctx, x)

@@ -15,7 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
-// Options configure the two stages.
+// Options configure the plugins Mutating and Validating.
 type Options struct {
 	Namespaces lookup.Namespaces
 	Policies   lookup.Policies
@@ -34,7 +34,7 @@ type Options struct {
 	// twice. By default, steps have these values only for validations that are false and for
 	// errors.
 	TraceAll bool
-	// Reverse applies mutating policies, their bindings and their params in descending order.
+	// Reverse applies mutating policies and their bindings in descending order of their names.
 	Reverse bool
 }
 
@@ -136,7 +136,8 @@ type snapshot[S, B comparable, P any] struct {
 	sources  []S
 	bindings []B
 	policies *match.Index[*policy[P]]
-	// compiled also has the policies without a binding, so that a new binding does not compile them again.
+	// compiled holds all policies, including those without a binding, so that a policy need not be
+	// compiled again when it gets a binding.
 	compiled map[S]*policy[P]
 }
 

@@ -25,10 +25,12 @@ func newInvocationKey(c *candidate[*mutations], param runtime.Object) invocation
 // the object changed. As in the API server, the change can also come from the policy itself.
 type rounds struct {
 	second bool
-	// ran has the IfNeeded invocations of the first round; due has those that the second round
-	// repeats.
+	// ran holds the invocations of the first round whose policy has reinvocationPolicy IfNeeded.
+	// due holds the invocations that the second round must repeat.
 	ran, due map[invocationKey]bool
-	// output is the object at the end of the first round. It is nil before that, and if no later comparison needs it.
+	// output is a copy of the object at the end of the first round. The second round uses it to
+	// detect changes by other plugins. It is nil if such changes cannot affect which policies run
+	// again.
 	output runtime.Object
 }
 

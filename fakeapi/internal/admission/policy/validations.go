@@ -132,8 +132,8 @@ func (v *validations) evaluate(ctx context.Context, in *cel.Input) policyResult 
 		case r.Err != nil:
 			result.failures = append(result.failures, errorFailure(i, r.Err, r.Elapsed))
 		case messageErr != nil:
-			// As in the API server, this fails even validations that are true.
-			// The error is not wrapped, because it is no error of the validation.
+			// As in the API server, this fails even validations that are true. The error is not
+			// wrapped, because it does not come from the validation's own expression.
 			err := fmt.Errorf("failed messageExpression: %v", messageErr)
 			result.failures = append(result.failures, errorFailure(i, err, r.Elapsed))
 		case r.Value != types.True:

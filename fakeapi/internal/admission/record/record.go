@@ -21,7 +21,8 @@ import (
 
 // Log holds the decision records of one API request.
 type Log struct {
-	// IsBrief can be set before the request is handled. See Wanted.
+	// IsBrief makes the records omit details, such as skipped steps, which makes requests faster.
+	// It must be set before the request is handled. See Wanted.
 	IsBrief bool
 
 	mu         sync.Mutex
@@ -47,8 +48,8 @@ func WithLog(ctx context.Context) (context.Context, *Log) {
 	return context.WithValue(ctx, logKey{}, log), log
 }
 
-// Wanted reports whether the context has a Log that is not brief. Otherwise, nobody reads the details
-// of steps, or the steps that were skipped.
+// Wanted reports whether the request needs a detailed decision record, that is, whether the context
+// has a Log that is not brief. If not, callers can omit skipped steps and details such as changes.
 func Wanted(ctx context.Context) bool {
 	log, ok := ctx.Value(logKey{}).(*Log)
 	return ok && !log.IsBrief
@@ -89,7 +90,8 @@ func (l *Log) Records() []decision.Record {
 	return records
 }
 
-// Finish frees the audit event when the request ends. It returns the estimated size of the log in bytes.
+// Finish must be called when the request ends. It keeps only the response status of the audit
+// event, so that the event can be freed. It returns the estimated size of the log in bytes.
 func (l *Log) Finish() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

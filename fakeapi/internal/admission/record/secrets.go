@@ -11,8 +11,8 @@ import (
 
 const redacted = "[redacted]"
 
-// WithoutSecrets returns the record of a request for a Secret without the values of changes and
-// expressions. It returns other records unchanged.
+// WithoutSecrets redacts the values of changes and CEL expressions in the record of a request for a
+// Secret. It returns other records unchanged.
 func WithoutSecrets(r decision.Record) decision.Record {
 	if r.Request.Resource.GroupResource() != corev1.Resource("secrets") {
 		return r
@@ -34,7 +34,8 @@ func WithoutSecrets(r decision.Record) decision.Record {
 	return r
 }
 
-// WithoutValues returns an evaluation whose parts have no other values than true and false.
+// WithoutValues returns a copy of an evaluation in which the values of all subexpressions are
+// redacted, except true and false.
 func WithoutValues(e decision.Evaluation) decision.Evaluation {
 	e.Parts = slices.Clone(e.Parts)
 	for i := range e.Parts {

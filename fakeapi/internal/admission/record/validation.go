@@ -12,19 +12,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
-// ValidationPlugin is the name of the steps for the validation of custom resources. This is not an
-// admission plugin: the server validates objects between the mutating and the validating phase.
+// ValidationPlugin is the value of Step.Plugin for the validation of custom resources. This is not
+// an admission plugin: the server validates objects between the mutating and the validating phase.
 const ValidationPlugin = "CustomResourceDefinition"
 
 // Validation evaluates the validation rules of a custom resource.
 type Validation interface {
 	// CRD returns the name of the CustomResourceDefinition.
 	CRD() string
-	// Evaluate returns the results of the rules in a version for an object. old is nil unless the
-	// object is updated.
+	// Evaluate evaluates the validation rules of one version of the CRD for an object. old is nil
+	// unless the request is an update.
 	Evaluate(ctx context.Context, version string, object, old map[string]any) []decision.Evaluation
-	// UncountedSize returns the size of the Validation in bytes for the first call, and then 0, because
-	// many logs share it.
+	// UncountedSize returns the memory size of the Validation in bytes on the first call, and 0 on
+	// later calls. The logs of many requests share one Validation, and it must be counted only
+	// once.
 	UncountedSize() int
 }
 
@@ -33,15 +34,15 @@ type validated struct {
 	object, old runtime.Object
 	valid       bool // the validating phase began, so the object is valid
 	attempt     int
-	size        int // of the objects; when the request ends by a timeout, its handler can still change them
+	size        int // of both objects; measured early, because a handler can still change them after a timeout
 }
 
-// blocked is a part of the message if the server evaluated no rules, because the object has other
-// errors.
+// blocked is part of the error message if Kubernetes skipped the CRD validation rules because the
+// object has other errors.
 const blocked = "some validation rules were not checked"
 
-// errorsIn returns the errors in the fields of an object. It omits the remark that rules were not
-// checked.
+// errorsIn joins the field errors of a status into one message. It omits the remark that CRD
+// validation rules were not checked.
 func errorsIn(status *metav1.Status) string {
 	if status.Details == nil {
 		return status.Message
@@ -55,8 +56,9 @@ func errorsIn(status *metav1.Status) string {
 	return strings.Join(found, "; ")
 }
 
-// addTo adds a step to a record, unless the server did not validate the object or there are no
-// rules. The status is that of the response, or nil.
+// addTo adds the validation of the custom resource to a decision record, as a step. It adds nothing
+// if the server did not validate the object, or if the object is valid and no CRD validation rule
+// applies. status is the status of the response, or nil.
 func (v validated) addTo(record *decision.Record, rules Validation, status *metav1.Status) {
 	object, isCustom := v.object.(*unstructured.Unstructured)
 	isInvalid := !v.valid && record.Allowed && status != nil && status.Reason == metav1.StatusReasonInvalid

@@ -19,8 +19,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
 )
 
-// maxCheckedTypes limits the number of types that one rule adds. As in the API server, a rule that
-// reaches the limit also ends the search in later rules.
+// maxCheckedTypes limits the number of kinds that are checked for one resource rule of a policy. As
+// in the API server, once a resource rule reaches the limit, later ones are ignored.
 const maxCheckedTypes = 10
 
 // Kinds finds the kinds that the server serves.
@@ -73,15 +73,15 @@ func CheckTypes(
 	checks := typeChecks(policy, kinds)
 	var warnings []admissionregistrationv1.ExpressionWarning
 	check := func(expression string, path *field.Path) {
-		var faults []string
+		var problems []string
 		for _, c := range checks {
-			if fault := c.Check(expression); fault != "" {
-				faults = append(faults, fmt.Sprintf("%s: %s\n", c.kind, fault))
+			if problem := c.Check(expression); problem != "" {
+				problems = append(problems, fmt.Sprintf("%s: %s\n", c.kind, problem))
 			}
 		}
-		if len(faults) > 0 {
+		if len(problems) > 0 {
 			warnings = append(warnings, admissionregistrationv1.ExpressionWarning{
-				FieldRef: path.String(), Warning: strings.Join(faults, "\n"),
+				FieldRef: path.String(), Warning: strings.Join(problems, "\n"),
 			})
 		}
 	}
@@ -132,8 +132,8 @@ func typeChecks(policy *admissionregistrationv1.ValidatingAdmissionPolicy, kinds
 	return checks
 }
 
-// checkedKinds returns the kinds that the rules name without wildcards, sorted by group, version
-// and kind.
+// checkedKinds returns the kinds that the resource rules name without wildcards, sorted by group,
+// version and kind.
 func checkedKinds(constraints *admissionregistrationv1.MatchResources, kinds Kinds) []schema.GroupVersionKind {
 	found := sets.New[schema.GroupVersionKind]()
 	if constraints != nil {
@@ -150,9 +150,9 @@ func checkedKinds(constraints *admissionregistrationv1.MatchResources, kinds Kin
 	})
 }
 
-// namedKinds returns at most maxCheckedTypes kinds that a rule names, sorted by the names in the
-// rule. It returns nil if the group or the version has a wildcard. Subresources and wildcards in
-// resources name no kind.
+// namedKinds returns at most maxCheckedTypes kinds that a resource rule names, sorted by the names
+// in the rule. It returns nil if the group or the version has a wildcard. Subresources and
+// wildcards in resources name no kind.
 func namedKinds(rule *admissionregistrationv1.Rule, kinds Kinds) []schema.GroupVersionKind {
 	hasWildcard := func(name string) bool { return strings.Contains(name, "*") }
 	if slices.ContainsFunc(rule.APIGroups, hasWildcard) || slices.ContainsFunc(rule.APIVersions, hasWildcard) {

@@ -19,7 +19,7 @@ import (
 
 // script says how a test webhook answers. The path of the webhook's URL contains it.
 type script struct {
-	// Fault replaces the answer by one that is no valid review.
+	// Fault replaces the response with one that is not a valid review.
 	Fault string `json:",omitempty"`
 	// OnlyWith is a label. The webhook allows objects without it.
 	OnlyWith string `json:",omitempty"`

@@ -62,7 +62,9 @@ func WithBeforeCall(ctx context.Context, f func()) context.Context {
 // send posts the review and waits for the response. The webhook's timeout and the deadline of the
 // API request limit the wait. A returned error is a callError. The returned decision.Call is nil if
 // no call was made.
-func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bool) (*checkedResponse, *decision.Call, error) {
+func (o *Options) send(
+	ctx context.Context, h *webhook, sent review, mutating bool,
+) (*checkedResponse, *decision.Call, error) {
 	client, err := o.Clients.client(h.client)
 	if err != nil {
 		return nil, nil, h.callErrorf(http.StatusInternalServerError, "could not get REST client: %w", err)
@@ -92,7 +94,7 @@ func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bo
 	call.Duration = time.Since(start)
 	if err != nil {
 		code := http.StatusServiceUnavailable
-		if status, ok := err.(*apierrors.StatusError); ok { // a wrapped one is not the webhook's response
+		if status, ok := err.(*apierrors.StatusError); ok { // a wrapped StatusError is not the webhook's response
 			code = int(status.ErrStatus.Code)
 		}
 		err = h.callErrorf(code, "failed to call webhook: %w", err)

@@ -167,8 +167,8 @@ func TestSendFailures(t *testing.T) {
 		{"YAML", respond(200,
 			"apiVersion: admission.k8s.io/v1\nkind: AdmissionReview\nresponse: {uid: UID, allowed: true}\n"), "v1",
 			200, ""},
-		{"two answers", respond(200, ok+ok), "v1", 200, "invalid character '{' after top-level value"},
-		{"endless", sendSpaces(0), "v1", 0, "the answer has more than 67108864 bytes"},
+		{"two responses", respond(200, ok+ok), "v1", 200, "invalid character '{' after top-level value"},
+		{"endless", sendSpaces(0), "v1", 0, "the response has more than 67108864 bytes"},
 		{"wrong uid", respond(200, strings.Replace(ok, "UID", "other", 1)), "v1",
 			200, `received invalid webhook response: expected response.uid="u", got "other"`},
 		{"no type", respond(200, `{"response":{"uid":"UID","allowed":true}}`), "v1",
@@ -195,7 +195,7 @@ func TestSendFailures(t *testing.T) {
 			}
 			if (response != nil && response.allowed) != (tt.err == "") || call.Status != tt.status ||
 				call.Error != errorText(err) || call.Duration <= 0 {
-				t.Errorf("answer %+v, call %+v", response, call)
+				t.Errorf("response %+v, call %+v", response, call)
 			}
 		})
 	}

@@ -1,7 +1,7 @@
 // Package webhook calls the webhooks of MutatingWebhookConfigurations and
 // ValidatingWebhookConfigurations.
 //
-// It implements these rules of the Kubernetes API (admissionregistration.k8s.io/v1 and
+// It implements these requirements of the Kubernetes API (admissionregistration.k8s.io/v1 and
 // admission.k8s.io/v1):
 //
 //   - A webhook is called if its rules and selectors match (package match) and all its
@@ -45,7 +45,8 @@ const (
 	ValidatingPlugin = "ValidatingAdmissionWebhook"
 )
 
-// Options configure the two stages. The last three fields are optional.
+// Options configure the plugins Mutating and Validating. Authorizer and SkipUnreachable are
+// optional.
 type Options struct {
 	// Namespaces finds the namespaces whose labels namespaceSelector matches.
 	Namespaces lookup.Namespaces
@@ -55,7 +56,7 @@ type Options struct {
 	Metrics *metrics.Metrics
 	// Authorizer implements the variable authorizer of matchConditions.
 	Authorizer authorizer.UnconditionalAuthorizer
-	// SkipUnreachable, if not nil, makes the stages skip webhooks whose service has no address. It
+	// SkipUnreachable, if not nil, makes the plugins skip webhooks whose service has no address. It
 	// is called for each such webhook whose rules and selectors match a request.
 	SkipUnreachable func(configuration, webhook string, reason error)
 }

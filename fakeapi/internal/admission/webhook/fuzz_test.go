@@ -13,8 +13,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
 
-// FuzzResponse lets a webhook answer with any body. The call must end with an answer that has the uid of the review, or
-// with an error.
+// FuzzResponse lets a webhook answer with any body. The call must end with a response that has the
+// uid of the review, or with an error.
 func FuzzResponse(f *testing.F) {
 	var body atomic.Pointer[[]byte]
 	server, caBundle := serve(f, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(*body.Load()) }, nil)
@@ -33,7 +33,7 @@ func FuzzResponse(f *testing.F) {
 		body.Store(&data)
 		response, call, err := options.send(t.Context(), webhookAt(server.URL, caBundle), testReview("v1"), true)
 		if (response == nil) == (err == nil) || call.Error != errorText(err) {
-			t.Errorf("answer %+v, call %+v, error %v", response, call, err)
+			t.Errorf("response %+v, call %+v, error %v", response, call, err)
 		}
 	})
 }

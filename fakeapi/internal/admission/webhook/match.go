@@ -33,7 +33,8 @@ func (o *Options) match(
 	return outcome, err
 }
 
-// hasAddress reports whether the user has given the address of a webhook.
+// hasAddress reports whether the webhook's service or URL has an entry in
+// fakeapi.Options.ServiceAddresses.
 func (o *Options) hasAddress(config clientConfig) bool {
 	if service := config.service; service.name != "" {
 		return o.Clients.services.Address(service.namespace, service.name, service.port) != ""

@@ -87,12 +87,13 @@ type mutation struct {
 	reinvocation *reinvocation
 	round        int
 	// steps collects the steps. Admit reports them all at once, because there may be many webhooks
-	// and most do not match. It is nil if nobody reads them.
+	// and most do not match. It starts as nil unless the request has a detailed decision record.
 	steps []decision.Step
 }
 
 func (m *mutation) report(step decision.Step) {
-	if m.steps != nil || step.Outcome != decision.Skipped || step.Unreachable { // a brief record has only these
+	// A brief decision record does not need skipped webhooks, except unreachable ones.
+	if m.steps != nil || step.Outcome != decision.Skipped || step.Unreachable {
 		m.steps = append(m.steps, step)
 	}
 }

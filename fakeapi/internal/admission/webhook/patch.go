@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
 )
 
-// decodePatch returns the operations of the patch in an answer, or nil if it has no patch. A patch
+// decodePatch returns the operations of the patch in a response, or nil if it has no patch. A patch
 // that is not a JSON patch is a failed call. Invalid operations are detected only when the patch is
 // applied.
 func (h *webhook) decodePatch(response *checkedResponse) (jsonpatch.Patch, error) {
@@ -67,8 +67,8 @@ func (h *webhook) applyPatch(
 	return after, changed, nil
 }
 
-// apply applies a patch to an object in JSON. The library panics for some invalid patches, such as a replace
-// operation without path and value.
+// apply applies a patch to an object in JSON. The library panics for some invalid patches, such as
+// a replace operation without path and value.
 func apply(patch jsonpatch.Patch, object []byte) (patched []byte, err error) {
 	defer func() {
 		if problem := recover(); problem != nil {

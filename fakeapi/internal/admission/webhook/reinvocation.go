@@ -19,8 +19,9 @@ type reinvocation struct {
 	waiting map[string]bool
 	// due has the ids of the IfNeeded webhooks to call again, with the reason.
 	due map[string]string
-	// output is the object at the end of the first round. It is nil if no later comparison needs
-	// it.
+	// output is a copy of the object at the end of the first round. The second round uses it to
+	// detect changes by other plugins. It is nil if no webhook is waiting or no second round was
+	// requested.
 	output runtime.Object
 }
 
@@ -50,7 +51,8 @@ func (r *reinvocation) end(a admission.Attributes) {
 	}
 }
 
-// objectChanged makes all waiting webhooks due.
+// objectChanged marks the IfNeeded webhooks that were called before a change of the object for
+// reinvocation. why is the reason for the decision record.
 func (r *reinvocation) objectChanged(why string) {
 	for id := range r.waiting {
 		r.due[id] = why

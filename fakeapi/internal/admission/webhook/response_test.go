@@ -165,7 +165,7 @@ func TestDenial(t *testing.T) {
 				t.Errorf("(-upstream +got):\n%s", diff)
 			}
 			if !cmp.Equal(before, result) {
-				t.Error("the answer was changed")
+				t.Error("the response was changed")
 			}
 		})
 	}

@@ -135,7 +135,7 @@ func (s *Validating) call(ctx context.Context, invocations []*invocation) {
 	calls.Wait()
 }
 
-// collectResults handles the answers in the order of the webhooks, so that warnings, annotations
+// collectResults handles the responses in the order of the webhooks, so that warnings, annotations
 // and the returned error do not depend on which webhook answered first.
 func (s *Validating) collectResults(
 	ctx context.Context, a admission.Attributes, steps []decision.Step, invocations []*invocation,

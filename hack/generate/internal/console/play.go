@@ -28,8 +28,8 @@ type Player struct {
 	Directory string
 }
 
-// Play runs the commands of a session one after the other and returns the output of each, in the
-// form of the file. A failed command is not an error.
+// Play runs the commands of a session one after the other and returns the output of each,
+// normalized as in a recorded session. A failed command is not an error.
 func (p Player) Play(ctx context.Context, session *Session) (_ [][]string, err error) {
 	home, err := os.MkdirTemp("", "kubectl")
 	if err != nil {

@@ -25,7 +25,7 @@ type Command struct {
 	// must be equal.
 	Deviation string
 
-	// end is the number of lines before the output.
+	// end is the index in Session.lines at which Bytes inserts the output.
 	end int
 }
 

@@ -18,6 +18,7 @@ type File struct {
 	lines []string
 }
 
+// Case is a named sequence of requests that has its own namespace.
 type Case struct {
 	Name  string
 	Steps []*Step
@@ -47,14 +48,15 @@ type Step struct {
 	events       int // the number of watch events to read; 0 reads all
 	until        string
 
-	// end is the number of lines before the response.
+	// end is the index in File.lines at which Bytes inserts the response.
 	end int
 }
 
 // capture sets a variable from a response.
 type capture struct{ name, path string }
 
-// patchTypes are the types of PATCH requests by the method in the file.
+// patchTypes maps the pseudo-methods that a file can use to the content types of their PATCH
+// requests.
 var patchTypes = map[string]types.PatchType{
 	"MERGE": types.MergePatchType, "STRATEGIC": types.StrategicMergePatchType,
 	"JSONPATCH": types.JSONPatchType, "APPLY": types.ApplyYAMLPatchType,

@@ -20,7 +20,7 @@ import (
 const stepTimeout = 30 * time.Second
 
 // Play creates the namespace of a case, sends the requests, and returns the response of each step,
-// in the form of the file.
+// as lines in the format of Step.Response.
 func (c *Case) Play(ctx context.Context, config *rest.Config) ([][]string, error) {
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {
@@ -145,7 +145,8 @@ func (p *player) expand(text string) string {
 	})
 }
 
-// response returns the lines for the body of a response and sets variables from it.
+// response converts the body of a response to the lines that are recorded, and sets the variables
+// that the step captures from it.
 func (p *player) response(step *Step, content []byte) ([]string, error) {
 	if bytes.IndexByte(content, 0) >= 0 {
 		return []string{"<binary>"}, nil

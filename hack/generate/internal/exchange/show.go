@@ -33,11 +33,13 @@ func find(object any, path string) ([]any, error) {
 	return values, nil
 }
 
-// names replaces values that differ between runs. Equal values get the same name.
+// names replaces values that differ between runs with stable names, such as <uid1>. Equal values
+// get the same name.
 type names struct {
 	// versions contains the resource versions in the responses so far.
 	versions map[string]bool
-	// named contains the names by value, counts the number of names of each kind.
+	// named maps each replaced value to its name. counts holds the number of names so far for each
+	// prefix, such as uid.
 	named  map[string]string
 	counts map[string]int
 }
@@ -54,7 +56,8 @@ func (n *names) name(kind, value string) string {
 	return n.named[value]
 }
 
-// record records the resource versions in a response.
+// record remembers the resource versions in a response, so that text can tell them from other
+// numbers.
 func (n *names) record(value any) {
 	switch v := value.(type) {
 	case map[string]any:
@@ -153,7 +156,7 @@ func (n *names) show(object any, paths []string) ([]string, error) {
 	return lines, nil
 }
 
-// status returns a Status as text, and "" for other objects.
+// status returns a Status as lines of text, and nil for other objects.
 func (n *names) status(object map[string]any) ([]string, error) {
 	if object["kind"] != "Status" || object["apiVersion"] != "v1" {
 		return nil, nil

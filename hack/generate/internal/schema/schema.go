@@ -14,7 +14,8 @@ import (
 // Main is the main function of a generator. It writes schema.json in the working directory.
 func Main(name string, generate func() ([]byte, error)) { Write(name, "schema.json", generate) }
 
-// Write writes a schema to a file. It ends the generator with this name if there is an error.
+// Write writes a schema to a file. On an error, it prints the error after name, the name of the
+// command, and exits.
 func Write(name, file string, generate func() ([]byte, error)) {
 	data, err := generate()
 	if err == nil {

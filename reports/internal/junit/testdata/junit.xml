@@ -60,7 +60,7 @@ steps:
     decision:
       webhook first.example.com was called: rule 0 selects it
       it denied the request
-  steps[2] GET /healthz -&gt; no answer
+  steps[2] GET /healthz -&gt; no response
 saved in: out/failures/matching-rules/operations/update
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/update$'
 </failure>
@@ -70,7 +70,7 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
 steps[1] POST /api/v1/namespaces/x/configmaps -&gt; 403
   sent:
     {"kind":"ConfigMap"}
-  answer:
+  received:
     {"kind":"Status"}
   warning: take care
   webhook first was called
@@ -81,7 +81,7 @@ steps[1] POST /api/v1/namespaces/x/configmaps -&gt; 403
   decision:
     webhook first.example.com was called: rule 0 selects it
     it denied the request
-steps[2] GET /healthz -&gt; no answer
+steps[2] GET /healthz -&gt; no response
 </system-out>
     </testcase>
     <testcase classname="gatehouse.envtest.matching-rules.operations" name="matching-rules/operations/exec" time="0.000">

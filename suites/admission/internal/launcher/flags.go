@@ -13,9 +13,9 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 )
 
-// Flags are those of ginkgo run.
+// Flags are the command-line flags for "ginkgo run".
 type Flags struct {
-	// Args are our defaults, followed by the user's flags, which win.
+	// Args lists our default flags, followed by the user's flags, which override them.
 	Args []string
 	// Procs is the number of processes.
 	Procs int
@@ -59,13 +59,14 @@ func ParseFlags(args []string, procs int, hasColor bool) (Flags, error) {
 		defaults = append(defaults, "--succinct")
 	}
 	if !isListing {
-		defaults = append(defaults, "--randomize-all") // or the cases that wait would run together
+		defaults = append(defaults, "--randomize-all") // spreads the slow cases over the run
 	}
 	if !hasColor {
 		defaults = append(defaults, "--no-color")
 	}
 
-	// Ginkgo itself checks most flags only in the processes that it starts.
+	// Validate the flags now. Ginkgo would validate most of them only later, in the processes that
+	// it starts.
 	suite.ParallelTotal, suite.ParallelHost = procs, "any"
 	_, _, errs := types.VetAndInitializeCLIAndGoConfig(cli, build)
 	errs = append(errs, types.VetConfig(set, suite, reporter)...)

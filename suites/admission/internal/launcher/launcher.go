@@ -1,9 +1,11 @@
-// Package launcher runs Ginkgo for make conformance.
+// Package launcher runs Ginkgo for "make conformance". The launcher is the parent process, which
+// starts the ginkgo program and collects the results of Ginkgo's parallel processes.
 //
-// Ginkgo loses all results if one of its processes is killed, does not pass SIGTERM on to them, and answers
-// Ctrl-C with the stacks of all goroutines. So [Run] keeps signals away from Ginkgo, and each process has a [Link]
-// to the launcher. It sends each result at once, and learns from the link when it should stop. [ParseFlags]
-// checks the user's flags for Ginkgo.
+// Ginkgo loses all results if one of its processes is killed, does not pass SIGTERM on to them, and
+// prints the stack traces of all goroutines on Ctrl-C. So [Run] keeps signals away from Ginkgo, and
+// each process has a [Link], a socket connection to the launcher. Through the link, the process
+// sends each result immediately and learns when it should stop. [ParseFlags] checks the user's
+// flags for Ginkgo.
 package launcher
 
 import (
@@ -23,12 +25,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
-// Record is what the processes of a run have sent.
+// Record holds everything that Ginkgo's processes have sent to the launcher.
 type Record struct {
 	Target reports.TargetInfo
 	// Cases has the results in the order of their arrival. If Ginkgo repeats specs, a case has several.
 	Cases []reports.Case
-	// Plan is that of the last repetition. End is nil unless that has ended with all its processes.
+	// Plan and End describe the last run of the suite; with --repeat, Ginkgo runs it several times.
+	// End is nil if that run did not finish, for example because a process was killed.
 	Plan Plan
 	End  *End
 }
@@ -37,8 +40,9 @@ type Record struct {
 // its child, and make passes its signal on.
 const repeatedSignalDelay = time.Second
 
-// Run runs a Ginkgo command, whose output goes to out. The first signal asks its processes to clean up and to
-// end; a later one kills them. The error is that of the command. The record is valid in any case.
+// Run runs a Ginkgo command, whose output goes to out. The first signal asks Ginkgo's processes to
+// clean up and exit; a later one kills them. Even if the command fails, the Record holds the
+// results received so far.
 func Run(command *exec.Cmd, out *os.File, signals <-chan os.Signal) (Record, error) {
 	group, err := process.NewGroup("ginkgo")
 	if err != nil {
@@ -95,11 +99,13 @@ func wait(ginkgo *process.Process, signals <-chan os.Signal, askToStop func()) {
 	}
 }
 
-// A line of bullets ends after this number of them, or after this time.
+// Ginkgo prints a bullet for each passed spec, all on one line. If the output is not a terminal,
+// show ends that line after maxBullets bullets or after maxLineTime.
 const maxBullets, maxLineTime = 100, 10 * time.Second
 
-// show copies the output of Ginkgo. The logs of CI systems show only whole lines, so without a terminal it ends
-// the line of bullets now and then with a count. It reads on if out fails, so that Ginkgo can clean up.
+// show copies Ginkgo's output to out. CI logs show only complete lines, so if out is not a
+// terminal, show periodically ends Ginkgo's line of progress bullets with a count such as "100 of
+// 900". It keeps reading even if writing fails, so that Ginkgo can still clean up.
 func show(out *os.File, from io.Reader, progress func() string) {
 	const bullet = "•"
 	isLog := !term.IsTerminal(int(out.Fd()))

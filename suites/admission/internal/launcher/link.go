@@ -22,22 +22,22 @@ type Event struct {
 	Target *reports.TargetInfo
 	Case   *reports.Case
 	End    *End
-	// Line is for the user to read now.
+	// Line is a message that the launcher prints immediately.
 	Line string
 }
 
-// Plan says which specs Ginkgo is about to run.
+// Plan says how many specs Ginkgo is about to run.
 type Plan struct {
 	Specs int
-	// Filters are the flags with which Ginkgo leaves out the others, or "".
+	// Filters lists the Ginkgo flags, such as --focus, that exclude specs from the run, or is "".
 	Filters string
 }
 
-// End says that Ginkgo has the reports of all processes.
+// End is the last event of a run. It is sent when all Ginkgo processes have finished their specs.
 type End struct {
 	// Error says why the run is incomplete, or is "".
 	Error string
-	// Incidents are those of all processes.
+	// Incidents lists the outages, resent requests and server panics that any of the processes saw.
 	Incidents []reports.Incident
 }
 
@@ -61,7 +61,7 @@ func Dial() (*Link, error) {
 	stopped, stop := context.WithCancel(context.Background())
 	go func() { // Close ends it
 		defer stop()
-		_, _ = connection.Read(make([]byte, 1)) // an error means the same as a byte
+		_, _ = connection.Read(make([]byte, 1)) // a byte and a closed connection both mean stop
 	}()
 	return &Link{connection: connection, stopped: stopped}, nil
 }
@@ -82,8 +82,8 @@ func (l *Link) Send(e Event) error {
 	return json.NewEncoder(l.connection).Encode(e)
 }
 
-// ErrInterrupted means that the launcher has got a signal.
-var ErrInterrupted = errors.New("the run has ended early: it was interrupted")
+// ErrInterrupted means that the launcher received a signal, such as Ctrl-C.
+var ErrInterrupted = errors.New("the run ended early: it was interrupted")
 
 // Context returns a context that also ends, with the cause ErrInterrupted, when the process should stop. The
 // caller must call release.
@@ -99,7 +99,8 @@ func (l *Link) Context(parent context.Context) (_ context.Context, release func(
 	}
 }
 
-// collector is the launcher's end of all links.
+// collector runs in the launcher. It receives the events of all Ginkgo processes and adds them to a
+// Record.
 type collector struct {
 	out io.Writer
 

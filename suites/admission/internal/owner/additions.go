@@ -21,12 +21,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// The owner of a cluster may add labels, annotations and warnings to each request. On an existing cluster, a built-in
-// case therefore asserts only those that it can cause itself. This file removes the others before the comparison.
-// The transcript keeps them.
+// A cluster's own webhooks and policies may add labels, annotations and warnings to any request. On
+// an existing cluster, a built-in case therefore checks only the labels, annotations and warnings
+// that it can cause itself. This file removes all others before the comparison. The transcript
+// keeps them.
 
-// vocabulary has all keys and values of a fixture, one in each line, as asWords returns them. A
-// label or an annotation whose key is not among them is the owner's.
+// vocabulary holds all YAML keys and values of a case, one on each line, normalized by asWords. If
+// the key of a label or an annotation does not occur in it, the cluster must have added that key.
 type vocabulary string
 
 func newVocabulary(c *format.LoadedCase) vocabulary {
@@ -40,10 +41,12 @@ func newVocabulary(c *format.LoadedCase) vocabulary {
 // has reports whether the words of a text occur in the fixture, in this order.
 func (v vocabulary) has(text string) bool { return strings.Contains(string(v), asWords(text)) }
 
-// betweenWords also matches the slash of a key in a JSON pointer.
+// betweenWords matches the separators between words: anything but letters and digits, and also
+// "~1", the escaped slash in a JSON pointer.
 var betweenWords = regexp.MustCompile(`(~1|[^\pL\pN])+`)
 
-// asWords returns the words of a text, with a space before and after each one.
+// asWords returns the words of a text, with a space before and after each one: "example.com/team"
+// becomes " example com team ".
 func asWords(text string) string { return betweenWords.ReplaceAllString(" "+text+" ", " ") }
 
 func (b builtinCase) WithoutWarnings(ctx context.Context, e runner.Evidence) *client.Response {
@@ -86,20 +89,20 @@ func (b builtinCase) deleteForeignKeys(metadata edit.Object, caseName, field str
 	}
 }
 
-// isWarningOfOwner reports whether a rule of the owner can have caused a warning. It is false for
-// each warning that the case itself can cause.
+// isWarningOfOwner reports whether the cluster's own webhooks or policies can have caused a
+// warning. It is false for any warning that the case itself can cause.
 func (b builtinCase) isWarningOfOwner(ctx context.Context, e runner.Evidence, warning string) bool {
 	if b.mayCause(e, warning) {
 		return false
 	}
-	if _, name := cluster.RuleIn(warning); name != "" {
-		return b.listedRule(ctx, warning) != ""
+	if _, name := cluster.WebhookOrPolicyIn(warning); name != "" {
+		return b.listedWebhookOrPolicy(ctx, warning) != ""
 	}
 	return len(b.listNames(ctx, "webhookconfigurations", "!"+cluster.RunLabel)) > 0
 }
 
-// aboutField matches the warnings of API servers about a field, which begin with its path or have it in quotes.
-// It captures the name of the field.
+// aboutField matches an API server's warning about a field, such as `spec.foo: deprecated` or
+// `unknown field "spec.foo"`. It captures the name of the field, foo.
 var aboutField = regexp.MustCompile(`^(?:\S*\.|\w+ field "(?:[^"]*\.)?)(\w+)`)
 
 // mayCause reports whether a warning may be about a request of the case, or come from its webhooks or policies.
@@ -121,7 +124,8 @@ func (b builtinCase) mayCause(e runner.Evidence, warning string) bool {
 		return true
 	}
 	names, messages := namesAndMessages(e.Sent)
-	// The name of the namespace contains that of the case, which its rules have too.
+	// Remove the namespace first. Its name contains the name of the case, so it could be mistaken
+	// for the name of one of the case's webhooks or policies.
 	words := asWords(strings.ReplaceAll(warning, e.Vars.Namespace, ""))
 	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(words, asWords(name)) }) ||
 		slices.ContainsFunc(append(messages, warningsOfWebhooks(e.Transcript)...), func(own string) bool {
@@ -129,7 +133,8 @@ func (b builtinCase) mayCause(e runner.Evidence, warning string) bool {
 		})
 }
 
-// namesAndMessages returns the names in the configurations of the case, and the messages of its validations.
+// namesAndMessages returns the names of the webhook configurations, webhooks, policies and bindings
+// that a case sent, and the messages in the policies' spec.validations.
 func namesAndMessages(sent []format.Object) (names, messages []string) {
 	for _, o := range sent {
 		if o.Unstructured().GroupVersionKind().Group != admissionregistrationv1.GroupName {
@@ -160,7 +165,8 @@ func warningsOfWebhooks(transcript []reports.Step) (warnings []string) {
 	return warnings
 }
 
-// isVersionOf reports whether a warning is a part of an original, or the original with a prefix or a suffix.
+// isVersionOf reports whether warning could be the text original after a server truncated it, or
+// added a prefix or a suffix. It ignores punctuation.
 func isVersionOf(warning, original string) bool {
 	warning, original = asWords(warning), asWords(original)
 	if strings.Contains(original, strings.TrimSpace(warning)) {

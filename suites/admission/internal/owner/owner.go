@@ -1,6 +1,9 @@
-// Package owner keeps the webhooks, policies and quotas that an existing cluster has of its own from failing a case.
-// A denial or a warning is theirs only if the API lists the rule, or if it recurs in a control request: the same
-// request without the configurations of the case.
+// Package owner keeps an existing cluster's own webhooks, policies and quotas from failing a
+// conformance case. The owner is whoever runs the cluster and installed them.
+//
+// A denial or a warning is attributed to the owner only with evidence: either the API lists the
+// object that caused it, or it recurs in a control request, which is the same request after the
+// case's webhook configurations and policies were deleted.
 package owner
 
 import (
@@ -26,30 +29,33 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// Rules are the webhooks, policies and quotas of one cluster. They are safe for concurrent use.
-type Rules struct {
+// Detector recognizes the effects of one cluster's own webhooks, policies and quotas. It is safe
+// for concurrent use.
+type Detector struct {
 	client     *client.Client
 	run        string
 	info       reports.ClusterInfo
 	strictness format.Strictness
-	ofRun      sync.Map // has the names of all webhooks, policies and bindings of cases
+	ofRun      sync.Map // the names of the webhooks, policies and bindings that this process's cases wrote
 }
 
-// New returns the rules of the cluster on which a runner runs the cases of the run with this id.
-func New(r *runner.Runner, run string, info reports.ClusterInfo) *Rules {
-	return &Rules{client: r.Client(), run: run, info: info, strictness: r.Strictness}
+// New returns a Detector for the cluster that r runs cases on. run is the id of the run, the value
+// of cluster.RunLabel.
+func New(r *runner.Runner, run string, info reports.ClusterInfo) *Detector {
+	return &Detector{client: r.Client(), run: run, info: info, strictness: r.Strictness}
 }
 
-// For returns the Owner of a case. A case that a user has added may be about these rules, so they excuse nothing there.
-func (r *Rules) For(c *format.LoadedCase) runner.Owner {
+// For returns the runner.Owner for a case. Nothing is waived for a case that the user added with
+// --fixtures, because such a case may deliberately test the cluster's own webhooks and policies.
+func (r *Detector) For(c *format.LoadedCase) runner.Owner {
 	if c.Origin != format.OriginBuiltin {
-		return addedCase{rules: r}
+		return addedCase{detector: r}
 	}
-	return builtinCase{Rules: r, c: c, vocabulary: sync.OnceValue(func() vocabulary { return newVocabulary(c) })}
+	return builtinCase{Detector: r, c: c, vocabulary: sync.OnceValue(func() vocabulary { return newVocabulary(c) })}
 }
 
 // Remember implements runner.Owner.
-func (r *Rules) Remember(configuration any) {
+func (r *Detector) Remember(configuration any) {
 	for _, name := range namesIn(configuration) {
 		r.ofRun.Store(name, true)
 	}
@@ -57,28 +63,28 @@ func (r *Rules) Remember(configuration any) {
 
 type addedCase struct {
 	runner.NoOwner
-	rules *Rules
+	detector *Detector
 }
 
-func (a addedCase) Remember(configuration any) { a.rules.Remember(configuration) }
+func (a addedCase) Remember(configuration any) { a.detector.Remember(configuration) }
 
 type builtinCase struct {
-	*Rules
+	*Detector
 	c          *format.LoadedCase
 	vocabulary func() vocabulary
 }
 
-func (b builtinCase) Denial() string {
+func (b builtinCase) SkipReason() string {
 	if b.info.PodDenial != "" && slices.Contains(b.c.WorkloadResources, corev1.Resource("pods")) {
 		return "the cluster denies pods: " + b.info.PodDenial
 	}
 	return ""
 }
 
-// FindRule implements runner.Owner.
-func (r *Rules) FindRule(ctx context.Context, e runner.Evidence) string {
-	if rule := cmp.Or(r.listedRule(ctx, e.Rejection), r.listedLimit(ctx, e)); rule != "" {
-		return rule + " denies a request"
+// FindInterference implements runner.Owner.
+func (r *Detector) FindInterference(ctx context.Context, e runner.Evidence) string {
+	if denier := cmp.Or(r.listedWebhookOrPolicy(ctx, e.Rejection), r.listedLimit(ctx, e)); denier != "" {
+		return denier + " denies a request"
 	}
 	switch {
 	case e.Got == nil, e.Resource.Group == admissionregistrationv1.GroupName: // no webhook gets such a request
@@ -91,17 +97,19 @@ func (r *Rules) FindRule(ctx context.Context, e runner.Evidence) string {
 	return ""
 }
 
-// mayBeDenialOfOwner reports whether a rule that the suite has not created can have caused a
-// response.
-func (r *Rules) mayBeDenialOfOwner(ctx context.Context, got *client.Response) bool {
+// mayBeDenialOfOwner reports whether a response can be a rejection by a webhook or policy that the
+// suite did not create.
+func (r *Detector) mayBeDenialOfOwner(ctx context.Context, got *client.Response) bool {
 	if strings.Contains(got.Problem(), cluster.UnknownKind) {
 		return len(r.listNames(ctx, "mutatingadmissionpolicies", r.ofOthers())) > 0
 	}
-	_, name := cluster.RuleIn(got.Problem())
-	return !got.Succeeded() && name != "" && !r.isOwnRule(ctx, name)
+	_, name := cluster.WebhookOrPolicyIn(got.Problem())
+	return !got.Succeeded() && name != "" && !r.isOfRun(ctx, name)
 }
 
-// recurringDenial describes a denial if the control request gets it too.
+// recurringDenial sends the denied request again without the case's configurations. If it gets the
+// same denial, the cluster caused it, and recurringDenial returns a description. Otherwise, it
+// returns "".
 func recurringDenial(ctx context.Context, e runner.Evidence) string {
 	denied := e.Got
 	control, err := e.SendControl(ctx)
@@ -112,8 +120,10 @@ func recurringDenial(ctx context.Context, e runner.Evidence) string {
 		runner.WithoutNames(denied.Problem(), e.Vars)
 }
 
-// recurringWarning describes the warnings that the control request gets too, if they are all that is wrong.
-func (r *Rules) recurringWarning(ctx context.Context, e runner.Evidence) string {
+// recurringWarning sends the last request again without the case's configurations. If the step
+// failed only because of warnings that this request gets too, it describes the first of them.
+// Otherwise, it returns "".
+func (r *Detector) recurringWarning(ctx context.Context, e runner.Evidence) string {
 	before, _ := compare.Response(e.Expect, e.Got, r.strictness) // the step has reported any error
 	if len(before) != len(e.Failures) {
 		return ""
@@ -123,8 +133,8 @@ func (r *Rules) recurringWarning(ctx context.Context, e runner.Evidence) string 
 		return ""
 	}
 	isRecurring := func(warning string) bool {
-		_, name := cluster.RuleIn(warning)
-		return slices.Contains(control.Warnings, warning) && !r.isOwnRule(ctx, name)
+		_, name := cluster.WebhookOrPolicyIn(warning)
+		return slices.Contains(control.Warnings, warning) && !r.isOfRun(ctx, name)
 	}
 	i := slices.IndexFunc(e.Got.Warnings, isRecurring)
 	after, _ := compare.Response(e.Expect, withoutWarnings(e.Got, isRecurring), r.strictness)
@@ -141,19 +151,19 @@ var (
 	ofLimitRange = regexp.MustCompile(`per (Container|Pod|PersistentVolumeClaim) is`)
 )
 
-// listedRule describes the webhook or the policy that a message names, if the API lists it and it is not of
-// this run. Otherwise, it returns "".
-func (r *Rules) listedRule(ctx context.Context, message string) string {
-	kind, name := cluster.RuleIn(message)
-	if name == "" || r.isOwnRule(ctx, name) || !slices.Contains(r.listNames(ctx, "", r.ofOthers()), name) {
+// listedWebhookOrPolicy describes the webhook or policy that a message names, if it exists in the
+// cluster and this run did not create it. Otherwise, it returns "".
+func (r *Detector) listedWebhookOrPolicy(ctx context.Context, message string) string {
+	kind, name := cluster.WebhookOrPolicyIn(message)
+	if name == "" || r.isOfRun(ctx, name) || !slices.Contains(r.listNames(ctx, "", r.ofOthers()), name) {
 		return ""
 	}
 	return fmt.Sprintf("the cluster's %s %s", kind, name)
 }
 
-// isOwnRule reports whether a name is that of a webhook or a policy of this run. A server may put a prefix, such
-// as the name of the configuration, before it.
-func (r *Rules) isOwnRule(ctx context.Context, name string) bool {
+// isOfRun reports whether this run created a webhook or policy with this name. It ignores any
+// prefix that the server added to the name, such as the name of the configuration.
+func (r *Detector) isOfRun(ctx context.Context, name string) bool {
 	if name == "" {
 		return false
 	}
@@ -161,19 +171,21 @@ func (r *Rules) isOwnRule(ctx context.Context, name string) bool {
 	if _, isOwn := r.ofRun.Load(name); isOwn || strings.HasSuffix(name, runner.OwnDomain) {
 		return true
 	}
-	// For the probes, and for the cases of other processes.
+	// ofRun knows only the cases of this process. Ask the server for the run's other webhooks and
+	// policies: those of probes and of other Ginkgo processes.
 	return slices.Contains(r.listNames(ctx, "", cluster.RunLabel+"="+r.run), name)
 }
 
-// ofOthers returns the label selector for the objects that are not of this run.
-func (r *Rules) ofOthers() string {
+// ofOthers returns the label selector for the objects that this run did not create.
+func (r *Detector) ofOthers() string {
 	return cluster.RunLabel + "!=" + r.run
 }
 
-// listNames returns the names in the configurations that match a label selector, and whose resource ends in
-// a suffix.
-func (r *Rules) listNames(ctx context.Context, suffix, selector string) (names []string) {
-	served, _ := r.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion) // an error excuses no case
+// listNames returns the names of the admissionregistration.k8s.io objects that match a label
+// selector, and the names of their webhooks. It lists only the resources that end in suffix, such
+// as "webhookconfigurations".
+func (r *Detector) listNames(ctx context.Context, suffix, selector string) (names []string) {
+	served, _ := r.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion) // on error, waive nothing
 	for _, resource := range served {
 		if strings.HasSuffix(resource.Resource, suffix) {
 			path := resource.Path("", "", "") + "?labelSelector=" + url.QueryEscape(selector)
@@ -194,15 +206,15 @@ func namesIn(objects ...any) (names []string) {
 	return names
 }
 
-// list returns the items at a path, or none if that fails.
-func (r *Rules) list(ctx context.Context, path string) []any {
+// list returns the items of the collection at an API path, or nil if the request fails.
+func (r *Detector) list(ctx context.Context, path string) []any {
 	items, _ := r.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()["items"].([]any)
 	return items
 }
 
 // listedLimit describes the quota or the LimitRange that has rejected a request, if the API lists it and
 // the case has not created it. Otherwise, it returns "".
-func (r *Rules) listedLimit(ctx context.Context, e runner.Evidence) string {
+func (r *Detector) listedLimit(ctx context.Context, e runner.Evidence) string {
 	ofOwner := func(resource, kind string) []string {
 		listed := namesIn(r.list(ctx, "/api/v1/namespaces/"+e.Vars.Namespace+"/"+resource)...)
 		return slices.DeleteFunc(listed, func(name string) bool {

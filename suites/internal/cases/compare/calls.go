@@ -22,7 +22,8 @@ type Call struct {
 	// Err says why the webhook server could not respond as configured, or is nil.
 	Err error
 
-	// reviews are those of the step, up to this one.
+	// reviews holds the AdmissionReviews of the step's calls, up to and including this call.
+	// Conditions see it as the variable "calls".
 	reviews []any
 }
 
@@ -32,8 +33,9 @@ func (c Call) Request() map[string]any {
 	return request
 }
 
-// Reviews returns a failure for the first call that a webhook server could not answer. The
-// built-in cases can answer each review of a real API server, so this review is wrong.
+// Reviews returns a failure for the first call that a test webhook could not answer, for example
+// because its condition reads a missing field. The webhooks of built-in cases can answer every
+// correct review, so the API server must have sent a wrong one.
 func Reviews(calls []Call) []reports.Failure {
 	for _, c := range calls {
 		if c.Err != nil {
@@ -137,7 +139,8 @@ func withoutEarlier(expected format.Calls, calls []Call) (kept []Call) {
 	return kept
 }
 
-// withPaths adds its path to each expected call.
+// withPaths pairs each expected call with its path in the fixture, such as expect.calls[0], for
+// failure messages.
 func withPaths(expected format.Calls) [][]expectedCall {
 	groups := make([][]expectedCall, len(expected))
 	for i, group := range expected {
@@ -372,7 +375,8 @@ func callNames(groups [][]expectedCall) []any {
 	return list
 }
 
-// withoutRepetitions replaces each long run of one name by the name and a count, also in nested lists.
+// withoutRepetitions shortens a list of webhook names for display: more than three equal names in a
+// row become one entry, such as "a (5 times)". It also shortens nested lists.
 func withoutRepetitions(list []any) []any {
 	const maxRun = 3
 	short := []any{}

@@ -20,7 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// Variables returns a response as the variables of conditions and of ${steps.ID}.
+// Variables returns the parts of a response that a table can refer to, in the conditions of
+// expect.assert and as ${steps.ID}.
 func Variables(a *client.Response) map[string]any {
 	warnings := make([]any, len(a.Warnings))
 	for i, w := range a.Warnings {
@@ -170,7 +171,7 @@ func checkDetails(
 		}
 		actual, err := Normalize(details)
 		if err != nil {
-			return nil, fmt.Errorf("the answer's details: %w", err)
+			return nil, fmt.Errorf("the response's details: %w", err)
 		}
 		failures = Subset("expect.error.details", expected, actual)
 	}

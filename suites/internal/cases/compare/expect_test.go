@@ -28,7 +28,7 @@ const (
 	  {"reason": "FieldValueRequired", "message": "Required value", "field": "spec.a"},
 	  {"reason": "FieldValueInvalid", "message": "Invalid value: 1: too small", "field": "spec.a"},
 	  {"reason": "FieldValueInvalid", "message": "Invalid value: 2", "field": "spec.b"}]}}`
-	// failedRuleBody is the answer if a validation rule of a custom resource cannot be evaluated.
+	// failedRuleBody is the response if a CRD validation rule cannot be evaluated.
 	failedRuleBody = `{"kind": "Status", "reason": "Invalid", "message": "a is invalid: [spec: Invalid value: \"object\": no such key: b evaluating rule: a needs b, spec.a: Required value]", "details": {"causes": [
 	  {"reason": "FieldValueInvalid", "message": "Invalid value: \"object\": no such key: b evaluating rule: a needs b", "field": "spec"},
 	  {"reason": "FieldValueRequired", "message": "Required value", "field": "spec.a"}]}}`
@@ -39,7 +39,7 @@ func policyBody(message string) string {
 	return `{"kind": "Status", "status": "Failure", "reason": "Invalid", "message": "` + message + `"}`
 }
 
-func TestCheckAnswer(t *testing.T) {
+func TestCheckResponse(t *testing.T) {
 	for name, test := range map[string]struct {
 		expect format.Expect
 		code   int
@@ -150,7 +150,7 @@ func TestCheckAnswer(t *testing.T) {
 	}
 }
 
-func TestCheckAnswerRejectsInvalidExpectations(t *testing.T) {
+func TestCheckResponseRejectsInvalidExpectations(t *testing.T) {
 	for name, expect := range map[string]format.Expect{
 		"message": {Error: &format.ExpectError{Message: "("}},
 		"cause":   {Error: &format.ExpectError{Causes: []format.Cause{{Message: "("}}}},

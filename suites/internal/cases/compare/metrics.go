@@ -73,7 +73,8 @@ func Metrics(expected []format.Metric, before, after []float64) (failures []repo
 	return failures
 }
 
-// compareMetric describes the expectation of a metric, and reports whether the values meet it.
+// compareMetric reports whether the values of a metric before and after a step meet its
+// expectation. want describes the expectation, such as "an increase of 2".
 func compareMetric(metric format.Metric, before, after float64) (want string, isMet bool) {
 	switch {
 	case metric.Value != nil:

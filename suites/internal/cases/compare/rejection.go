@@ -65,13 +65,14 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 		failure.Message = "the policy failed instead of denying the request: " + message
 		failure.Fix = "correct the expression, for example for objects without an optional field"
 	case expect.Denied != nil && *text == "" && missingParam.MatchString(message):
-		failure.Message = "no validation has run, because the binding finds no param: " + message
+		failure.Message = "no validation ran, because the binding finds no param: " + message
 		failure.Fix = "add the param or correct its name; if it must be missing, expect {denied: no params found}"
 	case strings.Contains(message, *text) && !strings.Contains(withoutFailedRules(a), *text):
-		failure.Message = "the validation rule with this message could not be evaluated: " + message
+		failure.Message = "the CRD validation rule with this message could not be evaluated: " + message
 		failure.Fix = "correct the rule, for example with has() for optional fields"
 	case expect.Denied != nil && !strings.Contains(denial.FindStringSubmatch(message)[1], *text):
-		// The rest of the error has the name of the policy, and words that are in every denial.
+		// Search only the reason of the denial. The rest of the error contains the name of the
+		// policy and words that are in every denial, which could match by accident.
 		failure = Difference(path, "the message does not contain this text", *text, denial.FindStringSubmatch(message)[1])
 	case !strings.Contains(message, *text):
 		failure = Difference(path, "the message does not contain this text", *text, message)
@@ -81,8 +82,9 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 	return []reports.Failure{failure}
 }
 
-// withoutFailedRules returns the error message of a failed request without the messages of validation
-// rules that could not be evaluated. The API server appends these to the error.
+// withoutFailedRules returns the error message of a failed request without the messages of CRD
+// validation rules that could not be evaluated. The API server appends such a rule's message to the
+// evaluation error, so a broken rule would otherwise look as if it had rejected the object.
 func withoutFailedRules(a *client.Response) string {
 	message := a.Problem()
 	var status metav1.Status
@@ -97,13 +99,14 @@ func withoutFailedRules(a *client.Response) string {
 	return message
 }
 
-// IsPolicy reports whether an entry in fakeapi's record of a request is that of a policy.
+// IsPolicy reports whether a step in fakeapi's decision record is about an admission policy, rather
+// than a webhook or a built-in plugin.
 func IsPolicy(step decision.Step) bool {
 	return step.Configuration != "" && strings.HasSuffix(step.Plugin, "AdmissionPolicy")
 }
 
-// Skipped checks that the named policy has not applied to a request, by fakeapi's records of it. With an empty name,
-// no policy may have applied.
+// Skipped checks expect.skipped: according to fakeapi's decision records, the named policy did not
+// apply to the request. If name is empty, no policy may have applied.
 func Skipped(name string, records []decision.Record) []reports.Failure {
 	isKnown := name == ""
 	for _, record := range records {
@@ -125,5 +128,5 @@ func Skipped(name string, records []decision.Record) []reports.Failure {
 	return nil
 }
 
-// IsDenial reports whether a message is that of a policy or a webhook that has denied a request.
+// IsDenial reports whether an error message says that a policy or a webhook denied the request.
 func IsDenial(message string) bool { return denial.MatchString(message) }

@@ -38,7 +38,7 @@ func Subset(path string, expected, actual any) []reports.Failure {
 	}
 }
 
-// IsSubset reports whether actual has all expected fields, by the rules of expect.object.
+// IsSubset reports whether actual contains all expected fields, as defined by [Subset].
 func IsSubset(expected, actual map[string]any) bool { return len(Subset("", expected, actual)) == 0 }
 
 func subsetOfMap(path string, expected, actual map[string]any) []reports.Failure {

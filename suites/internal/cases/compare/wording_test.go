@@ -27,25 +27,25 @@ func TestWording(t *testing.T) {
 	for name, test := range map[string]struct {
 		expect          format.Expect
 		body            string
-		contract, exact bool // whether the answer passes
+		contract, exact bool // whether the response passes
 	}{
-		"the same wording":       {message("^<<admission (webhook|hook) denied>>: no$"), deniedBody, true, true},
-		"other wording":          {message("^<<rejected>>: no$"), deniedBody, true, false},
-		"another text around it": {message("^<<admission webhook denied>>: never$"), deniedBody, false, false},
-		"two marks":              {message("^<<admission>> policy <<denied>>"), deniedBody, false, false},
-		"other punctuation":      {message(`^<<a>> "webhook", <<b>>; <<c>>: "no"$`), deniedBody, true, false},
-		"punctuation, no mark":   {message("denied; no"), deniedBody, false, false},
-		"a part of a word":       {message(`<<a>> "hook" <<b>>`), deniedBody, false, false},
-		"wording that ends in >": {message("^<<<input>>>: no$"), deniedBody, true, false},
-		"a cause":                {cause("spec.b", "FieldValueInvalid", "<<too large>>"), invalidBody, true, false},
-		"another reason":         {cause("spec.b", "FieldValueRequired", "<<Required>>"), invalidBody, false, false},
-		"a part of a field":      {cause("spec<<[0]>>.b", "", ""), invalidBody, true, false},
-		"another field":          {cause("spec<<[0]>>.c", "", ""), invalidBody, false, false},
-		"a field is no pattern":  {cause("spe..b", "", ""), invalidBody, false, false},
-		"a repeated cause":       {onlyCause(format.Cause{Field: "spec.a"}), repeatedBody, true, false},
-		"a further cause":        {onlyCause(format.Cause{Field: "spec.a"}), invalidBody, false, false},
-		"a warning":              {warnings("error: <<out of range>>"), deniedBody, true, false},
-		"a missing warning":      {warnings("<<a>>", "<<b>>"), deniedBody, false, false},
+		"the same wording":         {message("^<<admission (webhook|hook) denied>>: no$"), deniedBody, true, true},
+		"other wording":            {message("^<<rejected>>: no$"), deniedBody, true, false},
+		"another text around it":   {message("^<<admission webhook denied>>: never$"), deniedBody, false, false},
+		"two marks":                {message("^<<admission>> policy <<denied>>"), deniedBody, false, false},
+		"other punctuation":        {message(`^<<a>> "webhook", <<b>>; <<c>>: "no"$`), deniedBody, true, false},
+		"punctuation, no mark":     {message("denied; no"), deniedBody, false, false},
+		"a part of a word":         {message(`<<a>> "hook" <<b>>`), deniedBody, false, false},
+		"wording that ends in >":   {message("^<<<input>>>: no$"), deniedBody, true, false},
+		"a cause":                  {cause("spec.b", "FieldValueInvalid", "<<too large>>"), invalidBody, true, false},
+		"another reason":           {cause("spec.b", "FieldValueRequired", "<<Required>>"), invalidBody, false, false},
+		"a part of a field":        {cause("spec<<[0]>>.b", "", ""), invalidBody, true, false},
+		"another field":            {cause("spec<<[0]>>.c", "", ""), invalidBody, false, false},
+		"a field is not a pattern": {cause("spe..b", "", ""), invalidBody, false, false},
+		"a repeated cause":         {onlyCause(format.Cause{Field: "spec.a"}), repeatedBody, true, false},
+		"a further cause":          {onlyCause(format.Cause{Field: "spec.a"}), invalidBody, false, false},
+		"a warning":                {warnings("error: <<out of range>>"), deniedBody, true, false},
+		"a missing warning":        {warnings("<<a>>", "<<b>>"), deniedBody, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			passes := map[format.Strictness]bool{format.Contract: test.contract, format.Exact: test.exact}

@@ -17,22 +17,26 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// This file finds out which cases show the same mistake of a server, so that reports can show them as one.
+// This file finds out which cases fail because of the same bug in the server, so that reports can
+// group them.
 
 var (
 	// inReview matches the path of an expectation about an AdmissionRequest. It captures the path in the
 	// request, and its first field.
 	inReview = regexp.MustCompile(`^expect\.calls[\[\]\d]+\.(request\.(\w+).*)`)
-	// ofExpression matches the errors of expressions, and captures the first line of the first one.
+	// ofExpression matches the evaluation and compilation errors of CEL expressions. It captures
+	// the first line of the first error.
 	ofExpression = regexp.MustCompile(`(?:resulted in error|ERROR: <input>:\d+:\d+): (.*?)(?:, expression '|\]?(?:\n|$))`)
-	// goStruct matches a value as Go prints it, such as the user of a request.
+	// goStruct matches a pointer to a struct as fmt prints it, such as the user "&{alice ...}" in
+	// an error message.
 	goStruct = regexp.MustCompile(`&\{(\$\{case\}|[^{}])*\}`)
 	// uniqueID matches the numbers by which the errors of equal requests can differ, such as UIDs and ports.
 	uniqueID = regexp.MustCompile(`\b[0-9a-f]*[0-9][0-9a-f]*(-[0-9a-f]+)*\b|\b[a-f]{8}(-[0-9a-f]+){4}\b`)
 )
 
-// causeOf returns the value of Failure.Cause for the first failure of a fixture. rejection is the error of its
-// request, or "".
+// causeOf returns Failure.Cause for the first failure of a conformance case: a text without
+// case-specific names, which is equal for cases that probably fail because of the same bug.
+// rejection is the error message of the failed request, or "".
 func causeOf(r *run, err error, rejection string) string {
 	if r.journal.secretParts.Has(r.journal.part) {
 		return ""
@@ -65,20 +69,22 @@ func causeOf(r *run, err error, rejection string) string {
 	case isUnexpected(r.last.expect, got) && !isDenial && got.Code == http.StatusUnprocessableEntity:
 		return "the object is invalid: " + generalize(rejection, r.vars) // the message names the field
 	case isUnexpected(r.last.expect, got) && !isDenial:
-		// Most errors have the same code and reason, so errors with different messages stay apart too.
+		// Include the message, because unrelated errors often have the same code and reason.
 		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code, generalize(rejection, r.vars))
 	}
-	// Many different mistakes lead to a missing call or to a wrong object.
+	// Many different bugs lead to a missing call or a wrong object, so group only the cases that
+	// test the same behaviors.
 	return fmt.Sprintf("%s with code %d in %s", WithoutNames(f.Path, r.vars), got.Code, strings.Join(r.c.Behaviors, ", "))
 }
 
-// generalize returns an error without what differs between cases.
+// generalize removes the details that differ between cases, such as names, UIDs and ports, from an
+// error message.
 func generalize(message string, vars format.Vars) string {
 	return uniqueID.ReplaceAllString(goStruct.ReplaceAllString(WithoutNames(message, vars), "&{}"), "N")
 }
 
-// absentField returns a field that each AdmissionRequest has, but that a call lacks, if the failed expectation
-// or condition names it. Otherwise, it returns "".
+// absentField returns the name of a standard AdmissionRequest field, such as uid, that the failure
+// mentions and that is missing from one of the calls. It returns "" if there is no such field.
 func absentField(f reports.Failure, calls []compare.Call) string {
 	if !strings.HasPrefix(f.Path, "expect.calls") {
 		return ""
@@ -98,9 +104,10 @@ func absentField(f reports.Failure, calls []compare.Call) string {
 // isObjectField reports whether a field of an AdmissionRequest holds an object, whose content depends on the case.
 func isObjectField(name string) bool { return name == "object" || name == "oldObject" }
 
-// rejecterOf returns the kind of rule that has rejected a request. If the error names none, it describes the request.
+// rejecterOf returns "webhook" or "policy", depending on which rejected the request. If the error
+// names neither, it returns a description of the request (see action.shape).
 func rejecterOf(last *lastRequest) string {
-	kind, _ := cluster.RuleIn(last.got.Problem())
+	kind, _ := cluster.WebhookOrPolicyIn(last.got.Problem())
 	return cmp.Or(kind, last.action.shape())
 }
 
@@ -130,7 +137,8 @@ func (a *action) shape() string {
 // objectInMessage matches the part of an error that names the object of the request.
 var objectInMessage = regexp.MustCompile(`\S+ "[^"]*" is (forbidden|invalid): `)
 
-// WithoutNames returns a message in a form that is the same for all cases.
+// WithoutNames makes the messages of different cases comparable. It replaces the case's unique name
+// and webhook URLs with placeholders, and removes prefixes such as `pods "a" is forbidden: `.
 func WithoutNames(message string, vars format.Vars) string {
 	for _, address := range vars.Webhooks {
 		message = strings.ReplaceAll(message, cmp.Or(address.URL, address.Path), "${webhook}")

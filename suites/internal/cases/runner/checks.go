@@ -62,8 +62,8 @@ func checkMetrics(
 	return compare.Metrics(expected, before, after), nil
 }
 
-// checkResponse compares a response with the expectations, and checks by the server's records that the policy in
-// expect.skipped has not applied.
+// checkResponse compares a response with the expectations. If the server records its admission
+// decisions, as fakeapi does, it also checks that the policy in expect.skipped did not apply.
 func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
 	failures, err := compare.Response(expect, got, r.runner.Strictness)
 	switch recorder, records := r.runner.target.(DecisionRecorder); {
@@ -71,7 +71,8 @@ func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]repor
 	case records:
 		failures = append(failures, compare.Skipped(*expect.Skipped, recorder.Decisions(got.AuditID))...)
 	default:
-		r.journal.leftOut = append(r.journal.leftOut, r.journal.part+".expect.skipped: this API server does not record which policies apply")
+		r.journal.leftOut = append(r.journal.leftOut,
+			r.journal.part+".expect.skipped: this API server does not record which policies apply")
 	}
 	return failures, err
 }

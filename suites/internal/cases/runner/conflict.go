@@ -15,9 +15,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// writerFor returns a function that patches the object of a step once, or nil if the step has no
-// object in the case's namespace. It takes nothing from a review, because everybody who knows the
-// URL of a webhook server can send one.
+// writerFor returns the function with which a test webhook patches the step's stored object during
+// a call, to provoke a conflict. Only its first call has an effect. writerFor returns nil if the
+// step has no object in the case's namespace. The object's path comes from the step and not from
+// the review, because anyone who knows the webhook's URL can send a review.
 func (r *run) writerFor(a *action) webhookserver.Writer {
 	path := a.objectPath(nil)
 	if path == "" || !a.resource.IsNamespaced || a.namespace != r.vars.Namespace {

@@ -25,11 +25,12 @@ func (s *Runner) isFromController(ctx context.Context, review map[string]any, se
 	case sender != nil && name == sender.Name:
 		return false, nil
 	}
-	own, err := s.username(ctx) // it may be that of a service account
+	own, err := s.username(ctx) // the suite's own user can start with "system:" too
 	return own != "" && name != own, err
 }
 
-// findUsername returns the name of the suite's own user, or "" if the server does not say it.
+// findUsername returns the name of the suite's own user, or "" if the server does not support
+// SelfSubjectReviews.
 func (s *Runner) findUsername(ctx context.Context) (string, error) {
 	reviews := client.Resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
 	got, err := s.client.Do(ctx, &client.Request{

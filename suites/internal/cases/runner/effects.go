@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// effectTimeout limits the wait for writes if a target hangs. Targets have a shorter limit,
-	// with a better error.
+	// effectTimeout limits the wait for writes to take effect. It matters only if a target hangs:
+	// targets have a shorter timeout of their own, with a more specific error.
 	effectTimeout = 150 * time.Second
 	// establishTimeout is how long it may take until the server serves a new custom resource.
 	establishTimeout = 60 * time.Second
@@ -51,9 +51,10 @@ type pendingEffects struct {
 	needs   []format.Need
 	params  sets.Set[schema.GroupResource]
 	pending sets.Set[schema.GroupResource]
-	// hasAny means that the case has made such a write.
+	// hasAny means that the case made at least one write that servers may apply with a delay.
 	hasAny bool
-	// unconfirmed describes the waits that have ended in ErrUnconfirmed.
+	// unconfirmed holds a message for each wait in which the target could only sleep for a fixed
+	// time, without confirming that the write was in effect (cluster.ErrUnconfirmed).
 	unconfirmed []string
 	// missingKinds are the param kinds of policies that the server did not serve when the policy
 	// was written.
@@ -67,7 +68,8 @@ func newPendingEffects(s *Runner, needs []format.Need) *pendingEffects {
 	}
 }
 
-// add adds a successful write.
+// add records a successful write, so that wait waits for it if servers may apply it with a delay.
+// For a CRD, add itself waits until the CRD is served.
 func (e *pendingEffects) add(ctx context.Context, a *action, got *client.Response) error {
 	resource := a.resource.GroupResource()
 	switch {
@@ -89,14 +91,14 @@ func (e *pendingEffects) add(ctx context.Context, a *action, got *client.Respons
 		e.pending.Insert(resource)
 		e.pending = e.pending.Union(roles())
 	case resource.Group == "" && resource.Resource == "namespaces" && a.request.Method != http.MethodPost:
-		// the server looks up namespaces that its caches do not have, so only changes can be
-		// delayed
+		// The server reads a namespace from storage if it is not in the cache. So a new namespace
+		// is visible at once, and only changes can be delayed.
 		e.pending.Insert(resource)
 	}
 	return nil
 }
 
-// addPolicy adds the kind of a policy's params.
+// addPolicy calls addParams for the spec.paramKind of object, if it is a policy that has one.
 func (e *pendingEffects) addPolicy(ctx context.Context, object any) error {
 	m, _ := object.(map[string]any)
 	spec, _ := m["spec"].(map[string]any)
@@ -113,7 +115,9 @@ func (e *pendingEffects) addPolicy(ctx context.Context, object any) error {
 	return e.addParams(ctx, gv.WithKind(name))
 }
 
-// addParams adds a kind whose objects are params.
+// addParams records that a policy uses this kind for its params, so that the case waits for writes
+// of such objects. If the kind is not served yet, it is kept in missingKinds until its CRD is
+// created.
 func (e *pendingEffects) addParams(ctx context.Context, kind schema.GroupVersionKind) error {
 	found, err := e.runner.client.ResourceOf(ctx, kind)
 	var missing *client.NotServedError
@@ -158,7 +162,9 @@ func (e *pendingEffects) waitFor(ctx context.Context, resources ...schema.GroupR
 }
 
 var (
-	// ErrCannotWait means that a probe has failed for another reason.
+	// ErrCannotWait means that the suite could not check whether a write is in effect, because the
+	// check itself failed. In contrast, cluster.ErrNoEffect means that the check worked and saw no
+	// effect.
 	ErrCannotWait = errors.New("the suite cannot find out when changes take effect")
 )
 
@@ -205,8 +211,8 @@ func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *cl
 			return fmt.Errorf("wait until %s is served: %w", served, err)
 		}
 	}
-	// Policies with params of this kind were not in effect without it. They need a moment once it
-	// is served.
+	// A policy whose paramKind this CRD defines could not work until now. Wait for its params too,
+	// because the server needs a moment to load them.
 	for kind := range e.missingKinds {
 		if kind.Group != crd.Spec.Group {
 			continue

@@ -21,53 +21,62 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// Owner stands for the webhooks, policies and quotas that an existing cluster has of its own. One Owner is for one
-// case.
+// Owner recognizes the effects of an existing cluster's own webhooks, policies and quotas, so that
+// they are not reported as bugs of the API server. Each case has its own Owner.
 type Owner interface {
-	// Denial returns why they keep the case from running, or "".
-	Denial() string
-	// Remember is called with each webhook configuration, policy or binding that the case has written.
+	// SkipReason returns why the case cannot run on this cluster, for example because the cluster
+	// denies all pods, or "" if it can run.
+	SkipReason() string
+	// Remember is called with each webhook configuration, policy or binding that the case writes,
+	// so that the Owner does not mistake it for one of the cluster's own.
 	Remember(configuration any)
-	// WithoutKeys returns a decoded value without the labels and annotations that they have added.
+	// WithoutKeys returns a decoded object or review without the labels and annotations that the
+	// cluster's own webhooks and policies may have added.
 	WithoutKeys(value any, vars format.Vars) any
-	// WithoutWarnings returns a copy of Evidence.Got without their warnings.
+	// WithoutWarnings returns a copy of Evidence.Got without the warnings of the cluster's own
+	// webhooks and policies.
 	WithoutWarnings(context.Context, Evidence) *client.Response
-	// FindRule describes the one that is proven to have caused the failures or the error of the case, or returns "".
-	FindRule(context.Context, Evidence) string
+	// FindInterference describes the cluster's own webhook, policy or quota that provably caused
+	// the failures or the error of the case. It returns "" if there is no such proof.
+	FindInterference(context.Context, Evidence) string
 }
 
-// NoOwner is the Owner of a server without rules of its own.
+// NoOwner is the Owner for a server that has no webhooks, policies or quotas of its own.
 type NoOwner struct{}
 
-func (NoOwner) Denial() string                            { return "" }
-func (NoOwner) Remember(any)                              {}
-func (NoOwner) WithoutKeys(value any, _ format.Vars) any  { return value }
-func (NoOwner) FindRule(context.Context, Evidence) string { return "" }
+func (NoOwner) SkipReason() string                                { return "" }
+func (NoOwner) Remember(any)                                      {}
+func (NoOwner) WithoutKeys(value any, _ format.Vars) any          { return value }
+func (NoOwner) FindInterference(context.Context, Evidence) string { return "" }
 
 func (NoOwner) WithoutWarnings(_ context.Context, e Evidence) *client.Response { return new(*e.Got) }
 
-// Evidence is what a run of a case has seen so far. The objects of the case still exist.
+// Evidence is what a running case has sent and received so far. An Owner gets it before the
+// cleanup, so the objects of the case still exist.
 type Evidence struct {
 	Vars       format.Vars
 	Transcript []reports.Step
 	// Sent has the objects that the case has tried to create.
 	Sent     []format.Object
 	Failures []reports.Failure
-	// Err is the error in which the case has ended, or nil.
+	// Err is the error that ended the case, or nil.
 	Err error
-	// Rejection is the message of the request that has failed, or else that of Err, or "".
+	// Rejection is the error message of the failed request, or else the text of Err, or "".
 	Rejection string
 
-	// Resource, Expect and Got are those of the last request. Got is nil if there is no response.
+	// Resource, Expect and Got are the resource, the expectations and the response of the last
+	// request. Got is nil if there was no response.
 	Resource client.Resource
 	Expect   format.Expect
 	Got      *client.Response
-	// SendControl deletes the configurations of the case, and sends the last request again. It returns no response
-	// if the server has still called a webhook of the case.
+	// SendControl deletes the case's webhook configurations and policies, and sends the last
+	// request again, to show how the cluster responds without them. The response is nil if the
+	// server still called a webhook of the case.
 	SendControl func(context.Context) (*client.Response, error)
 }
 
-// fixture is the dialect of one run of a conformance case.
+// fixture implements the dialect interface for conformance cases, which test the API server itself.
+// It serves one run of one case.
 type fixture struct {
 	run   *run
 	owner Owner
@@ -86,7 +95,8 @@ func (f *fixture) execute(ctx context.Context) error {
 	return f.run.execute(ctx)
 }
 
-// waitForServer gives the server time to recover from what has ended a run. Its error is that of CheckAlive.
+// waitForServer lets the server recover after a case failed: it honors the Retry-After header of
+// the last response if err is not nil, and then returns the result of Runner.CheckAlive.
 func (f *fixture) waitForServer(ctx context.Context, err error) error {
 	if last := f.run.last; err != nil && last != nil && last.got != nil {
 		cluster.Sleep(ctx, last.got.RetryAfter)
@@ -112,7 +122,7 @@ func (f *fixture) notServed(_ context.Context, missing *client.NotServedError) (
 }
 
 func (f *fixture) exchange(ctx context.Context, a *action) (*client.Response, Responses, error) {
-	if f.hasSeenOutage() { // a server that starts gives wrong answers
+	if f.hasSeenOutage() { // the responses of a server that is starting are unreliable
 		return nil, Responses{}, cluster.ErrOutage
 	}
 	if a.object != nil && a.request.Method == http.MethodPost {
@@ -125,8 +135,9 @@ func (f *fixture) exchange(ctx context.Context, a *action) (*client.Response, Re
 	return got, Responses{}, err
 }
 
-// doWhenKindIsKnown sends a request. It repeats it while a mutating policy of the cluster's owner may
-// lack the schema of a new kind, which kube-apiserver looks for every five seconds.
+// doWhenKindIsKnown sends a request, and repeats it while it gets a 503 because one of the
+// cluster's own mutating policies does not know the schema of a new CRD yet. kube-apiserver looks
+// for new schemas only every five seconds.
 func doWhenKindIsKnown(ctx context.Context, s *Runner, request *client.Request) (*client.Response, error) {
 	deadline := time.Now().Add(eventuallyTimeout)
 	for {
@@ -151,7 +162,7 @@ func (f *fixture) check(
 	return got, failures, err
 }
 
-// evidence returns all fields but Err and Rejection.
+// evidence returns the Evidence of the case so far. It leaves the fields Err and Rejection empty.
 func (f *fixture) evidence() Evidence {
 	j := f.run.journal
 	e := Evidence{
@@ -163,9 +174,10 @@ func (f *fixture) evidence() Evidence {
 	return e
 }
 
-// findOwner describes the cluster's own rule that has caused the failures or the error of a case. It returns "" if it
-// finds no evidence. It may delete the configurations of the case.
-func (f *fixture) findOwner(ctx context.Context, err error) string {
+// findInterference describes the cluster's own webhook, policy or quota that caused the failures or
+// the error of the case. It returns "" if it finds no evidence. It may delete the configurations of
+// the case.
+func (f *fixture) findInterference(ctx context.Context, err error) string {
 	e := f.evidence()
 	if denied, isDenied := errors.AsType[*cluster.UndeletableError](err); isDenied && len(e.Failures) == 0 {
 		return denied.Error()
@@ -174,12 +186,13 @@ func (f *fixture) findOwner(ctx context.Context, err error) string {
 		return ""
 	}
 	e.Err, e.Rejection = err, f.run.journal.rejection(err)
-	return f.owner.FindRule(ctx, e)
+	return f.owner.FindInterference(ctx, e)
 }
 
-// explainAbortion sends the control request if err means that the server has aborted the last request, and adds the
-// result to err.
-func (f *fixture) explainAbortion(ctx context.Context, err error) error {
+// explainAbort checks whether the case's configurations made the server abort the last request. If
+// err is such an abort, it repeats the request without the configurations, and adds to err whether
+// that request was aborted too. It returns other errors unchanged.
+func (f *fixture) explainAbort(ctx context.Context, err error) error {
 	r := f.run
 	if r.last == nil || r.last.got != nil || !cluster.IsAborted(err) || len(r.left.configurations()) == 0 {
 		return err
@@ -193,8 +206,8 @@ func (f *fixture) explainAbortion(ctx context.Context, err error) error {
 	return err
 }
 
-// sendControl deletes the configurations of the case, and sends its last request again. It returns no response
-// if the server has still called a webhook of the case.
+// sendControl implements Evidence.SendControl: it deletes the configurations of the case, and sends
+// the last request again. The response is nil if the server still called a webhook of the case.
 func (f *fixture) sendControl(ctx context.Context) (*client.Response, error) {
 	r := f.run
 	defer func(part string) { r.journal.part = part }(r.journal.part)
@@ -226,9 +239,9 @@ func (f *fixture) removeConfigurations(ctx context.Context) error {
 	return patient.WaitForConfigurations(ctx)
 }
 
-// checkEnvironment returns an error if a request of a fixture has failed because of the
-// environment: the server is unavailable, or cannot connect to a webhook server that listens. Other
-// failed calls of webhooks are answers.
+// checkEnvironment returns an error if a request failed because of the environment: the API server
+// is unavailable, or cannot connect to a webhook server that is listening. Any other failed webhook
+// call is a normal response, which the step compares with its expectations.
 func (f *fixture) checkEnvironment(ctx context.Context, expect format.Expect, got *client.Response) error {
 	if got.Succeeded() || f.mayShowFault() || compare.IsDenial(got.Problem()) {
 		return nil
@@ -243,14 +256,16 @@ func (f *fixture) checkEnvironment(ctx context.Context, expect format.Expect, go
 	return fmt.Errorf("the request failed with %w", got.CodeErr())
 }
 
-// is503OfServer reports whether a response is a 503 of the API server itself. A proxy sends no Status.
+// is503OfServer reports whether a response is a 503 from the API server itself. A 503 from a proxy
+// has no Status object in its body.
 func is503OfServer(got *client.Response) bool {
 	return got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
 }
 
-// isOfServer reports whether a 503 or a 504 shows how the API server works, and not that it is
-// unavailable. A correct server on a slow machine also answers 504, so that counts only for a test
-// webhook that is slow on purpose, and only before the timeout of the request.
+// isOfServer reports whether a 503 or a 504 results from how the API server handled this request,
+// rather than from an overload or a proxy. A correct server on a slow machine also answers 504, so
+// a 504 counts only if a test webhook was slow on purpose and the request's timeout had not expired
+// yet.
 func (f *fixture) isOfServer(got *client.Response) bool {
 	const writeTimeout = 34 * time.Second // kube-apiserver's limit for each write
 	if got.Code != http.StatusGatewayTimeout {
@@ -261,8 +276,9 @@ func (f *fixture) isOfServer(got *client.Response) bool {
 	return got.Field("kind") == "Status" && hasSlowWebhook && isEarly
 }
 
-// answersOthers reports whether the server itself answered 503 or 504, although it answers other
-// requests. A mutating policy that still lacks the schema of a new kind is only late.
+// answersOthers reports whether got is a 503 or 504 from the API server itself while another
+// request, a GET of the case's namespace, succeeds. It is false for the temporary 503 of a mutating
+// policy that does not know the schema of a new CRD yet.
 func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool {
 	if !f.isOfServer(got) || strings.Contains(got.Problem(), cluster.UnknownKind) {
 		return false
@@ -271,8 +287,10 @@ func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool 
 	return isAnswered // false after an error
 }
 
-// isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An
-// expectation without a code matches almost any error. It counts only if its exact wording matches too.
+// isAskedFor reports whether a step expects the response got, whose code (such as 503) would
+// otherwise mean that the server is unavailable. An expect.error without a code matches almost any
+// error, so it counts only if the exact wording matches too, or if the API server itself caused the
+// error.
 func (f *fixture) isAskedFor(expect format.Expect, got *client.Response) bool {
 	if expect.Error == nil || expect.Error.Code != 0 {
 		return !isUnexpected(expect, got)
@@ -281,13 +299,15 @@ func (f *fixture) isAskedFor(expect format.Expect, got *client.Response) bool {
 	return len(differences) == 0 || f.isOfServer(got)
 }
 
-// mayShowFault reports whether the running step may show a known fault of the server, which can have any code.
+// mayShowFault reports whether the case lists the running step for a known fault that this release
+// may have. Even a code such as 503 can then be that fault, and not a problem of the environment.
 func (f *fixture) mayShowFault() bool {
 	isInStep := func(place string) bool { return strings.HasPrefix(place, f.run.journal.part) }
 	return slices.ContainsFunc(f.run.c.FaultAt, isInStep) && f.run.runner.target.Info().Waives(*f.run.c.Fault)
 }
 
-// isUnexpected reports whether a request has failed in another way than it should.
+// isUnexpected reports whether a request failed although it should succeed, or failed in a
+// different way than the step expects.
 func isUnexpected(expect format.Expect, got *client.Response) bool {
 	switch {
 	case got.Succeeded():
@@ -302,7 +322,8 @@ func isUnexpected(expect format.Expect, got *client.Response) bool {
 	return true
 }
 
-// namesOpenPort reports whether an error is that of a connection to a webhook server that listens.
+// namesOpenPort reports whether message is a dial error for one of the case's webhook servers that
+// is listening. It ignores the servers that refuse connections on purpose.
 func (f *fixture) namesOpenPort(message string) bool {
 	webhooks, _ := f.run.c.ResolveWebhooks(f.run.vars) // openWebhookServers has reported any error
 	for name, address := range f.run.vars.Webhooks {

@@ -16,7 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// journal is what one run of a case has seen so far.
+// journal collects the requests, responses and failures of one run of a case, for its result.
 type journal struct {
 	c          *format.LoadedCase
 	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
@@ -25,18 +25,20 @@ type journal struct {
 	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
-	// secretParts are the parts whose requests are about Secrets.
+	// secretParts lists the parts of the case, such as steps[1], that sent requests for Secrets.
+	// Reports must redact their bodies.
 	secretParts sets.Set[string]
 }
 
-// fail adds failures of the running part.
+// fail records failures for the part of the case that is running, such as steps[1].
 func (j *journal) fail(failures ...reports.Failure) {
 	for _, f := range failures {
 		j.failures = append(j.failures, j.failure(f))
 	}
 }
 
-// failure adds the running part and its line in the fixture to a failure.
+// failure returns f with its location filled in: the running part of the case, such as steps[1],
+// and the line in the table.
 func (j *journal) failure(f reports.Failure) reports.Failure {
 	f.Step = j.part
 	path := j.part
@@ -49,20 +51,22 @@ func (j *journal) failure(f reports.Failure) reports.Failure {
 	return f
 }
 
-// rejection returns the message with which the server has rejected the request of the failed part, or else the
-// error in which the case has ended, or "".
+// rejection returns the error message with which the server rejected the request of the current
+// part, or "" if it was not rejected. If the case ended with err and has no failures, it returns
+// the text of err instead.
 func (j *journal) rejection(err error) string {
 	if len(j.failures) == 0 && err != nil {
 		return err.Error()
 	}
 	var status metav1.Status
 	if step := j.lastStep(); step.Code >= http.StatusBadRequest {
-		_ = json.Unmarshal([]byte(step.Response), &status) // another answer has no message
+		_ = json.Unmarshal([]byte(step.Response), &status) // the message stays empty if this is not a Status
 	}
 	return status.Message
 }
 
-// lastStep returns the request of the running part, or the zero value.
+// lastStep returns the last entry of the transcript, or the zero value if the running part of the
+// case has not added one.
 func (j *journal) lastStep() reports.Step {
 	if n := len(j.transcript); n > 0 && j.transcript[n-1].Step == j.part {
 		return j.transcript[n-1]
@@ -70,7 +74,8 @@ func (j *journal) lastStep() reports.Step {
 	return reports.Step{}
 }
 
-// leaveOut notes what the running part has not done or checked.
+// leaveOut records something that the running part of the case skipped or could not check, so that
+// the report mentions it.
 func (j *journal) leaveOut(format string, args ...any) {
 	j.leftOut = append(j.leftOut, j.part+": "+fmt.Sprintf(format, args...))
 }
@@ -80,7 +85,8 @@ func (j *journal) addRetry(message string) {
 	j.retries = append(j.retries, j.failure(reports.Failure{Message: message}))
 }
 
-// addAction adds something that is not a request to the transcript.
+// addAction adds a step that sends no request, such as a restart of the API server, to the
+// transcript.
 func (j *journal) addAction(description, body string) {
 	j.transcript = append(j.transcript, reports.Step{Step: j.part, Request: description, Body: body, Code: http.StatusOK})
 }
@@ -97,7 +103,8 @@ func (j *journal) addDecisions(server APIServer) {
 	}
 }
 
-// addTo completes the result of a case that has run. err is the error in which it has ended, or nil.
+// addTo fills in the outcome, the failures and the transcript of a case's result. err is the error
+// that ended the case, or nil.
 func (j *journal) addTo(result *reports.Case, err error) {
 	result.Outcome, result.Duration = reports.Pass, time.Since(result.Start)
 	result.LeftOut, result.Retries, result.Wording = j.leftOut, j.retries, j.wording

@@ -8,11 +8,12 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// addLabels adds the labels of the run to the object that a request stores. Objects in the case's
-// own namespace stay as the fixture wrote them, because cases test objects without labels too.
+// addLabels adds the run's labels (see cluster.RunLabel) to the object that a request stores, so
+// that a later cleanup can find it. Objects in the case's own namespace stay as the fixture wrote
+// them, because cases also test objects without labels.
 func (r *run) addLabels(a *action) error {
 	runLabels := r.runner.target.Labels()
-	isOfNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
+	isOfNamespace := a.object["kind"] == "Namespace" // the cluster may require labels even in a dry run
 	if len(runLabels) == 0 || a.object == nil || (!a.writes && !isOfNamespace) {
 		return nil
 	}

@@ -74,7 +74,7 @@ func (s *Runner) createNamespace(ctx context.Context, name string, settings form
 		}
 	}
 	if s.waitsLong {
-		time.Sleep(time.Second) // the controllers of the owner may add more
+		time.Sleep(time.Second) // the cluster's own controllers may add more objects, such as quotas
 	}
 	return nil
 }

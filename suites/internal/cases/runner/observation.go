@@ -17,17 +17,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// Observation is what one run of a case has seen. Each wrong answer in it is a failure.
+// Observation is the raw result of one run of a case. It lists every wrong response as a failure;
+// the conformance suite decides later whether to waive it or to run the case again.
 type Observation struct {
-	// Case has the outcome Pass, Fail or Error. It has NotRun if the server lacks something that the case needs, or if
-	// one of the cluster's own rules is proven to have disturbed it.
+	// Case has the outcome Pass, Fail or Error. The outcome is NotRun if the server lacks something
+	// that the case needs, or if one of the cluster's own webhooks, policies or quotas provably
+	// interfered.
 	reports.Case
 	Ending Ending
-	// ErrorCode is that of the last response if the case did not expect such an error, or if it is a
-	// 500 that names no webhook and no policy. Otherwise it is 0.
+	// ErrorCode is the HTTP status code of the last response of a failed case, if the case did not
+	// expect such an error, or if it is a 500 or 503 of the server that names no webhook or policy.
+	// Otherwise it is 0.
 	ErrorCode int
-	// IsLast means that the case must not run again: its objects are still there, or another run could hide
-	// a mismatch.
+	// IsLast means that the case must not run again: its objects could not be deleted, or a step
+	// was only partly checked, so that a later pass could hide a mismatch.
 	IsLast bool
 	// HasWaited means that the case has made a write that API servers apply with a delay.
 	HasWaited bool
@@ -35,38 +38,43 @@ type Observation struct {
 	HasSeenOutage bool
 }
 
-// Ending says how a run of a case has ended.
+// Ending says how a run of a case ended.
 type Ending string
 
 const (
-	// Passed means that all expectations have held.
+	// Passed means that all expectations were met.
 	Passed Ending = "passed"
-	// Mismatch means that an expectation has not held.
+	// Mismatch means that an expectation was not met.
 	Mismatch Ending = "mismatch"
-	// Crash means an unexpected 500 that names no webhook and no policy, a reset stream, or a write without effect.
+	// Crash means that the server failed internally: it returned an unexpected 500 that names no
+	// webhook or policy, reset the HTTP/2 stream, or accepted a write that never took effect.
 	Crash Ending = "crash"
 	// Panic means a response which says that the server panicked.
 	Panic Ending = "panic"
-	// Dropped means that the server closed the connection, answered 503 itself, or answered 504 for a
-	// slow test webhook, but then answered a control request.
+	// Dropped means that the server gave up on this request although it answered another one right
+	// afterward: it closed the connection, returned 503 itself, or returned 504 because of a slow
+	// test webhook.
 	Dropped Ending = "dropped"
-	// NoResponse means any other closed or refused connection, the code 429, 502, 503 or 504, an error in an outage,
-	// expired credentials, or an interruption.
-	NoResponse Ending = "no answer"
+	// NoResponse means that the run shows nothing about the server, because of an outage, expired
+	// credentials or an interruption. It also covers closed or refused connections and the codes
+	// 429, 502, 503 and 504, unless they count as Dropped.
+	NoResponse Ending = "no response"
 	// OtherError means any other error, such as a request that hangs or a response that is not HTTP.
 	OtherError Ending = "other error"
 )
 
-// These errors come before that of a request, and say what its control request has shown.
+// When a request is aborted or gets a 503 or 504, the runner sends a second request to find out
+// why. These errors state the result, and are put before the error of the first request.
 var (
 	errOnlyWithCase = errors.New("the API server aborts a request that it answers without the case's configurations")
 	errAlsoWithout  = errors.New("a request is aborted, also without the case's configurations")
 	errOnlyThis     = errors.New("the API server answers other requests")
 )
 
-// Observe is like UserTables.Run, for a fixture. It also returns how the case has ended.
+// Observe runs a conformance case once and deletes its objects. It is like UserTables.Run, but also
+// returns how the case ended, so that the caller can decide whether to run it again.
 func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) Observation {
-	result, canRun := s.begin(ctx, c, owner.Denial())
+	result, canRun := s.begin(ctx, c, owner.SkipReason())
 	if !canRun { // a missing mechanism is a mismatch
 		return Observation{Case: result, Ending: Mismatch, IsLast: true}
 	}
@@ -77,12 +85,12 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	r.dialect = f
 	err := f.execute(ctx)
 
-	rejection, rule := r.journal.rejection(err), ""
+	rejection, interference := r.journal.rejection(err), ""
 	if err != nil || len(r.journal.failures) > 0 {
 		fatal := f.waitForServer(ctx, err)
 		r.journal.addDecisions(s.target)
-		rule = f.findOwner(ctx, err)
-		err = explainError(ctx, f.explainAbortion(ctx, err), fatal)
+		interference = f.findInterference(ctx, err)
+		err = explainError(ctx, f.explainAbort(ctx, err), fatal)
 	}
 	var left error
 	if !isLost(err) {
@@ -95,7 +103,7 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 		// Even a pass does not count: the case may have caused the outage.
 		err = cluster.JoinErrors(err, cluster.ErrOutage)
 	}
-	if cause, reason := whyNotRun(s, rule, err); reason != "" && left == nil {
+	if cause, reason := whyNotRun(s, interference, err); reason != "" && left == nil {
 		o.Cause, o.Reason = cause, reason
 		return o
 	}
@@ -116,13 +124,14 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	return o
 }
 
-// whyNotRun returns why a run says nothing about the server, or "": rule has disturbed it, or err means that an
-// existing cluster lacks a built-in kind.
-func whyNotRun(s *Runner, rule string, err error) (reports.NotRunCause, string) {
+// whyNotRun returns why a case that has started must be reported as not run, or "". Either the
+// cluster's own webhooks, policies or quotas got in the way, as interference describes, or err says
+// that an existing cluster does not serve a built-in kind.
+func whyNotRun(s *Runner, interference string, err error) (reports.NotRunCause, string) {
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
 	switch {
-	case rule != "":
-		return reports.CauseClusterRule, rule
+	case interference != "":
+		return reports.CauseClusterRule, interference
 	case !isMissing, !s.target.IsExistingCluster(), errors.Is(err, ErrCannotWait), errors.Is(err, cluster.ErrOutage):
 	case scheme.Scheme.IsGroupRegistered(missing.Group), missing.Group == customResourceDefinitions.Group:
 		return reports.CauseKind, missing.Error()
@@ -130,14 +139,15 @@ func whyNotRun(s *Runner, rule string, err error) (reports.NotRunCause, string) 
 	return "", ""
 }
 
-// endingOfMismatch returns the ending of a run with failures, and the value of ErrorCode.
+// endingOfMismatch returns Observation.Ending and Observation.ErrorCode for a run in which an
+// expectation was not met.
 func endingOfMismatch(last *lastRequest) (_ Ending, errorCode int) {
 	if last == nil || last.got == nil || last.got.Succeeded() {
 		return Mismatch, 0
 	}
 	got := last.got
-	_, rule := cluster.RuleIn(got.Problem())
-	isInternal := rule == "" && (got.Code == http.StatusInternalServerError || is503OfServer(got))
+	_, denier := cluster.WebhookOrPolicyIn(got.Problem())
+	isInternal := denier == "" && (got.Code == http.StatusInternalServerError || is503OfServer(got))
 	switch {
 	case cluster.IsPanic(got):
 		return Panic, got.Code
@@ -149,7 +159,8 @@ func endingOfMismatch(last *lastRequest) (_ Ending, errorCode int) {
 	return Mismatch, 0
 }
 
-// endingOfError returns the ending of a run without failures. left is the error of its cleanup.
+// endingOfError returns Observation.Ending for a run in which no expectation failed. err is the
+// error that ended the run, and left is the error of its cleanup. Both may be nil.
 func endingOfError(err, left error) Ending {
 	isAny := func(kinds ...error) bool {
 		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })

@@ -16,7 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// TestEndingOfErrors checks which errors count as no answer, because only these can end as a note.
+// TestEndingOfErrors checks which errors count as no response, because only these can end as a note.
 func TestEndingOfErrors(t *testing.T) {
 	ofRequest := func(err error) error { return &url.Error{Op: "Post", URL: "https://127.0.0.1", Err: err} }
 	ofCode := func(code int) error { return (&client.Response{Code: code}).CodeErr() }
@@ -38,7 +38,7 @@ func TestEndingOfErrors(t *testing.T) {
 	}
 }
 
-// TestPanicIsACrash checks that an optional behavior cannot excuse a panic.
+// TestPanicIsACrash checks that an optional behavior does not waive a panic.
 func TestPanicIsACrash(t *testing.T) {
 	got := &client.Response{Code: 500, Body: []byte("panic: nil pointer dereference")}
 	last := &lastRequest{expect: format.Expect{Error: &format.ExpectError{Code: 500}}, got: got}

@@ -16,8 +16,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// defineParams creates format.ParamCRDs, unless another process of the run has done that, and
-// waits until they are served. They stay until the target stops.
+// defineParams creates the CRDs that cases share for policy params (format.ParamCRDs), unless
+// another process of the run already did, and waits until they are served. They stay until the
+// target stops.
 func (s *Runner) defineParams(ctx context.Context) (schema.GroupVersion, error) {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()

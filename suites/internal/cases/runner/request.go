@@ -127,7 +127,7 @@ type preparation struct {
 	namespace string
 }
 
-// forObject returns an action for a named object, without a method.
+// forObject returns the action for a request to a single object. The caller sets the HTTP method.
 func (p *preparation) forObject(ctx context.Context, object format.Object) (*action, error) {
 	u := object.Unstructured()
 	r, err := p.find(ctx, u.GetAPIVersion(), u.GetKind())
@@ -140,8 +140,8 @@ func (p *preparation) forObject(ctx context.Context, object format.Object) (*act
 	return a, nil
 }
 
-// forCollection returns an action for a collection, without a method, and a query with the
-// selectors.
+// forCollection returns the action for a request to a collection, and a query with the collection's
+// selectors. The caller sets the HTTP method.
 func (p *preparation) forCollection(ctx context.Context, c *format.Collection) (*action, url.Values, error) {
 	r, err := p.find(ctx, c.APIVersion, c.Kind)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Describe returns a result without an outcome, for a case that has not run.
+// Describe returns a result that only identifies a case, with its id, title, position and so on.
+// The caller sets the outcome.
 func Describe(c *format.LoadedCase) reports.Case {
 	result := reports.Case{
 		ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.Position.File, Line: c.Position.Line,

@@ -29,27 +29,33 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// This file finds the ways in which an API server can call the suite's webhook servers. Managed clusters
-// have a tunnel only for Services, and --enable-aggregator-routing rules out ExternalName.
+// This file finds the routes by which an API server can call the suite's webhook servers: a URL, a
+// Service with an EndpointSlice, or an ExternalName Service. No route works everywhere: a managed
+// control plane may reach the cluster's network only through Services, and
+// --enable-aggregator-routing rules out ExternalName.
 
-// The ways. The last two are also the names of their Services.
+// The routes by which an API server can call a webhook server. byEndpoints and byExternalName are
+// also the names of the Services that the suite creates for them.
 const (
 	byURL          = "url"
 	byEndpoints    = "endpoint-slice"
 	byExternalName = "external-name"
 )
 
-// routeTimeout is the time that a cluster gets to route a new Service.
+// routeTimeout is how long the suite waits for webhook calls to arrive through a new Service.
 const routeTimeout = 10 * time.Second
 
-// routes are the ways that the cases use.
+// routes says how the API server can reach the suite's webhook servers: by URL, through a Service,
+// or both.
 type routes struct {
 	service types.NamespacedName
-	// urlErr and serviceErr say why a way does not work, or are nil.
+	// urlErr and serviceErr say why webhook calls by URL or through a Service fail. Each is nil if
+	// such calls work.
 	urlErr, serviceErr error
 }
 
-// FindRoutes tries the ways to the webhook servers on an existing cluster. It returns an error if none works.
+// FindRoutes tests whether an existing cluster can call the suite's webhook servers by URL or
+// through a Service. It returns an error if neither works.
 func (s *Runner) FindRoutes(ctx context.Context) error {
 	if s.webhooks == nil {
 		return nil
@@ -58,7 +64,8 @@ func (s *Runner) FindRoutes(ctx context.Context) error {
 	return err
 }
 
-// routesFor returns the ways for a case. On a server of the suite, a URL always works.
+// routesFor returns how the API server can reach the webhook servers of a case. It creates and
+// tests Services only if necessary: on a server that the suite started itself, a URL always works.
 func (s *Runner) routesFor(ctx context.Context, c *format.LoadedCase) (routes, error) {
 	if !slices.Contains(c.Needs, format.NeedHooks) || (!c.UsesService && !s.target.IsExistingCluster()) {
 		return routes{}, nil
@@ -66,7 +73,8 @@ func (s *Runner) routesFor(ctx context.Context, c *format.LoadedCase) (routes, e
 	return s.routes(ctx)
 }
 
-// whyUnfit returns why a case cannot run with the routes, or "".
+// whyUnfit returns the skip reason for a case that needs webhook calls by URL, or through a
+// Service, if such calls do not work. Otherwise, it returns "".
 func (r routes) whyUnfit(c *format.LoadedCase) string {
 	switch {
 	case c.UsesURL && r.urlErr != nil:
@@ -77,7 +85,8 @@ func (r routes) whyUnfit(c *format.LoadedCase) string {
 	return ""
 }
 
-// openRoutes creates Services for the webhook servers, in a namespace that stays until the target stops.
+// openRoutes creates Services for the webhook servers, in a namespace that stays until the target
+// stops. On an existing cluster, it also tests which routes work.
 func (s *Runner) openRoutes(ctx context.Context) (routes, error) {
 	namespace := uniqueName("gatehouse-webhooks")
 	host, ports, err := s.webhooks.Ports()
@@ -124,7 +133,7 @@ func (s *Runner) createEndpoints(ctx context.Context, namespace, host string, po
 		return err
 	}
 	if addresses[0].IsLoopback() {
-		return errors.New("it cannot have a loopback address")
+		return errors.New("an endpoint cannot have a loopback address")
 	}
 	family := corev1.IPv4Protocol
 	if addresses[0].To4() == nil {
@@ -152,12 +161,15 @@ func (s *Runner) createEndpoints(ctx context.Context, namespace, host string, po
 	return err
 }
 
-// routeTest describes the webhooks and the requests that try the ways.
+// routeTest describes the temporary webhooks, and the requests, with which tryRoutes tests how the
+// API server can reach the webhook servers.
 type routeTest struct {
 	namespace string
-	// configuration is the kind of the webhooks. The fields that they use are the same in both kinds.
+	// configuration is ValidatingWebhookConfiguration or MutatingWebhookConfiguration. The test
+	// sets only fields that both kinds have, so one Go type serves for both.
 	configuration schema.GroupVersionKind
-	// resource is what the requests create: Leases, or ConfigMaps if only the plain probe works.
+	// resource is what the test requests create: Leases, or ConfigMaps on a server where only the
+	// simpler check for webhooks worked (reports.EffectPlain).
 	resource client.Resource
 }
 
@@ -178,8 +190,9 @@ func newRouteTest(namespace string, probes map[model.Mechanism]reports.Probe) ro
 	return test
 }
 
-// tryRoutes lets the API server call a webhook in each way that has no error yet, and sets the
-// errors. If the server does not even try a call, the way has no error, and the cases will fail.
+// tryRoutes makes the API server call a test webhook by each route whose entry in errs is nil, and
+// stores the error of each failed call there. If the server does not even attempt a call, the entry
+// stays nil: the network is not to blame, so the cases should run and fail.
 func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[string]error) error {
 	probes := s.target.Info().Probes
 	test := newRouteTest(namespace, probes)
@@ -196,14 +209,14 @@ func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[strin
 		return err
 	}
 	defer servers.Close()
-	ways := slices.DeleteFunc([]string{byURL, byEndpoints, byExternalName},
-		func(way string) bool { return errs[way] != nil })
+	candidates := slices.DeleteFunc([]string{byURL, byEndpoints, byExternalName},
+		func(route string) bool { return errs[route] != nil })
 	configuration := admissionregistrationv1.ValidatingWebhookConfiguration{
 		ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: s.target.Labels()},
 	}
 	configuration.SetGroupVersionKind(test.configuration)
-	for _, way := range ways {
-		configuration.Webhooks = append(configuration.Webhooks, test.webhook(way, servers.ClientConfigs()["hook"]))
+	for _, route := range candidates {
+		configuration.Webhooks = append(configuration.Webhooks, test.webhook(route, servers.ClientConfigs()["hook"]))
 	}
 	_, err = s.client.Post(ctx, configurations.Path("", "", ""), configuration)
 	if err := errors.Join(err, servers.Script(script)); err != nil {
@@ -211,35 +224,37 @@ func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[strin
 	}
 	working := sets.New[string]()
 	_ = wait.PollUntilContextTimeout(ctx, eventuallyInterval, routeTimeout, true, func(context.Context) (bool, error) {
-		for _, way := range slices.DeleteFunc(slices.Clone(ways), working.Has) {
-			errs[way] = cmp.Or(test.call(ctx, s.client, way), errs[way])
+		for _, route := range slices.DeleteFunc(slices.Clone(candidates), working.Has) {
+			errs[route] = cmp.Or(test.call(ctx, s.client, route), errs[route])
 			if calls, _ := servers.Drain(ctx); len(calls) > 0 { // without calls if ctx is done
-				errs[way] = nil
-				working.Insert(way)
+				errs[route] = nil
+				working.Insert(route)
 			}
 		}
-		return working.Has(byURL) && len(working) > min(1, len(ways)-1), nil
+		return working.Has(byURL) && len(working) > min(1, len(candidates)-1), nil
 	})
 	if working.Has(byExternalName) && !working.Has(byEndpoints) {
-		errs[byEndpoints] = errors.New("no call has arrived")
+		errs[byEndpoints] = errors.New("no webhook call arrived")
 	}
-	// On a server that ignores selectors, the webhooks would get the requests of the cases.
+	// Delete the test configuration now: on a server that ignores selectors, its webhooks would get
+	// the requests of the cases.
 	return cmp.Or(context.Cause(ctx), s.Remove(ctx, []string{configurations.Path("", namespace, "")}))
 }
 
-// webhook returns the webhook for a way.
-func (t routeTest) webhook(way string, to webhookserver.ClientConfig) admissionregistrationv1.ValidatingWebhook {
+// webhook returns the test webhook for a route, such as byURL. It matches only the objects that
+// routeTest.call creates for that route.
+func (t routeTest) webhook(route string, to webhookserver.ClientConfig) admissionregistrationv1.ValidatingWebhook {
 	config := admissionregistrationv1.WebhookClientConfig{URL: &to.URL, CABundle: to.CABundle}
-	if way != byURL {
+	if route != byURL {
 		config.URL, config.Service = nil, &admissionregistrationv1.ServiceReference{
-			Namespace: t.namespace, Name: way, Path: &to.Path, Port: new(int32(to.Port)),
+			Namespace: t.namespace, Name: route, Path: &to.Path, Port: new(int32(to.Port)),
 		}
 	}
 	return admissionregistrationv1.ValidatingWebhook{
-		Name: way + OwnDomain, ClientConfig: config, TimeoutSeconds: new(int32(3)),
+		Name: route + OwnDomain, ClientConfig: config, TimeoutSeconds: new(int32(3)),
 		SideEffects: new(admissionregistrationv1.SideEffectClassNone), AdmissionReviewVersions: []string{"v1"},
 		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: t.namespace}},
-		ObjectSelector:    &metav1.LabelSelector{MatchLabels: map[string]string{t.namespace: way}},
+		ObjectSelector:    &metav1.LabelSelector{MatchLabels: map[string]string{t.namespace: route}},
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
 			Rule: admissionregistrationv1.Rule{
@@ -250,25 +265,26 @@ func (t routeTest) webhook(way string, to webhookserver.ClientConfig) admissionr
 	}
 }
 
-// call sends a request that the webhook of a way matches. It returns an error if the API server
-// cannot call the webhook.
-func (t routeTest) call(ctx context.Context, c *client.Client, way string) error {
+// call sends a request that matches the test webhook of a route, such as byURL. It returns an error
+// if the API server cannot call the webhook.
+func (t routeTest) call(ctx context.Context, c *client.Client, route string) error {
 	object := metav1.PartialObjectMetadata{
-		ObjectMeta: metav1.ObjectMeta{Name: uniqueName("probe"), Labels: map[string]string{t.namespace: way}},
+		ObjectMeta: metav1.ObjectMeta{Name: uniqueName("probe"), Labels: map[string]string{t.namespace: route}},
 	}
 	object.SetGroupVersionKind(t.resource.GroupVersion().WithKind(t.resource.Kind))
 	_, err := c.Post(cluster.SendOnce(ctx), t.resource.Path(t.namespace, "", ""), object)
 	if err == nil {
 		return nil
 	}
-	_, rule := cluster.RuleIn(err.Error())
-	isNameless := rule == "" && cluster.CodeOf(err) >= http.StatusInternalServerError
-	if !isNameless && !strings.Contains(err.Error(), way+OwnDomain) {
+	_, denier := cluster.WebhookOrPolicyIn(err.Error())
+	isNameless := denier == "" && cluster.CodeOf(err) >= http.StatusInternalServerError
+	if !isNameless && !strings.Contains(err.Error(), route+OwnDomain) {
 		return nil
 	}
 	parts := strings.Split(err.Error(), `": `) // the reason follows the name and the URL
 	return errors.New(parts[len(parts)-1])
 }
 
-// OwnDomain is the suffix in the names of the webhooks that the suite creates for its probes.
+// OwnDomain is the name suffix of the webhooks that the suite creates for its own use, for example
+// to find out whether a change is in effect.
 const OwnDomain = ".settle.gatehouse.dev"

@@ -23,7 +23,7 @@ import (
 // retry could hide a mismatch.
 var errUnchecked = errors.New("the step was not checked completely")
 
-// panicError is a panic of the suite in a case. The other cases go on.
+// panicError is a panic in Gatehouse's own code while it ran a case. It ends only that case.
 type panicError struct {
 	reason any
 	stack  string
@@ -53,17 +53,21 @@ type run struct {
 	users    *users
 	effects  *pendingEffects
 	left     *leftovers
-	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
+	// staticFiles lists the static admission manifests that the case has written, relative to the
+	// target's StaticDir. cleanUp removes them.
 	staticFiles sets.Set[string]
-	// staticOrder is that of the last restart.
+	// staticOrder is the field staticOrder of the last step that restarted the API server. If it is
+	// set, cleanUp restarts the server with the default.
 	staticOrder format.StaticOrder
 	// last is the request of the running step or of the setup, or nil.
 	last *lastRequest
 }
 
-// dialect is what differs between a fixture, which tests the API server, and a case in a user's table.
+// dialect contains the operations that differ between the two types of cases: conformance cases,
+// which test the API server (see fixture), and cases in a user's table (see userCase).
 type dialect interface {
-	// beforeSetup runs when the namespace of the case exists with these settings.
+	// beforeSetup is called after the case's namespace is created and before the setup objects are.
+	// It gets the labels and annotations that the case sets on its namespace.
 	beforeSetup(context.Context, format.Namespace) error
 	// beforeSetupOf runs before the setup creates an object.
 	beforeSetupOf(context.Context, format.Object)
@@ -71,31 +75,38 @@ type dialect interface {
 	afterSetupOf(_ context.Context, _ *action, m *manifest.Object) error
 	// prepare returns the request of a step.
 	prepare(context.Context, format.Step) (*action, error)
-	// notServed returns the failure for a missing kind, if it is one.
+	// notServed decides whether a kind that the server does not serve fails the case, and returns
+	// that failure. If isFailure is false, the case ends with an error instead.
 	notServed(context.Context, *client.NotServedError) (_ reports.Failure, isFailure bool)
-	// exchange sends a request.
+	// exchange sends a request. It returns the API server's response and, if a user's webhooks are
+	// under test, their responses.
 	exchange(context.Context, *action) (*client.Response, Responses, error)
 	// afterCreate runs for each object that a request has created.
 	afterCreate(_ context.Context, path string, got *client.Response) error
-	// checkEnvironment returns an error if a response says nothing about what the case tests.
+	// checkEnvironment returns an error if a request failed because of the environment, such as an
+	// overloaded server, so that its response must not be compared with the expectations.
 	checkEnvironment(context.Context, format.Expect, *client.Response) error
-	// check compares a response with the expectations. It also returns the part of it that the case is about.
+	// check compares a response with the step's expectations. It also returns the response as it
+	// was compared, for example without the warnings of the cluster's own webhooks and policies.
 	check(context.Context, format.Step, *client.Response) (*client.Response, []reports.Failure, error)
-	// assertedIn returns the part of a decoded review or object that the case is about.
+	// assertedIn returns a decoded review or object as expectations see it: without the labels and
+	// annotations that the cluster's own webhooks and policies may have added.
 	assertedIn(value any) any
 }
 
-// lastRequest is a request with its expectations.
+// lastRequest is the most recent request of a case, with its expectations and its response. It is
+// kept to explain a failure.
 type lastRequest struct {
 	action *action
 	expect format.Expect
-	// got is the response without the additions of the cluster's owner, or nil if the server has not answered.
+	// got is the response, or nil if there was none. Once it is checked, it lacks the labels,
+	// annotations and warnings that the cluster's own webhooks and policies added.
 	got *client.Response
-	// calls are those of admission webhooks.
+	// calls lists the admission webhook calls that the request caused, without conversion calls.
 	calls []compare.Call
 }
 
-// newRun returns a run whose dialect the caller must set.
+// newRun returns the state for one run of a case. The caller must set the field dialect.
 func newRun(s *Runner, c *format.LoadedCase) *run {
 	name := uniqueName(c.ID)
 	left := &leftovers{namespace: name + "-ns", caseName: name, onChange: func(all []string) {
@@ -195,8 +206,8 @@ func (r *run) prepareUsers(ctx context.Context) error {
 	return nil
 }
 
-// failUnlessServed makes the case fail if err means that a kind is missing that must be served. It returns all
-// other errors.
+// failUnlessServed records a failure and returns nil if err says that the server does not serve a
+// kind that it must serve. It returns any other error unchanged.
 func (r *run) failUnlessServed(ctx context.Context, err error) error {
 	if missing, isMissing := errors.AsType[*client.NotServedError](err); isMissing {
 		if failure, isFailure := r.dialect.notServed(ctx, missing); isFailure {
@@ -216,7 +227,8 @@ func (r *run) waitForEffects(ctx context.Context) error {
 	return r.discardCalls(ctx)
 }
 
-// discardCalls forgets the webhook calls since the last drain.
+// discardCalls drops the webhook calls that were recorded so far, so that they do not count for the
+// next request.
 func (r *run) discardCalls(ctx context.Context) error {
 	if r.webhooks == nil {
 		return nil
@@ -225,8 +237,8 @@ func (r *run) discardCalls(ctx context.Context) error {
 	return err
 }
 
-// send sends a request, and adds it to the transcript. It records what a write has created, and
-// that the case must wait for it. If only that fails, it returns both the response and the error.
+// send sends a request, and adds it to the transcript. After a successful write, it calls addWrite.
+// If addWrite fails, send returns both the response and the error.
 func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if err := r.addLabels(a); err != nil {
 		return nil, err
@@ -275,7 +287,8 @@ func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error)
 	return got, nil
 }
 
-// addWrite records what a successful write has created, and that the case must wait for it.
+// addWrite records a successful write, so that the cleanup deletes any object that it created, and
+// the case waits until the write is in effect.
 func (r *run) addWrite(ctx context.Context, a *action, got *client.Response) error {
 	path, isCreated := a.objectPath(got), got.Code == http.StatusCreated
 	if !isCreated && !r.left.owns(path) {
@@ -295,9 +308,10 @@ func (r *run) addWrite(ctx context.Context, a *action, got *client.Response) err
 	return r.effects.add(ctx, a, got)
 }
 
-// drain adds the webhook calls since the last drain to the transcript. It returns admission calls
-// and conversion calls separately. If the webhook server of a user's table could not respond as configured, that
-// is an error. It drops the calls for requests of controllers; sender is the step's user.
+// drain returns the admission and conversion webhook calls since the last drain, and adds them to
+// the transcript. It drops the calls that controllers caused, rather than sender, the step's user.
+// Except in built-in cases, it returns an error if a webhook server could not respond as
+// configured.
 func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []compare.Call, err error) {
 	if r.webhooks == nil {
 		return nil, nil, nil
@@ -351,27 +365,31 @@ func (r *run) cleanUp(ctx context.Context) (err error) {
 	return cluster.JoinErrors(err, r.runner.Remove(ctx, paths))
 }
 
-// close closes the webhook servers. Call it last, because configurations can be in effect until they are deleted.
+// close closes the webhook servers. Call it after cleanUp, because the API server may call the
+// webhooks until their configurations are deleted.
 func (r *run) close() {
 	if r.webhooks != nil {
 		r.webhooks.Close()
 	}
 }
 
-// addTo completes the result of the case. err is the error in which it has ended, or nil.
+// addTo fills in the outcome and the details of the case's result. err is the error that ended the
+// case, or nil.
 func (r *run) addTo(result *reports.Case, err error) {
 	r.journal.addTo(result, err)
 	result.LeftOut = append(result.LeftOut, r.effects.unconfirmed...)
 }
 
-// isLost reports whether an error means that the run has lost the server, and can delete nothing.
+// isLost reports whether an error means that the server is gone or rejects the suite's credentials,
+// so that a cleanup is pointless.
 func isLost(err error) bool {
 	return errors.As(err, new(*cluster.DeadError)) || errors.Is(err, cluster.ErrLoggedOut)
 }
 
 var errInterrupted = errors.New("interrupted")
 
-// explainError adds the reason to an error if the run was interrupted or has lost the server.
+// explainError returns the error to report for a case that ended with err. If ctx is done, it
+// reports the interruption instead. Otherwise it adds fatal, the result of Runner.CheckAlive.
 func explainError(ctx context.Context, err, fatal error) error {
 	switch {
 	case err != nil && ctx.Err() != nil:

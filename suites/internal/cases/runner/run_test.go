@@ -47,12 +47,12 @@ steps:
 `,
 			outcome: reports.Pass,
 		},
-		"an answer that is aborted without a deadline": {
+		"a response that is aborted without a deadline": {
 			file:    "steps:\n- create: " + configMap,
 			prepare: abortFirstCreate,
 			outcome: reports.Error, at: []string{"steps[0]  3"}, message: "EOF", steps: []string{"steps[0]"},
 		},
-		"an answer that is aborted at the deadline of the request": {
+		"a response that is aborted at the deadline of the request": {
 			file: `
 steps:
 - http: {method: POST, path: "/api/v1/namespaces/${namespace}/configmaps?timeout=1ns", headers: {Content-Type: application/json}, body: ` + configMap + `}
@@ -62,7 +62,7 @@ steps:
 			prepare: abortFirstCreate,
 			outcome: reports.Pass,
 		},
-		"an answer that is aborted before the deadline of the request": {
+		"a response that is aborted before the deadline of the request": {
 			file:    `steps: [{http: {method: POST, path: "/api/v1/namespaces/${namespace}/configmaps?timeout=1h"}}]`,
 			prepare: abortFirstCreate,
 			outcome: reports.Error, at: []string{"steps[0]  2"}, message: "EOF", steps: []string{"steps[0]"},
@@ -168,7 +168,7 @@ steps:
 				"limits.${case}.example.com",
 			},
 		},
-		"users get their rights": {
+		"users get their permissions": {
 			file: `
 steps:
 - get: {apiVersion: v1, kind: Namespace, metadata: {name: "${namespace}"}}
@@ -303,7 +303,7 @@ func TestErrorsOfWaits(t *testing.T) {
 	}
 }
 
-// abortFirstCreate makes the server abort its answer to the first request that creates a ConfigMap.
+// abortFirstCreate makes the server abort its response to the first request that creates a ConfigMap.
 func abortFirstCreate(server *apiServer, _ *fakeTarget) {
 	var once sync.Once
 	server.at = func(line string) {
@@ -394,7 +394,7 @@ func TestRunWithFailedCleanup(t *testing.T) {
 	}{
 		{name: "the case passes otherwise", expect: "{code: 201}", outcome: reports.Error,
 			messages: []string{"was not deleted"}},
-		{name: "the case found a fault", expect: "{code: 200}", outcome: reports.Fail,
+		{name: "the case found a mismatch", expect: "{code: 200}", outcome: reports.Fail,
 			messages: []string{"code", "was not deleted"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

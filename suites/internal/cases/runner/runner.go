@@ -28,17 +28,20 @@ type Runner struct {
 	// It gets the case's id and the paths of all such objects, in order of deletion. Set OnLeftovers
 	// before the first case runs.
 	OnLeftovers func(id string, paths []string)
-	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
-	// request and response as in transcripts. Set OnAnswer before the first case runs.
+	// OnResponse, if not nil, is called after every request of a case, with the case's id and the
+	// transcript entry for the request and its response. Set OnResponse before the first case runs.
 	OnResponse func(id string, step reports.Step)
-	// CheckAllowed, if not nil, returns further failures for a step that has succeeded as expected.
+	// CheckAllowed, if not nil, runs additional checks after each step whose request was allowed as
+	// expected. The failures that it returns fail the case.
 	CheckAllowed func(context.Context, Allowed) ([]reports.Failure, error)
-	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
+	// Strictness says whether a case fails if a message is worded differently than in
+	// kube-apiserver. If not, the result only notes the difference.
 	Strictness format.Strictness
-	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
-	// a namespace costs a server more than most cases do.
+	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. That
+	// saves time: deleting a namespace is more work for a server than running most cases.
 	KeepNamespaces bool
-	// Mechanisms are those that WaitForConfigurations waits for. New sets all.
+	// Mechanisms lists the admission mechanisms, such as validating webhooks, whose configurations
+	// WaitForConfigurations waits for. The default is all of them.
 	Mechanisms []model.Mechanism
 
 	target   APIServer
@@ -48,7 +51,8 @@ type Runner struct {
 	can      sets.Set[format.Need]
 	release  model.Release
 
-	// waitUntilEffective is that of the target, unless waitsLong is true; see WithLongWaits.
+	// waitUntilEffective is the target's WaitUntilEffective or, if waitsLong is true, its
+	// WaitOnAllServers; see WithLongWaits.
 	waitUntilEffective func(context.Context, ...schema.GroupResource) error
 	waitsLong          bool
 
@@ -58,16 +62,18 @@ type Runner struct {
 	defaultObjects func(context.Context) ([]string, error)
 	// username returns the name of the suite's own user.
 	username func(context.Context) (string, error)
-	// params returns the value of ${paramVersion}. The first call creates the CRDs.
+	// params returns the API version of the CRDs that cases share for policy params, which tables
+	// write as ${paramVersion}. The first call creates the CRDs.
 	params func(context.Context) (schema.GroupVersion, error)
-	// routes returns the ways to the webhook servers. The first call creates their Services.
+	// routes returns how the API server can reach the webhook servers. The first call creates
+	// Services for them.
 	routes func(context.Context) (routes, error)
 }
 
-// Allowed is a step whose request has succeeded.
+// Allowed describes a step whose request succeeded. It is the argument of Runner.CheckAllowed.
 type Allowed struct {
 	Case *format.LoadedCase
-	// Index is that of the step in the case.
+	// Index is the position of the step in Case.Steps.
 	Index  int
 	Expect format.Expect
 	Got    *client.Response
@@ -104,14 +110,15 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	return s, nil
 }
 
-// Client returns the client of the administrator.
+// Client returns the runner's client, which has an administrator's credentials.
 func (s *Runner) Client() *client.Client { return s.client }
 
 // HasChangedOthers reports whether a case has changed or deleted an object that it has not created.
 func (s *Runner) HasChangedOthers() bool { return s.hasChangedOthers.Load() }
 
-// CheckAlive returns an error if no other case can run: a *DeadError, or that of expired credentials. It
-// gives an existing cluster a minute to come back. It returns nil if ctx ends before it finds out.
+// CheckAlive returns an error if no more cases can run: a *cluster.DeadError if the server is gone,
+// or cluster.ErrLoggedOut. It gives an existing cluster a minute to come back. It returns nil if
+// ctx ends before it finds out.
 func (s *Runner) CheckAlive(ctx context.Context) error {
 	err := s.monitor.WaitUntilReady(ctx)
 	if dead, isDead := errors.AsType[*cluster.DeadError](err); isDead {
@@ -124,7 +131,9 @@ func (s *Runner) checkDeletable(kinds ...string) error {
 	return cluster.CheckDeletable(s.target.Info().Cluster.Undeletable, kinds...)
 }
 
-// begin returns the result of a case without an outcome, or else the result of a case that cannot run.
+// begin checks whether a case can run on this server, and returns its initial result. If canRun is
+// false, the result is final: the case is skipped, or fails because the server lacks an admission
+// mechanism.
 func (s *Runner) begin(ctx context.Context, c *format.LoadedCase, denial string) (_ reports.Case, canRun bool) {
 	result := Describe(c)
 	result.Start, result.Outcome = time.Now(), reports.NotRun
@@ -139,7 +148,7 @@ func (s *Runner) begin(ctx context.Context, c *format.LoadedCase, denial string)
 }
 
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
-// are empty if the case can run. denial is that of Owner.
+// are empty if the case can run. denial is the result of Owner.SkipReason.
 func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial string) (reports.NotRunCause, string) {
 	if versions, isExcluded := c.Excludes(s.release); isExcluded {
 		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
@@ -152,7 +161,7 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial str
 	if reason == "" {
 		hasUser := func(step format.Step) bool { return step.User != nil }
 		if denial := s.target.Info().Cluster.UserDenial; denial != "" && slices.ContainsFunc(c.KnownSteps(), hasUser) {
-			return reports.CauseUsers, "users cannot get in although they have a role: " + denial
+			return reports.CauseUsers, "test users are rejected although they have a role: " + denial
 		}
 		if err := s.checkDeletable(c.ClusterKinds...); err != nil {
 			return reports.CauseClusterRule, err.Error()
@@ -162,7 +171,8 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial str
 		}
 		return s.missingResource(ctx, c.WorkloadResources)
 	}
-	// If a Kubernetes version does not serve these, no target of that version can run the case.
+	// If a Kubernetes release does not serve a removed API version, no target of that release can
+	// run the case. So the cause is the version, not the target.
 	for _, need := range format.RemovedVersions() {
 		if slices.Contains(c.Needs, need) && !s.can.Has(need) {
 			return reports.CauseVersion, reason
@@ -171,7 +181,8 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial str
 	return reports.CauseTarget, reason
 }
 
-// missingMechanisms returns the mechanisms that a case needs and the server lacks, with a failure for each.
+// missingMechanisms returns the admission mechanisms, such as mutating policies, that a case needs
+// and the server lacks, with a failure for each.
 func missingMechanisms(
 	c *format.LoadedCase, probes map[model.Mechanism]reports.Probe,
 ) (missing []model.Mechanism, failures []reports.Failure) {
@@ -190,7 +201,8 @@ func missingMechanisms(
 	return missing, failures
 }
 
-// missingResource is like whyNotRun, for the first of the resources that the server does not serve.
+// missingResource returns a skip reason, as a cause and as text, if the server does not serve one
+// of the resources. Otherwise, both are empty.
 func (s *Runner) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
 	for _, gr := range resources {
 		// The case itself reports other errors, when it looks for the resource again.
@@ -202,7 +214,8 @@ func (s *Runner) missingResource(ctx context.Context, resources []schema.GroupRe
 	return "", ""
 }
 
-// abilities describes each need as the end of the sentence "the target cannot ...".
+// abilities describes each thing that a case can need from a target, as the end of the sentence
+// "the target cannot ...".
 var abilities = map[format.Need]string{
 	format.NeedHooks:                 "call the suite's webhook servers (see --webhook-address)",
 	format.NeedAudit:                 "return audit events",
@@ -218,8 +231,8 @@ var abilities = map[format.Need]string{
 	format.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
 }
 
-// missingNeeds returns a text that lists the needs that the target does not meet, or "" if it meets
-// all.
+// missingNeeds returns a skip reason that lists what the target lacks, such as "audit: the target
+// cannot return audit events". It returns "" if the target meets all needs.
 func (s *Runner) missingNeeds(needs []format.Need) string {
 	var missing []string
 	for _, need := range needs {

@@ -20,10 +20,11 @@ import (
 // valuePath matches the path of an expectation about the values of a Secret.
 var valuePath = regexp.MustCompile(`\.(data|stringData|annotations|patch)\b`)
 
-// writtenPath matches the path of an expectation about texts that webhooks and policies write.
+// writtenPath matches the path of an expectation about warnings or audit data. Webhooks and
+// policies write these texts, and may copy the values of a Secret into them.
 var writtenPath = regexp.MustCompile(`(?i)warnings|audit`)
 
-// Redactor returns what redacts the Secrets that a case has.
+// Redactor returns a secrets.Redactor for the values of the Secrets that a case creates or sends.
 func Redactor(c *format.LoadedCase) secrets.Redactor { return secrets.NewRedactor(ObjectsOf(c)...) }
 
 // ObjectsOf returns the objects that a case creates or sends.
@@ -45,8 +46,9 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 	return objects
 }
 
-// redact leaves the values of Secrets out of the transcript and the failures of a case. They may be
-// those of other users: a list can contain them, and a webhook can get reviews of other requests.
+// redact removes the values of Secrets from the transcript and the failures of a case. That
+// includes Secrets that the case did not create: a list response can contain them, and a webhook
+// can get reviews of other users' requests.
 func (j *journal) redact(result *reports.Case) {
 	redactor := Redactor(j.c)
 	if slices.ContainsFunc(ObjectsOf(j.c), secrets.Is) { // the excerpt of the table would show the values
@@ -65,7 +67,8 @@ func (j *journal) redact(result *reports.Case) {
 	}
 }
 
-// redactTexts searches the answers and the failures for values, which a webhook can copy to any field.
+// redactTexts redacts the values of known Secrets wherever they occur in the responses and failures
+// of a case, because a webhook can copy them into any field.
 func redactTexts(redactor secrets.Redactor, result *reports.Case) {
 	for i := range result.Failures {
 		f := &result.Failures[i]
@@ -84,12 +87,14 @@ func withoutSecrets(redactor secrets.Redactor, step reports.Step, isSecret bool)
 	step.Decision = redactor.Text(step.Decision)
 	step.Warnings, step.Calls = redactor.Texts(step.Warnings), slices.Clone(step.Calls)
 	for i, c := range step.Calls {
-		step.Calls[i].Review, step.Calls[i].Response = redactor.Body(c.Review, isSecret), redactor.Body(c.Response, isSecret)
+		step.Calls[i].Review = redactor.Body(c.Review, isSecret)
+		step.Calls[i].Response = redactor.Body(c.Response, isSecret)
 	}
 	return step
 }
 
-// failureWithoutSecrets returns a failure of a step that has a Secret. redacted is the step without values.
+// failureWithoutSecrets returns f without the values of Secrets. step is the transcript entry of
+// the failed request, and redacted is the same entry after redaction.
 func failureWithoutSecrets(redactor secrets.Redactor, f reports.Failure, step, redacted reports.Step) reports.Failure {
 	problem, redactedProblem := statusMessage(step), statusMessage(redacted)
 	if problem != redactedProblem {
@@ -107,9 +112,10 @@ func failureWithoutSecrets(redactor secrets.Redactor, f reports.Failure, step, r
 	return f
 }
 
-// statusMessage returns the message of a request that has failed.
+// statusMessage returns the message of the Status in a step's response, or "" if the response is
+// not a Status.
 func statusMessage(step reports.Step) string {
 	var status metav1.Status
-	_ = json.Unmarshal([]byte(step.Response), &status) // other answers have none
+	_ = json.Unmarshal([]byte(step.Response), &status) // the message stays empty if this is not a Status
 	return status.Message
 }

@@ -56,7 +56,8 @@ func (r *run) setUp(ctx context.Context, namespace format.Namespace) error {
 	return r.waitForEffects(ctx)
 }
 
-// Rejection returns the error for a manifest that has caused a failure.
+// Rejection converts the failure to create a manifest into an error with the manifest's position,
+// kind and name.
 func Rejection(m *manifest.Object, f reports.Failure) *manifest.InvalidError {
 	problem := errors.New(strings.TrimSuffix(f.Message+"; "+f.Fix, "; "))
 	return &manifest.InvalidError{Position: m.Position, Object: m.GetKind() + " " + m.GetName(), Err: problem}
@@ -101,7 +102,8 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 // Rejected returns the failure for an object that was not created. m is its manifest, or nil.
 func Rejected(m *manifest.Object, got *client.Response) reports.Failure {
 	failure := reports.Failure{
-		Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got), got.Problem()),
+		Message: fmt.Sprintf("the object was rejected with code %d%s: %s",
+			got.Code, rejectedFieldPosition(m, got), got.Problem()),
 	}
 	if m != nil && !m.IsAdmissionConfiguration() && !m.IsCRD() {
 		failure.Fix = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
@@ -112,9 +114,9 @@ func Rejected(m *manifest.Object, got *client.Response) reports.Failure {
 
 var keyInPath = regexp.MustCompile(`\[([^]"]*[^]"0-9][^]"]*)\]`)
 
-// faultPosition returns the position of the field in the manifest that the server rejected, or ""
-// if it is unknown.
-func faultPosition(m *manifest.Object, got *client.Response) string {
+// rejectedFieldPosition returns ", at " and the position in the manifest of the field that the
+// server rejected, or "" if the field is unknown.
+func rejectedFieldPosition(m *manifest.Object, got *client.Response) string {
 	status, _ := got.Object.(map[string]any)
 	causes, _, _ := unstructured.NestedSlice(status, "details", "causes")
 	if m == nil || len(causes) == 0 {

@@ -22,7 +22,9 @@ import (
 // report the change, a kube-apiserver looks once a minute.
 const reloadTimeout = 90 * time.Second
 
-// changeStaticFile runs a step with a staticFile, and waits until the metrics are as expected.
+// changeStaticFile runs a staticFile step, which writes or removes a file of static admission
+// manifests. It then waits until the step's expect.metrics are met, which is how a case sees that
+// the server reloaded the file.
 func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
 	before, err := readMetrics(ctx, r.runner.client, step.Expect.Metrics)
 	if err != nil {
@@ -59,7 +61,8 @@ func writeStaticFile(dir, name, content string) error {
 		}
 		return nil
 	}
-	// The server must not read a part of the file, so write it outside the directories that it watches.
+	// The server must never see a half-written file, so write it outside the watched directories
+	// and then rename it.
 	temporary := filepath.Join(dir, filepath.Base(name))
 	if err := os.WriteFile(temporary, []byte(content), 0o600); err != nil {
 		return err
@@ -67,7 +70,7 @@ func writeStaticFile(dir, name, content string) error {
 	return os.Rename(temporary, path)
 }
 
-// removeStaticFiles removes the files of a case.
+// removeStaticFiles removes the static admission manifests that a case wrote below dir.
 func removeStaticFiles(dir string, names sets.Set[string]) (err error) {
 	for name := range names {
 		err = cluster.JoinErrors(err, writeStaticFile(dir, name, ""))

@@ -89,7 +89,8 @@ func (r *run) step(ctx context.Context, index int) error {
 	return r.waitForEffects(ctx)
 }
 
-// noteWording notes where the wording differs in an answer that has met the expectations.
+// noteWording records where a response that met the expectations is worded differently than
+// kube-apiserver's. These differences do not fail the case.
 func (r *run) noteWording(expect format.Expect, got *client.Response) error {
 	if r.runner.Strictness == format.Exact || (expect.Error == nil && expect.Warnings == nil) {
 		return nil
@@ -111,8 +112,8 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	r.last = &lastRequest{action: a, expect: step.Expect}
 	start := time.Now()
 	got, err := r.send(ctx, a)
-	// API servers may abort a request whose own deadline passes while they write the answer. A busy one
-	// does so several times in a row.
+	// An API server may abort a request whose timeout parameter expires while it writes the
+	// response. A busy server does so several times in a row, so send such a request again.
 	const maxResent = 4
 	for resent := 0; resent < maxResent && cluster.IsAborted(err) && isOverdue(a.request, time.Since(start)); resent++ {
 		r.journal.addRetry(err.Error())
@@ -153,7 +154,8 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	return got, found.Failures, found.Err
 }
 
-// isOverdue reports whether a request has taken longer than its own parameter timeout allows.
+// isOverdue reports whether a request took at least as long as its query parameter "timeout"
+// allows. It is false if there is no such parameter.
 func isOverdue(request *client.Request, took time.Duration) bool {
 	_, query, _ := strings.Cut(request.Line(), "?")
 	options, _ := url.ParseQuery(query) // the server also ignores malformed parameters

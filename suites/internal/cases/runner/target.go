@@ -14,7 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// APIServer is what the runner uses of a target.Target, which documents the methods.
+// APIServer is the subset of target.Target that the runner uses. The methods are documented there.
 type APIServer interface {
 	Info() reports.TargetInfo
 	RESTConfig() *rest.Config
@@ -31,7 +31,8 @@ type APIServer interface {
 	Logs() string
 }
 
-// DecisionRecorder is implemented by targets that record their decisions.
+// DecisionRecorder is implemented by targets that record which webhooks and policies applied to
+// each request, as fakeapi does.
 type DecisionRecorder interface {
 	// Decisions returns the admission decisions on the request with this Audit-ID: one record, or
 	// one for each object of a deletecollection request.

@@ -19,55 +19,65 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// This file has what differs if the cases test a user's webhooks.
+// This file contains the code for cases that test a user's webhooks.
 
-// Tested stands for the webhooks under test. They see only the requests that Send gets.
+// Tested is the runner's interface to the user's webhooks under test. They are called only for
+// requests that go through Send, not for the runner's other requests.
 type Tested interface {
-	// WaitForCaches lets the webhooks see earlier writes. It is called before each step.
+	// WaitForCaches gives the webhooks' informer caches time to see earlier writes. It is called
+	// before each step.
 	WaitForCaches(context.Context)
-	// AwaitKind gives their program time to define the kind of an object.
+	// AwaitKind waits for the kind of an object to be served, in case the webhook's program creates
+	// the CRD at run time.
 	AwaitKind(context.Context, format.Object)
-	// OtherCRDCreators names the workloads beside that program that do not run, and may create CRDs.
+	// OtherCRDCreators names the workloads in the user's manifests that Gatehouse does not run and
+	// that have permission to create CRDs. They may explain why a kind is missing.
 	OtherCRDCreators(context.Context) []string
-	// Send sends a request of a case. Without a response, the code is 0.
+	// Send sends a request of a case, and returns the responses of the API server and of the
+	// webhooks. If the API server did not respond, the response's Code is 0.
 	Send(context.Context, Request) (*client.Response, Responses)
-	// Undo takes back the writes of the case.
+	// Undo reverts the writes of the case.
 	Undo(context.Context) error
-	// Redactor knows all Secrets that the webhooks can read, not only those of the case.
+	// Redactor returns a redactor for all Secrets that the webhooks can read, not only the Secrets
+	// of the case.
 	Redactor() secrets.Redactor
 }
 
-// Request is a request of a case.
+// Request is the argument of Tested.Send: an HTTP request, and its place in the case.
 type Request struct {
 	client.Request
-	// Case is the value of ${case}.
+	// Case is the unique name of this run of the case, which tables write as ${case}.
 	Case string
-	// Part is the part of the case, such as steps[1]. IsSetup means that it comes before the steps.
+	// Part is the place in the case that sends the request, such as steps[1]. IsSetup means that
+	// the request belongs to the setup, before the first step.
 	Part    string
 	IsSetup bool
-	// Resource is the requested one.
+	// Resource is the API resource that the request is for.
 	Resource client.Resource
 	// Stores means that the request changes stored objects if it succeeds.
 	Stores bool
-	// Object is the path of its object, or "". IsForeign means that the case has not created the object.
+	// Object is the API path of the request's object, or "" if it has no name. IsForeign means that
+	// the case did not create the object.
 	Object    string
 	IsForeign bool
 }
 
-// Responses says what the webhooks under test have made of a request.
+// Responses summarizes how the webhooks under test responded to one request.
 type Responses struct {
-	// IsCalled says for each admission webhook, by name, whether it has got the request.
+	// IsCalled says for each admission webhook, by name, whether it was called for the request.
 	IsCalled map[string]bool
-	// Denials and Warnings are those in the answers.
+	// Denials and Warnings are collected from the responses of all webhooks.
 	Denials  []metav1.Status
 	Warnings []string
-	// Problem says which webhook has crashed, was too slow or has given an invalid answer, or is "".
+	// Problem says which webhook crashed, was too slow or sent an invalid response, or is "".
 	Problem string
-	// Explanation has a line for each webhook.
+	// Explanation describes what each webhook did with the request, one line each, for the
+	// transcript.
 	Explanation string
 }
 
-// deliver sends a request, if necessary through the webhooks under test.
+// deliver sends a request through Tested.Send if webhooks are under test, and otherwise directly to
+// the API server.
 func (u *userCase) deliver(ctx context.Context, a *action) (*client.Response, error) {
 	a.request.User = cmp.Or(a.request.User, u.tables.User)
 	if u.tables.Tested == nil {
@@ -86,7 +96,8 @@ func (u *userCase) deliver(ctx context.Context, a *action) (*client.Response, er
 	return got, nil
 }
 
-// check is like compare.Answer, but only the webhooks under test can deny a request.
+// check is like compare.Response, but expect.denied and expect.warned are met only if the denial or
+// warning came from a webhook under test.
 func (a Responses) check(expect format.Expect, got *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	const path = "expect.denied"
 	hasText := func(d metav1.Status) bool { return strings.Contains(d.Message, *expect.Denied) }
@@ -113,8 +124,8 @@ func (a Responses) check(expect format.Expect, got *client.Response, s format.St
 	return compare.Response(expect, got, s)
 }
 
-// checkSkipped checks that the named webhook was not called. If no webhook has the name, for
-// example because it is that of a policy, none may have been called.
+// checkSkipped checks expect.skipped: the named webhook was not called. If no webhook has that
+// name, for example because it names a policy, it checks that no webhook at all was called.
 func (a Responses) checkSkipped(name *string) []reports.Failure {
 	if name == nil {
 		return nil

@@ -17,7 +17,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// exchange gives each pod the volume of a token, like the admission plugin ServiceAccount.
+// exchange sends a request. Like the ServiceAccount admission plugin in a cluster, it adds the
+// service account token volume to each pod. It removes the volume from the response again, so that
+// expectations need not mention it.
 func (u *userCase) exchange(ctx context.Context, a *action) (*client.Response, Responses, error) {
 	if a.resource.GroupResource() != corev1.Resource("pods") {
 		got, err := u.deliver(ctx, a)
@@ -37,8 +39,8 @@ func (u *userCase) exchange(ctx context.Context, a *action) (*client.Response, R
 	return got, u.responses, err
 }
 
-// withToken adds the volume of the service account token to the pod in a request. path is that of
-// the pod. It returns an invalid request unchanged, so that the API server reports the mistake.
+// withToken adds the service account token volume to the pod in a request. path is the pod's API
+// path. It returns an invalid request unchanged, so that the API server reports the error.
 func withToken(ctx context.Context, c *client.Client, request client.Request, path string) *client.Request {
 	read := func(path string) edit.Object {
 		return c.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()
@@ -64,8 +66,9 @@ func withToken(ctx context.Context, c *client.Client, request client.Request, pa
 	return &request
 }
 
-// keepToken rewrites a patch so that the stored pod keeps its token. The user's patch may replace a
-// whole list of volumes or mounts, and these are immutable.
+// keepToken rewrites a patch so that the stored pod keeps its service account token volume. The
+// user's patch may replace the whole list of volumes or mounts, which would remove the token and be
+// rejected, because these lists are immutable.
 func keepToken(request *client.Request, stored edit.Object) {
 	written := workloads.WithoutToken(stored)
 	if reflect.DeepEqual(stored, written) {

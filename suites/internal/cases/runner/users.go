@@ -17,7 +17,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// GrantAll gives all permissions to a user or a group, for as long as the server runs. A server has one such subject.
+// GrantAll binds a user or a group to cluster-admin, for as long as the server runs. The binding
+// has a fixed name, so only the first call on a server grants anything.
 func (s *Runner) GrantAll(ctx context.Context, subject rbacv1.Subject) error {
 	bindings := client.Resource{GroupVersionResource: rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings")}
 	_, err := s.client.Post(ctx, bindings.Path("", "", ""), rbacv1.ClusterRoleBinding{
@@ -31,7 +32,7 @@ func (s *Runner) GrantAll(ctx context.Context, subject rbacv1.Subject) error {
 	return s.waitUntilEffective(ctx, bindings.GroupResource())
 }
 
-// users grants the users of a case their rights.
+// users grants RBAC permissions to the users that the steps of a case impersonate.
 type users struct {
 	runner   *Runner
 	caseName string
@@ -40,8 +41,8 @@ type users struct {
 	known    []format.User
 }
 
-// grant grants a user its rights and waits until they are in effect. It does nothing if the user
-// already has them.
+// grant gives a user the permissions that the step lists, and waits until they are in effect. It
+// does nothing if the user already has them.
 func (u *users) grant(ctx context.Context, who *format.User) error {
 	if who == nil || slices.Contains(who.Groups, user.SystemPrivilegedGroup) {
 		return nil
@@ -111,7 +112,7 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 		}
 	}
 	if err := u.effects.waitFor(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
-		return fmt.Errorf("wait until its rights take effect: %w", err)
+		return fmt.Errorf("wait until its permissions take effect: %w", err)
 	}
 	return nil
 }

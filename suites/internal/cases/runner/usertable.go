@@ -17,20 +17,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// UserTables runs the cases with which a user tests a webhook, a policy or a CRD. Their requests are like those of
-// kubectl in a cluster: namespaces have their default objects, and pods the volume of a token, which expectations do
-// not see.
+// UserTables runs the cases with which a user tests a webhook, a policy or a CRD. It makes their
+// requests look as if kubectl sent them to a real cluster: namespaces have their default objects,
+// and pods have a service account token volume, which is hidden from expectations.
 type UserTables struct {
 	*Runner
-	// User sends the requests that name no user. See GrantAll.
+	// User is impersonated for the requests whose step names no user. Give it permissions with
+	// GrantAll.
 	User *client.User
-	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
+	// Tested is set if the cases test a user's webhooks. Their requests then go through it, and the
+	// cases must run one at a time.
 	Tested Tested
 }
 
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
 // canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
-// a fault before that, the outcome is reports.Fail, and the last failure is the error.
+// a mismatch before that, the outcome is reports.Fail, and the last failure is the error.
 func (t *UserTables) Run(ctx context.Context, c *format.LoadedCase) reports.Case {
 	result, canRun := t.begin(ctx, c, "")
 	if !canRun {
@@ -73,16 +75,18 @@ func (t *UserTables) Install(ctx context.Context, manifests []*manifest.Object) 
 	return r.left.paths, errors.Join(append(rejected, r.waitForEffects(ctx))...)
 }
 
-// userCase is the dialect of one run of a user's case.
+// userCase implements the dialect interface for the cases in a user's table. It serves one run of
+// one case.
 type userCase struct {
 	tables *UserTables
 	run    *run
 	// namespace has the labels and the annotations of the case's namespace.
 	namespace format.Namespace
-	// undoLabels has a patch for the path of each other namespace that has got them.
+	// undoLabels maps the API path of each namespace that labelNamespaces changed to the patch that
+	// restores its labels and annotations.
 	undoLabels map[string]*client.Request
 	isSetUp    bool
-	// responses are those to the last request.
+	// responses holds the responses of the webhooks under test to the last request.
 	responses Responses
 }
 
@@ -199,7 +203,7 @@ func (u *userCase) notServed(ctx context.Context, missing *client.NotServedError
 }
 
 func (u *userCase) afterCreate(ctx context.Context, path string, got *client.Response) error {
-	u.run.left.addExpected(path) // its namespace ends too late: the next case may need the same node port
+	u.run.left.addExpected(path) // delete it before its namespace: the next case may need the same node port
 	if !cluster.IsNamespace(path) {
 		return nil
 	}
@@ -226,12 +230,14 @@ func (u *userCase) check(
 	return got, append(failures, u.responses.checkSkipped(step.Expect.Skipped)...), err
 }
 
-// nothingRuns matches the errors of a connect request that has passed admission, but finds no node and no running
-// container. Their codes and reasons are also those of denials.
+// nothingRuns matches the errors of a connect request, such as pods/exec, that passed admission but
+// found no node or running container. Only the message identifies them, because denials can have
+// the same codes and reasons.
 var nothingRuns = regexp.MustCompile(`^(pod \S+ does not have a host assigned$|no preferred addresses found;|` +
 	`address not allowed$|no endpoints available for service |error trying to reach service: )`)
 
-// withoutConnectionError returns a successful response for a connect request that only lacks a node or a container.
+// withoutConnectionError turns the response to a connect request into a success if the request
+// passed admission and failed only because no node or container runs.
 func withoutConnectionError(got *client.Response) *client.Response {
 	if got.Succeeded() || !nothingRuns.MatchString(got.Problem()) {
 		return got
@@ -241,7 +247,7 @@ func withoutConnectionError(got *client.Response) *client.Response {
 	return &allowed
 }
 
-// cleanUp takes back all that the case has done.
+// cleanUp deletes the objects of the case, and reverts its other changes.
 func (u *userCase) cleanUp(ctx context.Context) (err error) {
 	defer recoverAs(&err)
 	if u.tables.Tested != nil {

@@ -20,10 +20,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// This file gives the namespaces of a user's case what they would have in a cluster.
+// This file prepares the namespaces of a user's case: it creates the default objects that they
+// would have in a cluster, and applies the case's labels and annotations.
 
-// addDefaultObjects gives namespaces of a user's case what controllers would create there, except the objects that
-// the case creates itself. It skips a namespace that does not exist.
+// addDefaultObjects creates the objects that a cluster's controllers add to every namespace, such
+// as the default service account. It skips the objects that the case creates itself, and namespaces
+// that do not exist.
 func (u *userCase) addDefaultObjects(ctx context.Context, namespaces ...string) error {
 	r := u.run
 	own := ownObjects(r.c, r.vars)
@@ -62,7 +64,8 @@ func usedNamespaces(c *format.LoadedCase, vars format.Vars) []string {
 	return sets.List(names)
 }
 
-// ownObjects returns the objects that the case creates, as far as they are known by now.
+// ownObjects returns the ids of the objects that the case creates. It skips the steps that cannot
+// be resolved yet, for example because they refer to the response of an earlier step.
 func ownObjects(c *format.LoadedCase, vars format.Vars) (ids []manifest.ID) {
 	objects, _ := c.ResolveSetup(vars) // setUp reports the error
 	for _, m := range c.Manifests {
@@ -84,15 +87,16 @@ func ownObjects(c *format.LoadedCase, vars format.Vars) (ids []manifest.ID) {
 	return ids
 }
 
-// idOf returns the id of an object. namespace is the default of its own.
+// idOf returns the id of an object. It uses namespace if the object has no metadata.namespace.
 func idOf(object format.Object, namespace string) manifest.ID {
 	id := (&manifest.Object{Unstructured: object.Unstructured()}).ID()
 	id.Namespace = cmp.Or(id.Namespace, namespace)
 	return id
 }
 
-// labelNamespaces gives the labels and the annotations of a user's case to the other namespaces of its requests,
-// if they exist by now. After the setup, it does that only once for each, because a step may change them.
+// labelNamespaces applies the labels and annotations in a case's field namespace to the other
+// namespaces that its requests use, if they exist by now. After the setup, it leaves a namespace
+// alone that it has already labeled, because a step may have changed the labels on purpose.
 func (u *userCase) labelNamespaces(ctx context.Context) error {
 	if !u.hasNamespaceSettings() {
 		return nil
@@ -128,7 +132,8 @@ func (u *userCase) hasNamespaceSettings() bool {
 	return len(u.namespace.Labels)+len(u.namespace.Annotations) > 0
 }
 
-// undoPatch returns the merge patch that gives the keys of the settings their values in a namespace.
+// undoPatch returns the merge patch that resets the labels and annotations listed in settings to
+// their values in the original Namespace, or removes them if they were absent.
 func undoPatch(settings format.Namespace, original *client.Response) string {
 	metadata := map[string]map[string]any{}
 	for field, values := range map[string]map[string]string{
@@ -143,8 +148,8 @@ func undoPatch(settings format.Namespace, original *client.Response) string {
 	return string(patch)
 }
 
-// restoreNamespaces takes back what labelNamespaces has done. Call it after the deletion of the case's policies,
-// which may deny that.
+// restoreNamespaces reverts the changes of labelNamespaces. Call it after the case's policies are
+// deleted, because they could deny the patches.
 func (u *userCase) restoreNamespaces(ctx context.Context) error {
 	if len(u.undoLabels) == 0 {
 		return nil

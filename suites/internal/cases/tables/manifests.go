@@ -16,7 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// checkFields checks the fields that only these tables have.
+// checkFields validates the fields bind and manifests, which users' tables have but fixtures do
+// not.
 func (l *loader) checkFields(root *tree.Node) {
 	if bind := root.Get("bind"); bind != nil && bind.Kind != tree.Bool {
 		l.problems.Addf(bind, "bind: got %s, want true or false", bind.Describe())
@@ -49,7 +50,8 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 	case len(l.named) > 0:
 		manifests = l.named
 	case l.options.OnlyListed && l.options.Sandbox.Check(filepath.Dir(table.path)) != nil:
-		// The user has named only the table. A case that needs a CRD says so.
+		// The sandbox allows only the table's file, not its directory, so use no manifests. A case
+		// that needs a CRD fails with a message that asks for it.
 	case l.options.OnlyListed:
 		manifests = slices.DeleteFunc(l.manifestsIn(filepath.Dir(table.path), l.readNeighbor),
 			func(m *manifest.Object) bool { return !m.IsCRD() })
@@ -76,7 +78,8 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 	return out
 }
 
-// withReplacements returns manifests, or for each its replacement with the same kind and name, if it has one.
+// withReplacements returns a copy of manifests in which each object of replacements takes the place
+// of the manifest with the same kind, namespace and name. Other replacements are ignored.
 func withReplacements(manifests, replacements []*manifest.Object) []*manifest.Object {
 	manifests = slices.Clone(manifests)
 	for _, replacement := range replacements {
@@ -104,7 +107,8 @@ func rank(m *manifest.Object) int {
 	}
 }
 
-// checkCreated reports manifests that a case creates again.
+// checkCreated records an error for each manifest that a case also creates without deleting it.
+// That request would fail, because all manifests are created before the case runs.
 func (l *loader) checkCreated(cases []*format.LoadedCase, manifests []*manifest.Object) {
 	for _, m := range manifests {
 		i := slices.IndexFunc(cases, func(c *format.LoadedCase) bool {
@@ -130,7 +134,8 @@ func isSame(a, b format.Object) bool {
 		x.GetNamespace() == y.GetNamespace() && x.GetName() == y.GetName() && x.GetName() != ""
 }
 
-// missingNamespaces returns the namespaces of objects that neither the case nor a manifest creates.
+// missingNamespaces returns a Namespace manifest for each namespace that objects use, but that
+// neither the case nor a manifest creates.
 func missingNamespaces(c *format.LoadedCase, manifests []*manifest.Object) []*manifest.Object {
 	objects := slices.Clone(c.Created)
 	for _, m := range manifests {
@@ -219,7 +224,9 @@ func (l *loader) manifestsIn(dir string, read func(path string) *tableFile) []*m
 	return manifests
 }
 
-// readNeighbor is like read, for a file that nobody has named. If that is broken, it is only skipped.
+// readNeighbor is like read, for a file that is read only because it is in the directory of a
+// table. The user did not ask for this file, so if it is invalid, it is recorded as skipped and is
+// not an error.
 func (l *loader) readNeighbor(path string) *tableFile {
 	known := len(l.errs)
 	file := l.read(path)
@@ -228,8 +235,9 @@ func (l *loader) readNeighbor(path string) *tableFile {
 	}
 	if !slices.ContainsFunc(l.skipped, func(s *source.SkippedError) bool { return s.Path == path }) {
 		l.skipped = append(l.skipped, &source.SkippedError{
-			Path: path, Reason: "it lies beside a table and may have CRDs, but it is broken: " + l.errs[known].Error(),
-			Fix: "Correct it, or move it.",
+			Path:   path,
+			Reason: "it is next to a table and may contain CRDs, but it is broken: " + l.errs[known].Error(),
+			Fix:    "Correct it, or move it.",
 		})
 	}
 	l.errs = l.errs[:known]
@@ -237,7 +245,8 @@ func (l *loader) readNeighbor(path string) *tableFile {
 	return nil
 }
 
-// manifestsOf returns objects in the form in which cases create them.
+// manifestsOf prepares parsed objects for being created (see normalize). It also records their
+// duplicate YAML keys and any API version that it changed.
 func (l *loader) manifestsOf(objects []manifest.Object) (all []*manifest.Object) {
 	for _, o := range objects {
 		written := o.GroupVersionKind()

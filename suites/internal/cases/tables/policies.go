@@ -14,7 +14,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
 
-// neededManifests returns the manifests that tables need from files with many other objects.
+// neededManifests filters a set of manifests, such as a rendered chart, down to what the tables
+// need: the CRDs with Options.CRDs, and otherwise the policies and the objects that they depend on.
 func (l *loader) neededManifests(all []*manifest.Object) []*manifest.Object {
 	if !l.options.CRDs {
 		return neededByPolicies(all)
@@ -108,8 +109,8 @@ func missingCRDs(manifests []*manifest.Object) []*manifest.Object {
 	return missing
 }
 
-// missingBindings returns bindings for the policies without one. If the table does not ask for
-// them, such a policy is an error, because it has no effect.
+// missingBindings generates bindings for the policies that have none, if --bind or the table's
+// field bind asks for that. If neither is set, such a policy is an error, because it has no effect.
 func (l *loader) missingBindings(bind *tree.Node, manifests []*manifest.Object,
 	cases []*format.LoadedCase) []*manifest.Object {
 	bound := map[string]bool{}

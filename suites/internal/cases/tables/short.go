@@ -26,14 +26,15 @@ import (
 //
 // The functions in this file replace them by the full forms.
 
-// stepFields are the fields of a step that a case can have, too. A field that steps and cases have,
-// such as title, belongs to the case.
+// stepFields lists the fields of a step, such as create and expect, that the short form allows
+// directly in a case. A field that both steps and cases have, such as title, belongs to the case.
 var stepFields = slices.DeleteFunc(tree.FieldNames(reflect.TypeFor[format.Step]()), func(name string) bool {
 	return slices.Contains(tree.FieldNames(reflect.TypeFor[format.Case]()), name)
 })
 
-// expandCase returns a case for each object that an entry creates: several if the entry names a
-// directory, or a file with several objects. It gives cases without a name that of their file.
+// expandCase returns a case for each object that an entry in the list of cases creates or updates:
+// several if the entry names a directory, or a file with several objects. A case without a name is
+// named after the object's file.
 func (l *loader) expandCase(entry *tree.Node) []*tree.Node {
 	file := entry.Get("create")
 	if file == nil {
@@ -65,7 +66,7 @@ func (l *loader) expandCase(entry *tree.Node) []*tree.Node {
 	return entries
 }
 
-// withName returns a case with a name, unless it has one.
+// withName returns the case with its field name set, unless it already has a name.
 func withName(entry *tree.Node, name string) *tree.Node {
 	if entry.Get("name") != nil {
 		return entry
@@ -76,15 +77,16 @@ func withName(entry *tree.Node, name string) *tree.Node {
 // sample is an object that a case sends.
 type sample struct {
 	*manifest.Object
-	// name is the name of a case with the object.
+	// name is the default name for a case that sends the object. It is derived from the file name.
 	name string
 }
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
-// samples returns the objects that the text of a node stands for: those of a FILE, or only the one
-// with a name, as FILE#NAME, or those in a DIR and its subdirectories that no case before tests.
-// tested says whether the case tests the objects.
+// samples returns the objects that a path in a table refers to. FILE means all objects in the file,
+// and FILE#NAME the object with that name. DIR means the objects in a directory and its
+// subdirectories, except for files that an earlier case tests. tested is true if the case creates
+// or updates the objects in a step, and false for other uses, such as the setup.
 func (l *loader) samples(n *tree.Node, tested bool) []sample {
 	if !l.dialect.Grow(n, 0) {
 		return nil
@@ -137,7 +139,8 @@ func (l *loader) samples(n *tree.Node, tested bool) []sample {
 	return samples
 }
 
-// value returns the object as a value in a table, in which the text ${...} is not a reference.
+// value returns the object as a node to insert into a table. It escapes each "${", so that text in
+// the user's object is not taken for a reference such as ${case}.
 func (s sample) value() *tree.Node {
 	var object map[string]any
 	encoded, err := json.Marshal(s.Object)
@@ -150,7 +153,8 @@ func (s sample) value() *tree.Node {
 	return tree.FromAny(object)
 }
 
-// fullForms replaces the short forms in a merged case. own is the case as it is in the table.
+// fullForms expands the short forms in a case, such as {create: FILE}. own is the case as written,
+// and merged is the case with the fields that it inherits from the table.
 func (l *loader) fullForms(own, merged *tree.Node) *tree.Node {
 	merged = l.withStep(own, merged)
 	if setup := merged.Get("setup"); setup != nil {
@@ -162,7 +166,8 @@ func (l *loader) fullForms(own, merged *tree.Node) *tree.Node {
 	return merged
 }
 
-// fullSetup replaces each path in a setup by the objects that it has, in their order.
+// fullSetup replaces each file or directory name in a setup list with the objects that it contains,
+// in order.
 func (l *loader) fullSetup(setup *tree.Node) *tree.Node {
 	out := *setup
 	out.Items = nil
@@ -181,8 +186,9 @@ func eachItem(list *tree.Node, change func(*tree.Node) *tree.Node) *tree.Node {
 	return &out
 }
 
-// withStep applies the fields of a step that a case has. If they include a verb, they are the only
-// step of the case. Otherwise, they replace fields of the table's last step.
+// withStep moves the step fields that are written directly in a case into its list of steps. If
+// they include a verb, such as create, they become the only step. Otherwise, they override fields
+// of the last step that the case inherits from the table.
 func (l *loader) withStep(own, merged *tree.Node) *tree.Node {
 	step := &tree.Node{Kind: tree.Map, Pos: own.Pos, Used: own.Used}
 	for _, field := range own.Fields {
@@ -211,7 +217,8 @@ func (l *loader) withStep(own, merged *tree.Node) *tree.Node {
 	return merged.With("steps", &out)
 }
 
-// fullStep replaces the short forms in a step.
+// fullStep expands the short forms in a step, such as a file name in place of an object, or
+// "expect: denied".
 func (l *loader) fullStep(step *tree.Node) *tree.Node {
 	for _, field := range step.Fields {
 		switch field.Key {
@@ -226,8 +233,9 @@ func (l *loader) fullStep(step *tree.Node) *tree.Node {
 	return step
 }
 
-// objectsOf returns the objects in the file that a node names, or one unknown value after an error.
-// It returns other nodes unchanged. tested says whether the case tests the objects.
+// objectsOf returns the objects in the file that a node names. If there are none, it records a
+// problem and returns one tree.Unknown node as a placeholder. It returns a node that is not a file
+// name unchanged. For tested, see samples.
 func (l *loader) objectsOf(n *tree.Node, tested bool) (objects []*tree.Node) {
 	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
 		return []*tree.Node{n}
@@ -245,7 +253,8 @@ func (l *loader) objectsOf(n *tree.Node, tested bool) (objects []*tree.Node) {
 	return objects
 }
 
-// objectOf is like objectsOf, for a place that takes one object.
+// objectOf is like objectsOf, for a field that takes exactly one object. It records a problem if
+// the file contains several.
 func (l *loader) objectOf(n *tree.Node, tested bool) *tree.Node {
 	objects := l.objectsOf(n, tested)
 	if len(objects) > 1 {
@@ -281,7 +290,8 @@ func (l *loader) identityOf(n *tree.Node) *tree.Node {
 	return object
 }
 
-// fullExpect replaces the words allowed, denied, invalid and skipped, and the names of files with objects.
+// fullExpect expands the short forms of expect: a single word (allowed, denied, invalid or skipped)
+// becomes a mapping, and a file name in expect.object or expect.stored becomes the file's object.
 func (l *loader) fullExpect(n *tree.Node) *tree.Node {
 	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
 		for _, name := range []string{"object", "stored"} {

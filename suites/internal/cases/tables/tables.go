@@ -1,8 +1,10 @@
-// Package tables reads the tables that test webhooks, policies and CRDs, and their manifests. Call
-// [Load].
+// Package tables reads the tables with which users test webhooks, policies and CRDs, and their
+// manifests. Call [Load].
 //
-// A table is a YAML file with cases in the format of package format, with the short forms in
-// short.go. It has no list of behaviors, and its cases run alone, so names do not need ${case}.
+// A table is a YAML file with cases as package format defines them, or in the short forms described
+// in short.go. Unlike a fixture, it has no list of behaviors, and its cases run alone, so object
+// names need not contain ${case} to be unique. Its manifests are the objects that exist before each
+// case, such as the policy under test.
 package tables
 
 import (
@@ -33,29 +35,34 @@ type Loaded struct {
 	// PATH/NAME, where PATH is the path of the file without its extension. Its area is the
 	// directory of the file.
 	Cases []*format.LoadedCase
-	// Manifests are all objects from all files, in the order of file and line, including those that
-	// no table uses. With Options.Manifests, they are these and those that a table uses.
+	// Manifests lists the manifests of all files, in the order of file and line, even if no table
+	// uses them. If Options.Manifests is set, the unused ones are in Ignored instead.
 	Manifests []*manifest.Object
-	// Tables have the same cases.
+	// Tables holds the same cases as Cases, grouped by table.
 	Tables []*Table
 	// Ignored are the objects in Options.Manifests that no table needs.
 	Ignored []*manifest.Object
-	// Foreign are the files of other tools, and Skipped is what was not read.
+	// Foreign lists the files that are neither tables nor Kubernetes objects, such as Helm values.
+	// Skipped lists the files and directories that were not read, with the reasons.
 	Foreign []string
 	Skipped []*source.SkippedError
-	// Repeated are the repeated keys in manifests.
+	// Repeated lists the duplicate YAML keys in the manifests.
 	Repeated []manifest.Repetition
-	// WrittenKinds has the kind and version in the file for each manifest that Load changed to v1.
+	// WrittenKinds maps each policy or binding that Load converted to v1 to the kind and version
+	// that its file states.
 	WrittenKinds map[*manifest.Object]schema.GroupVersionKind
 }
 
-// Table is a file with cases, or a directory whose objects are cases.
+// Table is a file with cases, or a directory such as allowed/ or denied/, in which each object is a
+// case.
 type Table struct {
 	Path  string
 	Cases []*format.LoadedCase
-	// Manifests are those that all cases have, in the order in which to create them.
+	// Manifests lists the objects that all cases of the table need, in the order in which to create
+	// them.
 	Manifests []*manifest.Object
-	// SharedSetup is the number of objects that the table adds before the setup of each case.
+	// SharedSetup is the number of objects in the table's top-level setup. They come first in the
+	// setup of each case.
 	SharedSetup int
 }
 
@@ -66,14 +73,16 @@ type Options struct {
 	// Each is a file, a directory, a kustomization, or "-" for Stdin.
 	Manifests []string
 	Stdin     io.Reader
-	// Bind binds policies without a binding in all tables that do not set bind.
+	// Bind generates a binding for each policy that has none. A table's own field bind takes
+	// precedence.
 	Bind bool
 	// CRDs means that the tables test custom resources. They use no policies and no webhook
 	// configurations, and of Manifests only the CustomResourceDefinitions.
 	CRDs bool
-	// OnlyListed means that a table does not use the manifests beside it, except for CRDs.
+	// OnlyListed means that a table does not automatically use the manifests in its directory,
+	// except for CRDs.
 	OnlyListed bool
-	// Sandbox reads all files. It may be nil.
+	// Sandbox restricts which files Load may read. It may be nil.
 	Sandbox *source.Sandbox
 }
 
@@ -158,8 +167,9 @@ func Load(options Options, paths ...string) (*Loaded, error) {
 	return out, nil
 }
 
-// withoutRoot returns the path of a table as its ids have it, so that they are the same on each machine. An absolute
-// path begins at the working directory if it is inside of that, and else in the directory that has all roots.
+// withoutRoot returns the path of a table for use in case ids, which must be the same on every
+// machine. It makes an absolute path relative: to the working directory if the table is inside it,
+// and otherwise to the common parent directory of roots, the paths passed to Load.
 func withoutRoot(path string, roots []string) string {
 	if !filepath.IsAbs(path) {
 		return path
@@ -182,21 +192,22 @@ func withoutRoot(path string, roots []string) string {
 	return inside
 }
 
-// ExpectsAdmission reports whether all steps of a case must be allowed, and none must be skipped. Such a case
-// also passes if nothing gets its requests.
+// ExpectsAdmission reports whether every step of a case expects its request to be allowed, and none
+// has expect.skipped. Such a case passes even if no webhook or policy matches its requests.
 func ExpectsAdmission(c *format.LoadedCase) bool {
 	return !slices.ContainsFunc(c.KnownSteps(), func(step format.Step) bool {
 		return step.Expect.Skipped != nil || step.Expect.Fails()
 	})
 }
 
-// folderExpectations are the names of directories whose objects are cases, with the expected
-// results.
+// folderExpectations maps special directory names to values of expect. Each object in such a
+// directory is a case with that expectation, and needs no table.
 var folderExpectations = map[string]string{"valid": "allowed", "invalid": "invalid", "allowed": "allowed",
 	"denied": "denied"}
 
-// caseFolders returns a table for each directory below the paths whose objects are cases, if it has
-// objects that no other table tests.
+// caseFolders generates a table for each directory below paths that has a name in
+// folderExpectations, such as denied/. It skips a directory if other tables already test all its
+// files.
 func (l *loader) caseFolders(paths []string) []*tableFile {
 	folders := map[string]bool{}
 	for name, file := range l.files {
@@ -216,8 +227,8 @@ func (l *loader) caseFolders(paths []string) []*tableFile {
 	return tables
 }
 
-// caseFolder returns the outermost directory in root whose name means that its objects are cases,
-// for a file. It returns "" if there is none.
+// caseFolder returns the outermost directory, at or below root, that contains file and has a name
+// in folderExpectations. It returns "" if there is no such directory.
 func caseFolder(root, file string) string {
 	folder := ""
 	for dir := filepath.Dir(file); ; dir = filepath.Dir(dir) {
@@ -233,7 +244,7 @@ func caseFolder(root, file string) string {
 	}
 }
 
-// foreign returns the files of other tools.
+// foreign returns the sorted paths of the files that are neither tables nor Kubernetes objects.
 func (l *loader) foreign() []string {
 	var names []string
 	for name, file := range l.files {
@@ -245,7 +256,7 @@ func (l *loader) foreign() []string {
 	return names
 }
 
-// Describe returns a sentence about the files of other tools.
+// Describe returns a sentence that tells the user that the files in Loaded.Foreign were ignored.
 func Describe(foreign []string) string {
 	const maxNames = 3
 	return "Ignored, because they are neither tables nor Kubernetes objects: " + reports.Some(foreign, maxNames) + "."
@@ -296,11 +307,14 @@ type tableFile struct {
 	data      []byte
 	table     bool
 	manifests []*manifest.Object
-	// lines returns the lines of a file of manifests. All cases with its objects share them.
+	// lines returns the lines of the file, for excerpts in reports. It splits the file only once,
+	// however many cases use its objects.
 	lines func() []string
-	// foreign is the content of a file of another tool, or nil.
+	// foreign is the parsed content if the file is neither a table nor Kubernetes objects, such as
+	// Helm values. Otherwise, it is nil.
 	foreign *manifest.File
-	// used reports whether a case uses objects from this file, so that they are not manifests.
+	// used means that a case refers to this file. Its objects then do not count as manifests, which
+	// are created before every case.
 	used bool
 	// tested reports whether a case creates or updates objects from this file.
 	tested bool
@@ -321,7 +335,7 @@ func (l *loader) find(path string) ([]*tableFile, error) {
 	}
 	if !info.IsDir() {
 		file := l.read(path)
-		if file != nil && file.foreign != nil { // a file that the user names is never that of another tool
+		if file != nil && file.foreign != nil { // never ignore a file that the user named
 			l.fail(file.foreign.Err)
 			file.manifests, file.foreign = l.manifestsOf(file.foreign.Objects), nil
 		}
@@ -335,7 +349,8 @@ func (l *loader) find(path string) ([]*tableFile, error) {
 	return tables, nil
 }
 
-// isRead reports whether the files of a subdirectory are read, if its name does not begin with a dot.
+// isRead reports whether walk enters a subdirectory. Sandbox.Walk itself already skips the names
+// that begin with a dot.
 func isRead(dir string) bool {
 	name := filepath.Base(dir)
 	return name != "testdata" && !strings.HasPrefix(name, "_")
@@ -373,7 +388,7 @@ func (l *loader) fail(err error) {
 	}
 }
 
-// addNamed adds the manifests in a path of Options.Manifests to those that tables use.
+// addNamed reads one path of Options.Manifests, and adds its objects to l.named.
 func (l *loader) addNamed(path string) error {
 	sandbox := l.options.Sandbox
 	if path == "-" || sandbox.HasKustomization(path) {
@@ -397,7 +412,8 @@ func (l *loader) addNamed(path string) error {
 // ownFields are the fields that show that a document is meant to be a table or a Kubernetes object.
 var ownFields = []string{"case", "manifests", "bind", "setup", "expect", "spec"}
 
-// configFields are the fields of a gatehouse.yaml that no table has.
+// configFields lists fields that the configuration file gatehouse.yaml has and tables do not. They
+// tell the two apart, because both can have the field manifests.
 var configFields = []string{"run", "url", "tests", "samples"}
 
 // hasCases matches a file that is meant to be a table, even if it is not YAML.
@@ -416,7 +432,7 @@ func (l *loader) parse(path string, data []byte) (*tableFile, error) {
 	has := func(field string) bool { return root.Get(field) != nil }
 	misnamed := fieldWithRequests(root)
 	switch {
-	case filepath.Base(path) == "report.json" && has("schemaVersion"): // that of an earlier run
+	case filepath.Base(path) == "report.json" && has("schemaVersion"): // the report of an earlier run
 	case has("cases") && !has("kind"):
 		file.table = true
 	case !has("kind") && misnamed != nil:

@@ -73,7 +73,8 @@ func Ports(text string) int {
 	return 0
 }
 
-// WithPort returns an address with only its port at an index. It returns one without ports as it is.
+// WithPort narrows an address HOST:FIRST-LAST to the single port FIRST+index, so that each parallel
+// process gets its own port. It returns an address without ports unchanged.
 func WithPort(text string, index int) (string, error) {
 	a, err := parseAddress(text)
 	if text == "" || (err == nil && !a.hasPorts()) {

@@ -16,8 +16,8 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 )
 
-// conversion is a conversion webhook: it moves fields between versions as its fixture says, and
-// adds the faults of its script.
+// conversion is a conversion webhook. It moves fields between versions as its fixture says, and
+// then applies the scripted response, which can make the result wrong on purpose.
 type conversion struct {
 	script   script
 	versions map[string][]move
@@ -54,7 +54,7 @@ func segments(pointer string) []string {
 func (c conversion) respond(_ context.Context, call *Call, number int64) (*response, error) {
 	request, _ := call.Review["request"].(map[string]any)
 	objects, _ := request["objects"].([]any)
-	response, err := c.script.choose(call, map[string]any{"request": request, "objects": objects, "call": number})
+	chosen, err := c.script.choose(call, map[string]any{"request": request, "objects": objects, "call": number})
 	if err != nil {
 		return nil, err
 	}
@@ -65,15 +65,15 @@ func (c conversion) respond(_ context.Context, call *Call, number int64) (*respo
 		if !ok {
 			return nil, fmt.Errorf("webhook %s: request.objects[%d] is not an object", call.Webhook, i)
 		}
-		if converted[i], err = response.patchObject(c.convert(original, desired)); err != nil {
+		if converted[i], err = chosen.patchObject(c.convert(original, desired)); err != nil {
 			return nil, fmt.Errorf("webhook %s: request.objects[%d]: %w", call.Webhook, i, err)
 		}
 	}
 	result := map[string]any{"status": metav1.StatusSuccess}
-	if response.Status != nil {
-		result = response.Status
+	if chosen.Status != nil {
+		result = chosen.Status
 	}
-	return response.response(map[string]any{
+	return chosen.response(map[string]any{
 		"apiVersion": call.Review["apiVersion"], "kind": "ConversionReview",
 		"response": map[string]any{"uid": request["uid"], "result": result, "convertedObjects": converted},
 	})
@@ -138,21 +138,21 @@ func remove(object map[string]any, path []string) {
 	}
 }
 
-// patchObject applies the answer's patch to a converted object.
+// patchObject applies the JSON patch of a scripted response to a converted object.
 func (a scriptedResponse) patchObject(object map[string]any) (any, error) {
 	if a.patch == nil {
 		return object, nil
 	}
 	patch, err := jsonpatch.DecodePatch(a.patch)
 	if err != nil {
-		return nil, fmt.Errorf("the answer's patch: %w", err)
+		return nil, fmt.Errorf("the response's patch: %w", err)
 	}
 	encoded, err := json.Marshal(object)
 	if err != nil {
 		return nil, err
 	}
 	if encoded, err = patch.Apply(encoded); err != nil {
-		return nil, fmt.Errorf("apply the answer's patch: %w", err)
+		return nil, fmt.Errorf("apply the response's patch: %w", err)
 	}
 	var patched any
 	err = utiljson.Unmarshal(encoded, &patched)

@@ -91,7 +91,7 @@ func TestConversions(t *testing.T) {
 		"a patch that does not apply is the fixture's failure": {
 			responses: []format.Response{{Patch: []format.Object{{"op": "remove", "path": "/none"}}}},
 			to:        "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`, code: http.StatusInternalServerError,
-			err: "apply the answer's patch",
+			err: "apply the response's patch",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestConversions(t *testing.T) {
 					"response":{"uid":"r1","result":{"status":"Success"},"convertedObjects":` + test.want + `}}`
 			}
 			if diff := cmp.Diff(decode(t, test.want), decode(t, body)); diff != "" {
-				t.Errorf("answer (-want +got):\n%s", diff)
+				t.Errorf("response (-want +got):\n%s", diff)
 			}
 		})
 	}

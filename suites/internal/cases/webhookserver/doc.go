@@ -8,7 +8,7 @@
 //	defer pool.Close()
 //	servers, err := pool.Open(caseID, file.Webhooks) // now ClientConfigs returns the URLs
 //	defer servers.Close()
-//	err = servers.Script(resolved.Webhooks)          // sets the answers, with all references resolved
+//	err = servers.Script(resolved.Webhooks)          // sets the responses, with all references resolved
 //	...                                              // send one request to the API server
 //	calls, err := servers.Drain(ctx)                 // the webhook calls it caused, in order of arrival
 package webhookserver
@@ -23,7 +23,7 @@ import (
 type ClientConfig struct {
 	// URL is clientConfig.url, https://HOST:PORT/PATH.
 	URL string
-	// CABundle is clientConfig.caBundle, in PEM format. For fixtures.TLSUnknownCA it holds a
+	// CABundle is clientConfig.caBundle, in PEM format. For format.TLSUnknownCA it holds a
 	// certificate authority that did not sign the server's certificate.
 	CABundle []byte
 	// Host is the URL's host: a name or an IP address.
@@ -69,6 +69,6 @@ type Call struct {
 	// Abandoned reports whether the caller closed the connection before it got the response.
 	Abandoned bool
 	// Err says why the server could not respond as configured: for example, a condition could not
-	// be evaluated. It is a failure of the suite or of the fixture, never of the API server.
+	// be evaluated because the review lacks a field.
 	Err error
 }

@@ -31,7 +31,7 @@ func openPool(t *testing.T, address string) *Pool {
 	return pool
 }
 
-// open opens the servers of a case and sets their answers.
+// open opens the servers of a case and sets their responses.
 func open(t *testing.T, pool *Pool, webhooks map[string]format.Webhook) *Servers {
 	t.Helper()
 	servers, err := pool.Open("area/case.yaml:row", webhooks)

@@ -32,12 +32,13 @@ import (
 // Pool holds the listeners and certificates of the webhook servers of one process. Its methods are
 // safe for concurrent use.
 //
-// The servers share one port and differ in the paths of their URLs. Some kinds need a port of their
-// own: see portKind. The pool creates certificates for the name that the client asks for, so an API
-// server can call a server by its address or through a Service.
+// Most servers share one port and differ in the paths of their URLs. Servers with special
+// connection settings, such as an expired certificate, need a separate port: see portKind. The pool
+// creates certificates for the name that the client asks for, so an API server can call a server by
+// its address or through a Service.
 //
-// If the address has ports, the pool uses only the first one that is free. A case with one of these
-// kinds then has that port alone.
+// If the address lists ports, the pool uses only the first one that is free. A case with special
+// connection settings then waits for exclusive use of that port.
 type Pool struct {
 	// Listen opens the ports. It is net.Listen, unless the caller replaces it before the first use.
 	Listen func(network, address string) (net.Listener, error)
@@ -46,8 +47,9 @@ type Pool struct {
 	authority      *certs.Authority
 	otherAuthority *certs.Authority // signs nothing; for format.TLSUnknownCA and format.TLSChain
 
-	// port is held by each case while its servers are open, if the pool has only one port. A case that
-	// needs it alone has the weight wholePort.
+	// port works like a read-write lock if the pool has only one port. Each case holds it while its
+	// servers are open: with the weight 1 if it can share the port, or with wholePort for exclusive
+	// use.
 	port       *semaphore.Weighted
 	hasOnePort bool
 
@@ -59,7 +61,8 @@ type Pool struct {
 
 const wholePort = math.MaxInt32
 
-// portKind says what is special about a port.
+// portKind is the connection-level behavior of a port, such as serving an expired certificate or
+// refusing connections. Only servers of the same portKind can share a port.
 type portKind string
 
 const (
@@ -133,7 +136,9 @@ func (p *Pool) Open(id string, webhooks map[string]format.Webhook) (_ *Servers, 
 	return s, nil
 }
 
-// acquirePort waits until no other case needs the only port to be of another kind.
+// acquirePort waits until a case's webhooks can use the pool's only port. Cases with normal servers
+// share the port; a case with any other portKind needs it exclusively. If the pool can open any
+// number of ports, acquirePort returns at once.
 func (p *Pool) acquirePort(webhooks map[string]format.Webhook) (release func(), _ error) {
 	kinds := sets.New[portKind]()
 	for _, webhook := range webhooks {
@@ -270,7 +275,8 @@ func (p *Pool) open(kind portKind) (*listener, error) {
 	return opened, nil
 }
 
-// vacatePort closes the only port, and lets the next listener use the same one.
+// vacatePort closes the listener of a pool that has only one port, so that a listener of another
+// portKind can use the same port number.
 func (p *Pool) vacatePort() (err error) {
 	for _, other := range p.listeners {
 		p.address.first, p.address.last = other.port, other.port

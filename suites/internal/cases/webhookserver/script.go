@@ -13,10 +13,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-// script is a responder that gives the first answer whose condition is true.
+// script is the list of responses in the field answer of a fixture's webhook. It answers each call
+// with the first response whose condition is true.
 type script []scriptedResponse
 
-// scriptedResponse is one answer of a fixture, with its expressions compiled.
+// scriptedResponse is one response that a fixture defines for a webhook, with its condition
+// compiled.
 type scriptedResponse struct {
 	when  *format.Condition // nil means always
 	patch []byte            // JSON; nil means no patch
@@ -44,7 +46,8 @@ func newScript(webhook format.Webhook) (responder, error) {
 	return s, nil
 }
 
-// newScriptedResponse compiles an answer. Its errors start with the name of the field.
+// newScriptedResponse compiles a response that a fixture defines. Its errors start with the name of
+// the invalid field.
 func newScriptedResponse(scope format.Scope, response format.Response) (scriptedResponse, error) {
 	a := scriptedResponse{Response: response}
 	var err error
@@ -83,15 +86,15 @@ func (s script) respond(_ context.Context, call *Call, number int64) (*response,
 		"options":   request["options"],
 		"call":      number,
 	}
-	response, err := s.choose(call, variables)
+	chosen, err := s.choose(call, variables)
 	if err != nil {
 		return nil, err
 	}
-	return response.response(response.review(call.Review))
+	return chosen.response(chosen.review(call.Review))
 }
 
-// choose returns the first answer whose condition is true, or an empty answer, which allows the
-// request.
+// choose returns the first response whose condition is true, or else the zero response, which
+// allows the request.
 func (s script) choose(call *Call, variables map[string]any) (scriptedResponse, error) {
 	for i, response := range s {
 		if response.when == nil {
@@ -155,7 +158,8 @@ func (a scriptedResponse) review(received map[string]any) map[string]any {
 	return map[string]any{"apiVersion": received["apiVersion"], "kind": "AdmissionReview", "response": response}
 }
 
-// encode encodes a review and applies the merge patch of the answer.
+// encode encodes a review as JSON. If the scripted response has the field review, it is applied as
+// a merge patch, with which a fixture can make the review invalid on purpose.
 func (a scriptedResponse) encode(review map[string]any) ([]byte, error) {
 	encoded, err := json.Marshal(review)
 	if err != nil {
@@ -165,7 +169,7 @@ func (a scriptedResponse) encode(review map[string]any) ([]byte, error) {
 		return encoded, nil
 	}
 	if encoded, err = jsonpatch.MergePatch(encoded, a.merge); err != nil {
-		return nil, fmt.Errorf("apply the answer's review to the %s: %w", review["kind"], err)
+		return nil, fmt.Errorf("apply the response's field review to the %s: %w", review["kind"], err)
 	}
 	return encoded, nil
 }

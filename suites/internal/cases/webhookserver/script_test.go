@@ -14,7 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-func TestAnswers(t *testing.T) {
+func TestResponses(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	for _, test := range []struct {
 		name      string
@@ -25,7 +25,7 @@ func TestAnswers(t *testing.T) {
 		err       string // the error of the recorded call
 	}{
 		{
-			name: "no answers allow",
+			name: "an empty script allows",
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true}}`,
 		},
 		{
@@ -66,7 +66,7 @@ func TestAnswers(t *testing.T) {
 			want: `{"apiVersion":"v1","response":{"uid":"wrong","more":[1]}}`,
 		},
 		{
-			name: "the first answer whose condition is true",
+			name: "the first response whose condition is true",
 			responses: []format.Response{
 				{When: "request.operation == 'DELETE'", Status: format.Object{"message": "1"}},
 				{When: "object.metadata.labels.a == 'b' && oldObject == null && options == null",
@@ -113,13 +113,13 @@ func TestAnswers(t *testing.T) {
 				return
 			}
 			if diff := cmp.Diff(decode(t, test.want), decode(t, body)); diff != "" {
-				t.Errorf("answer (-want +got):\n%s", diff)
+				t.Errorf("response (-want +got):\n%s", diff)
 			}
 			if got := headers.Get("Content-Type"); got != "application/json" {
 				t.Errorf("Content-Type %q", got)
 			}
 			if string(call.Response) != body || call.Code != code || call.Err != nil || call.Abandoned {
-				t.Errorf("recorded answer %d %q, error %v, abandoned %v; sent was %d %q", call.Code, call.Response,
+				t.Errorf("recorded response %d %q, error %v, abandoned %v; sent was %d %q", call.Code, call.Response,
 					call.Err,
 					call.Abandoned, code, body)
 			}
@@ -166,7 +166,7 @@ func TestScriptErrors(t *testing.T) {
 	}
 	if _, err := pool.Open("c", map[string]format.Webhook{"h": {TLS: "odd"}}); err == nil ||
 		!strings.Contains(err.Error(), `tls: "odd" is not supported`) {
-		t.Errorf("an unknown TLS fault is accepted: %v", err)
+		t.Errorf("an unknown value of tls is accepted: %v", err)
 	}
 	if _, err := pool.Open("c", map[string]format.Webhook{"a-b": {}, "a_b": {}}); err == nil {
 		t.Error("two webhooks with the same URL are accepted")
@@ -193,7 +193,7 @@ func TestUnscripted(t *testing.T) {
 	}
 }
 
-func TestFaults(t *testing.T) {
+func TestFaultyServers(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	answered := func(http *format.HTTPResponse) format.Webhook {
 		return format.Webhook{Answer: []format.Response{{HTTP: http}}}
@@ -270,7 +270,7 @@ func TestFaults(t *testing.T) {
 			}
 			for _, call := range calls {
 				if call.Code != test.recordedCode || string(call.Response) != body {
-					t.Errorf("recorded code %d, answer %q", call.Code, call.Response)
+					t.Errorf("recorded code %d, response %q", call.Code, call.Response)
 				}
 			}
 		})

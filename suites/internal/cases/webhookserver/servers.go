@@ -18,9 +18,11 @@ import (
 )
 
 const (
-	// maxRecorded is the limit in bytes for the calls between two calls of Drain.
+	// maxRecorded limits the total size in bytes of the webhook calls that are recorded until the
+	// next Drain.
 	maxRecorded = 256 << 20
-	// callSize is the number of bytes that a call counts in addition to its bodies.
+	// callSize is the estimated overhead in bytes of one recorded call. It counts toward
+	// maxRecorded in addition to the call's bodies.
 	callSize = 4 << 10
 )
 
@@ -42,10 +44,11 @@ type Servers struct {
 	nextCall chan struct{}      // closed when the next call arrives
 	active   int                // calls in progress
 	idle     chan struct{}      // closed when active falls to 0
-	writer   Writer             // nil unless answers may write
+	writer   Writer             // nil unless responses may use the field write
 }
 
-// Writer applies the merge patch in the field write of an answer to a stored object.
+// Writer applies a merge patch to the stored object of the current step. A webhook server calls it
+// before it sends a scripted response with the field write, to simulate a concurrent update.
 type Writer func(ctx context.Context, patch format.Object) error
 
 // server is one webhook server.
@@ -81,7 +84,7 @@ func newServers(p *Pool, segment string) *Servers {
 		nextCall: make(chan struct{})}
 }
 
-// add adds a server that has no answers yet.
+// add adds a server. It responds with status 500 until Script sets its responses.
 func (s *Servers) add(name string, config ClientConfig) error {
 	path := pathSegment(name)
 	if other, taken := s.byPath[path]; taken {
@@ -102,7 +105,7 @@ func (s *Servers) ClientConfigs() map[string]ClientConfig {
 	return configs
 }
 
-// Script sets the answers of the servers. An error names the webhook and the invalid answer.
+// Script sets the responses of the servers. An error names the webhook and the invalid response.
 func (s *Servers) Script(webhooks map[string]format.Webhook) error {
 	for _, name := range slices.Sorted(maps.Keys(webhooks)) {
 		respond, err := newScript(webhooks[name])
@@ -128,14 +131,16 @@ func (s *Servers) set(name string, respond responder) error {
 	return nil
 }
 
-// SetWriter sets the Writer for the following calls. While it is nil, an answer with write is an error.
+// SetWriter sets the Writer for the following webhook calls. While it is nil, a scripted response
+// with the field write is an error.
 func (s *Servers) SetWriter(writer Writer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writer = writer
 }
 
-// writeStored calls the Writer. It does not hold the lock meanwhile, because the write causes calls.
+// writeStored calls the Writer. It must not hold the lock meanwhile, because the write makes the
+// API server call these webhook servers again.
 func (s *Servers) writeStored(ctx context.Context, patch format.Object) error {
 	s.mu.Lock()
 	writer := s.writer
@@ -332,9 +337,9 @@ func (a *response) write(ctx context.Context, w http.ResponseWriter, call *Call)
 	panic(http.ErrAbortHandler)
 }
 
-// unscripted is the responder of a server that has no answers yet.
+// unscripted is the responder of a server until Script sets its responses.
 type unscripted struct{}
 
 func (unscripted) respond(context.Context, *Call, int64) (*response, error) {
-	return nil, errors.New("the webhook server was called before its answers were set")
+	return nil, errors.New("the webhook server was called before its responses were set")
 }

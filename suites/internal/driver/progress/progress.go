@@ -17,7 +17,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// The shortest times between two updates: in a terminal, and elsewhere.
+// The minimum time between two updates of the status: in a terminal, and in other output such as a
+// CI log.
 const (
 	redrawInterval = 100 * time.Millisecond
 	plainInterval  = 30 * time.Second
@@ -47,7 +48,8 @@ func New(out io.Writer) *Display {
 	return p
 }
 
-// Show replaces the status, unless the last one is too young.
+// Show replaces the status. It does nothing if the previous status was shown less than
+// redrawInterval ago (plainInterval outside a terminal).
 func (p *Display) Show(status string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -70,7 +72,7 @@ func (p *Display) Show(status string) {
 // Print prints a line that stays on the screen.
 func (p *Display) Print(text string) { p.print(output.Escape(firstLine(text))) }
 
-// print prints a line that is safe for a terminal.
+// print is like Print, but the caller must have escaped the control characters in the text.
 func (p *Display) print(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,6 +1,10 @@
 // Package manifests reads the manifests with which a webhook is deployed. An [Installation] groups
 // them by their purpose: the webhooks themselves, custom resources, and the objects that the
 // webhook's server needs.
+//
+// The "server" is the workload and the container that serve the webhooks under test. The "program"
+// is the process that Gatehouse runs for that container. A "setup" is the objects that are created
+// before a case or a sample is sent.
 package manifests
 
 import (
@@ -30,9 +34,9 @@ import (
 
 // Installation holds the objects of the manifests.
 type Installation struct {
-	// All has each object.
+	// All lists every object of the manifests, unchanged and in the original order.
 	All []manifest.Object
-	// Namespace is that of the objects that name none, as for kubectl apply -n.
+	// Namespace is the default for objects without metadata.namespace, as with kubectl apply -n.
 	Namespace string
 	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
 	// sorted by name.
@@ -45,7 +49,7 @@ type Installation struct {
 	CRDs     []*apiextensionsv1.CustomResourceDefinition
 	Services []*corev1.Service
 	Secrets  []Secret
-	// Certificates are those that cert-manager makes.
+	// Certificates are the cert-manager Certificate objects.
 	Certificates []Certificate
 	// Roles are the ClusterRoles and Roles. A Role is held as a ClusterRole.
 	Roles []*rbacv1.ClusterRole
@@ -54,15 +58,17 @@ type Installation struct {
 	// Workloads are the pod templates. They name the service account of the webhook.
 	Workloads       []Workload
 	ServiceAccounts []ServiceAccount
-	// Installed are the objects to create on the API server, in the order in which to create them. They
-	// lack the webhook configurations.
+	// Installed are the objects to create on the API server, in the order in which to create them.
+	// The webhook configurations are not included.
 	Installed []manifest.Object
-	// Placeholders are the objects whose caBundle is too short for a certificate. All other fields
-	// but All have them without it.
+	// Placeholders are the CRDs and webhook configurations with a dummy caBundle that is too short
+	// for a certificate, such as "Cg==". In the other fields, except All, that caBundle is removed.
 	Placeholders []manifest.Object
 	// ServerPort is the port on which the webhook's server always listens, or 0 if it is not known.
 	ServerPort int
-	// Program is the command that stands for a container. Its name helps to choose among workloads.
+	// Program is the local executable that Gatehouse runs instead of the webhook's container, or
+	// "". If several containers could be the server, one with the same name or command is
+	// preferred.
 	Program string
 
 	// chosen and chosenContainer are set by ChooseServer.
@@ -98,7 +104,7 @@ func (w Workload) ServiceAccount() ServiceAccount {
 	return ServiceAccount{w.Namespace, cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount, "default")}
 }
 
-// Certificate is a request for a certificate, which cert-manager makes.
+// Certificate describes a cert-manager Certificate object.
 type Certificate struct {
 	// Name is NAMESPACE/NAME, as in the annotation cert-manager.io/inject-ca-from.
 	Name string
@@ -112,7 +118,8 @@ type Certificate struct {
 	issuer map[string]string
 }
 
-// IsSelfSigned reports whether the manifests have the issuer of a certificate, and that issuer has no CA.
+// IsSelfSigned reports whether the manifests contain the Issuer or ClusterIssuer of a certificate,
+// and that issuer has spec.selfSigned.
 func (s *Installation) IsSelfSigned(c Certificate) bool {
 	return slices.ContainsFunc(s.Installed, func(o manifest.Object) bool {
 		_, signsItself, _ := unstructured.NestedFieldNoCopy(o.Object, "spec", "selfSigned")
@@ -125,8 +132,8 @@ func (s *Installation) IsSelfSigned(c Certificate) bool {
 // ServiceAccount is the namespace and the name of a service account.
 type ServiceAccount struct{ Namespace, Name string }
 
-// New returns a set of the objects. An error names the position of an object that does not fit its
-// kind.
+// New groups objects into an Installation. If an object cannot be decoded as its kind, New returns
+// a *manifest.InvalidError with the object's position.
 func New(objects []manifest.Object) (*Installation, error) {
 	s := &Installation{All: objects, Namespace: namespaceOf(objects)}
 	for _, object := range objects {
@@ -139,7 +146,8 @@ func New(objects []manifest.Object) (*Installation, error) {
 	return s, nil
 }
 
-// withoutPlaceholders returns an object without the values of caBundle that something must still replace.
+// withoutPlaceholders returns an object without its dummy caBundle values, such as "Cg==", which a
+// CA injector would replace in a cluster. It adds an object with such a value to s.Placeholders.
 func (s *Installation) withoutPlaceholders(o manifest.Object) manifest.Object {
 	if !o.IsCRD() && !o.IsWebhookConfiguration() {
 		return o
@@ -176,7 +184,8 @@ var firstKinds = []string{
 	"RoleBinding", "ConfigMap", "Secret", "Service", "PriorityClass", "RuntimeClass",
 }
 
-// IsBasic reports whether an object is of a kind that a webhook or other objects may need to exist.
+// IsBasic reports whether an object is of a kind that is created first because others may depend on
+// it, such as a Namespace, a CRD or a Secret.
 func IsBasic(o manifest.Object) bool {
 	return usedGroups.Has(o.GroupVersionKind().Group) && slices.Contains(firstKinds, o.GetKind())
 }
@@ -192,8 +201,8 @@ func rank(o manifest.Object) int {
 	return len(firstKinds)
 }
 
-// namespaceOf returns the namespace for which manifests are written: that of the Service of a webhook, or of a
-// service account in a binding.
+// namespaceOf guesses the namespace in which manifests are meant to be installed: the namespace of
+// a webhook's Service, else of the first subject of an RBAC binding, else "default".
 func namespaceOf(objects []manifest.Object) string {
 	for _, path := range []edit.Path{
 		{"webhooks", edit.Index(0), "clientConfig", "service", "namespace"},
@@ -209,7 +218,7 @@ func namespaceOf(objects []manifest.Object) string {
 	return metav1.NamespaceDefault
 }
 
-// usedGroups are the API groups whose objects are read.
+// usedGroups are the built-in API groups whose objects this package decodes.
 var usedGroups = sets.New("", "apps", "batch", "admissionregistration.k8s.io", "apiextensions.k8s.io",
 	"rbac.authorization.k8s.io", "scheduling.k8s.io", "node.k8s.io", "networking.k8s.io")
 
@@ -290,8 +299,8 @@ func (s *Installation) namespaceOr(namespace string) string { return cmp.Or(name
 // NamespaceOf returns the namespace in which a namespaced object is installed.
 func (s *Installation) NamespaceOf(o manifest.Object) string { return s.namespaceOr(o.GetNamespace()) }
 
-// NamespaceLabels returns the labels of a namespace in the manifests, and the label that every
-// namespace has.
+// NamespaceLabels returns the labels that the manifests give to a namespace, and
+// kubernetes.io/metadata.name, which API servers add.
 func (s *Installation) NamespaceLabels(namespace string) map[string]string {
 	all := map[string]string{corev1.LabelMetadataName: namespace}
 	for _, object := range s.Installed {
@@ -302,7 +311,7 @@ func (s *Installation) NamespaceLabels(namespace string) map[string]string {
 	return all
 }
 
-// addWorkload adds a workload.
+// addWorkload adds an object to s.Workloads, with the defaults of pods applied to its template.
 func (s *Installation) addWorkload(o manifest.Object) error {
 	template, err := workloads.Template(o.Unstructured)
 	if err != nil {
@@ -315,8 +324,8 @@ func (s *Installation) addWorkload(o manifest.Object) error {
 	return nil
 }
 
-// addConfiguration adds the webhooks of a configuration. It accepts values that the API server would
-// reject, because rules report them.
+// addConfiguration adds the webhooks of a configuration. It accepts values that the API server
+// would reject, because they are reported later as findings.
 func (s *Installation) addConfiguration(o manifest.Object) error {
 	s.Configurations = append(s.Configurations, o)
 	version := o.GroupVersionKind().Version
@@ -342,7 +351,7 @@ func (s *Installation) addConfiguration(o manifest.Object) error {
 	return nil
 }
 
-// AddWebhook adds a webhook at its place among the others.
+// AddWebhook adds a webhook to s.Webhooks, which stays sorted by the names of the configurations.
 func (s *Installation) AddWebhook(h *Webhook) {
 	for _, other := range s.Webhooks {
 		other.DistinguishFrom(h)
@@ -357,8 +366,8 @@ func (s *Installation) AddWebhook(h *Webhook) {
 // AllWebhooks returns the admission webhooks and the conversion webhooks.
 func (s *Installation) AllWebhooks() []*Webhook { return slices.Concat(s.Webhooks, s.Conversions) }
 
-// WebhookServiceAccount returns the service account of the webhook's pods. It is the account of the
-// webhook's workload, else the only ServiceAccount in the manifests, else the account "default" in the
+// WebhookServiceAccount returns the service account of the webhook's pods. It is the one that the
+// webhook's workload names, else the only ServiceAccount in the manifests, else "default" in the
 // Service's namespace.
 func (s *Installation) WebhookServiceAccount() ServiceAccount {
 	if w := s.ServerWorkload(); w != nil {
@@ -375,7 +384,7 @@ func (s *Installation) WebhookServiceAccount() ServiceAccount {
 	return ServiceAccount{"default", "default"}
 }
 
-// WorkloadsOf returns the workloads that can serve, and whose pods the Service selects.
+// WorkloadsOf returns the long-running workloads (see CanServe) whose pods a Service selects.
 func (s *Installation) WorkloadsOf(ref *admissionregistrationv1.ServiceReference) []Workload {
 	var found []Workload
 	for _, service := range s.Services {

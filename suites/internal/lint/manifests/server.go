@@ -17,7 +17,8 @@ import (
 
 // This file finds the workload, the container and the port that serve the webhooks.
 
-// ChooseServer makes WORKLOAD or WORKLOAD/CONTAINER the server.
+// ChooseServer selects the workload, and optionally the container, that serves the webhooks under
+// test. name is WORKLOAD or WORKLOAD/CONTAINER.
 func (s *Installation) ChooseServer(name string) error {
 	workload, container, _ := strings.Cut(name, "/")
 	var known []string
@@ -39,7 +40,8 @@ func (s *Installation) ChooseServer(name string) error {
 	return fmt.Errorf("got %q, want one of %s", name, strings.Join(known, ", "))
 }
 
-// KeepServer keeps the server that is chosen now, whichever webhooks its process adds later.
+// KeepServer pins the current results of ServerWorkload and ServerContainer, so that they do not
+// change if the running program registers more webhooks.
 func (s *Installation) KeepServer() {
 	s.chosen = s.ServerWorkload()
 	if s.chosen != nil {
@@ -48,8 +50,9 @@ func (s *Installation) KeepServer() {
 	}
 }
 
-// LeadsToServer reports whether the address of a webhook is one of the ServerWorkload, which must exist: a Service
-// that selects it, the DNS name of such a Service, or a port of its container on the pod's own address.
+// LeadsToServer reports whether the clientConfig of a webhook points to the ServerWorkload, which
+// must exist. It does if it names a Service that selects the workload, or has a URL with the DNS
+// name of such a Service, or with localhost and a port of the workload's container.
 func (s *Installation) LeadsToServer(h *Webhook) bool {
 	w := s.ServerWorkload()
 	address, err := url.Parse(ptr.Deref(h.ClientConfig.URL, ""))
@@ -67,9 +70,10 @@ func (s *Installation) LeadsToServer(h *Webhook) bool {
 	})
 }
 
-// ServerWorkload returns the workload that the Services of the webhooks select, or nil. If the manifests have no
-// webhook, it returns one that a Service selects, because its process will register some. Among several, it
-// prefers that with the name of Program.
+// ServerWorkload returns the workload that the Services of the webhooks select, or nil. If the
+// manifests contain no webhook, the program will register its own, so any workload behind a Service
+// qualifies. Among several, it prefers one that runs s.Program, and then one with "webhook" or
+// "admission" in its name.
 func (s *Installation) ServerWorkload() *Workload {
 	if s.chosen != nil {
 		return s.chosen
@@ -95,7 +99,8 @@ func (s *Installation) ServerWorkload() *Workload {
 	return candidates[max(i, 0)]
 }
 
-// hasProgram reports whether a container or its command has the name of Program.
+// hasProgram reports whether a container, or the executable in its command, has the same base name
+// as s.Program.
 func (s *Installation) hasProgram(c corev1.Container) bool {
 	program := path.Base(s.Program)
 	return c.Name == program || (len(c.Command) > 0 && path.Base(c.Command[0]) == program)
@@ -110,8 +115,9 @@ func (s *Installation) leadsTo(h *Webhook, w *Workload) bool {
 	return h.ClientConfig.Service != nil && slices.Contains(s.servicesOf(w), s.Service(h.ClientConfig.Service))
 }
 
-// OtherServer returns the WORKLOAD/CONTAINER that serves a webhook, if that is not the ServerContainer of the
-// ServerWorkload. Otherwise, or if the manifests do not say it, it returns "".
+// OtherServer returns WORKLOAD/CONTAINER for a webhook that is served by another container than the
+// one under test. It returns "" if the container under test serves it, or if the manifests do not
+// show which one does.
 func (s *Installation) OtherServer(h *Webhook) string {
 	ref, w := h.ClientConfig.Service, s.ServerWorkload()
 	if ref == nil || w == nil || len(s.WorkloadsOf(ref)) == 0 {
@@ -146,7 +152,8 @@ func (s *Installation) ContainerOf(h *Webhook, w *Workload) *corev1.Container {
 	return &w.Template.Spec.Containers[i]
 }
 
-// targetPort returns the port of the pods behind a webhook, or 0. The manifests must have its Service.
+// targetPort returns the targetPort to which the Service of a webhook forwards its calls, or 0 if
+// the Service lacks the webhook's port. The manifests must contain the Service.
 func (s *Installation) targetPort(h *Webhook) intstr.IntOrString {
 	ref := h.ClientConfig.Service
 	for _, port := range s.Service(ref).Spec.Ports {
@@ -182,8 +189,9 @@ func (s *Installation) servicesOf(w *Workload) []*corev1.Service {
 	})
 }
 
-// ServerContainer returns the index of the container of a workload that serves the webhooks, and the ports to
-// which Services send requests. The first one is that of the webhooks.
+// ServerContainer returns the index of the container that serves the webhooks in a workload, and
+// the target ports of the workload's Services. The port that most likely serves the webhooks comes
+// first.
 func (s *Installation) ServerContainer(w *Workload) (index int, ports []int) {
 	type target struct {
 		port intstr.IntOrString
@@ -232,7 +240,7 @@ func (s *Installation) MayWriteSecrets() bool {
 	})
 }
 
-// PortNumber returns the number of a port of a container, or 0 if it has none with the name.
+// PortNumber resolves a port name or number for a container. It returns 0 for an unknown name.
 func PortNumber(container *corev1.Container, port intstr.IntOrString) int {
 	for _, own := range container.Ports {
 		if port == intstr.FromString(own.Name) {
@@ -242,7 +250,8 @@ func PortNumber(container *corev1.Container, port intstr.IntOrString) int {
 	return port.IntValue()
 }
 
-// Projections returns the sources of a volume whose files come from the API server, or nil.
+// Projections returns the sources of a secret, configMap, downwardAPI or projected volume, all in
+// the form of a projected volume. It returns nil for other volumes.
 func Projections(volume corev1.Volume) []corev1.VolumeProjection {
 	switch {
 	case volume.Projected != nil:

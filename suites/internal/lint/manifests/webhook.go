@@ -36,34 +36,39 @@ type Webhook struct {
 	Position tree.Position
 	// IsConversion is true for a conversion webhook, which has only a name and a clientConfig.
 	IsConversion bool
-	// Origin says where the rules of the webhook come from, and whether it still exists.
+	// Origin says whether the manifests or the running program defined the webhook, and whether it
+	// still exists.
 	Origin Origin
-	// Rewritten has the names of the fields that its program has written, except caBundle.
+	// Rewritten lists the fields, except caBundle, that the running program changed in the stored
+	// webhook configuration, such as namespaceSelector.
 	Rewritten []string
-	// SetupRules are the webhook rules that its program has added while the objects of a setup
-	// existed, such as a policy. Rules has only those that are stored now.
+	// SetupRules are the webhook rules that the running program added while the setup objects of a
+	// case or a sample existed, as a policy engine does for each policy. In contrast, the field
+	// Rules holds only the webhook rules that are stored now.
 	SetupRules []admissionregistrationv1.RuleWithOperations
 
 	// namesakes are the other webhooks with the same name, which is unique only in a configuration.
 	namesakes []*Webhook
 }
 
-// Origin compares a stored webhook with the manifests.
+// Origin says who defined a webhook, and whether it still exists. Some programs create, change or
+// delete their own webhook configurations while they run.
 type Origin int
 
 const (
-	// FromManifests means that the manifests have the webhook.
+	// FromManifests means that the manifests define the webhook.
 	FromManifests Origin = iota
-	// FromProgram means that they lack the webhook or its rules, and its program has written them.
+	// FromProgram means that the running program registered the webhook, or filled in webhook rules
+	// that the manifests left empty.
 	FromProgram
-	// Deleted means that the webhook was stored, and that its program has deleted it.
+	// Deleted means that the running program removed the webhook from the API server.
 	Deleted
-	// AwaitsSetup means that its program stores the webhook only while the objects of a setup exist,
-	// and that they do not exist now.
+	// AwaitsSetup means that the running program registers the webhook only while certain setup
+	// objects of a case or a sample exist, such as a policy, and that they do not exist now.
 	AwaitsSetup
 )
 
-// IsStored reports whether the API server has the webhook now.
+// IsStored reports whether the webhook is currently registered on the API server.
 func (h *Webhook) IsStored() bool { return h.Origin != Deleted && h.Origin != AwaitsSetup }
 
 // AllRules returns Rules and SetupRules, which may overlap.
@@ -102,7 +107,8 @@ func (h *Webhook) QualifiedName() string {
 	return h.Name
 }
 
-// DistinguishFrom makes String and Title differ from those of some other webhooks.
+// DistinguishFrom records which of the other webhooks have the same name as h, so that String and
+// Title can add the type or the configuration to keep them apart.
 func (h *Webhook) DistinguishFrom(others ...*Webhook) {
 	for _, other := range others {
 		if other != h && other.Name == h.Name {
@@ -126,7 +132,7 @@ func (h *Webhook) Timeout() time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// FailsClosed reports whether failurePolicy is Fail, also by default.
+// FailsClosed reports whether failurePolicy is Fail, explicitly or by default.
 func (h *Webhook) FailsClosed() bool {
 	if h.FailurePolicy == nil {
 		return h.Version != "v1beta1"
@@ -134,7 +140,7 @@ func (h *Webhook) FailsClosed() bool {
 	return *h.FailurePolicy == admissionregistrationv1.Fail
 }
 
-// MatchesEquivalent reports whether matchPolicy is Equivalent, also by default.
+// MatchesEquivalent reports whether matchPolicy is Equivalent, explicitly or by default.
 func (h *Webhook) MatchesEquivalent() bool {
 	if h.MatchPolicy == nil {
 		return h.Version != "v1beta1"
@@ -142,15 +148,17 @@ func (h *Webhook) MatchesEquivalent() bool {
 	return *h.MatchPolicy == admissionregistrationv1.Equivalent
 }
 
-// MatchesResource reports whether a rule matches a resource or a subresource, such as pods/exec, in this
-// version or in an equivalent one. If operations are given, the rule must match one of them.
+// MatchesResource reports whether a webhook rule of h matches a resource or a subresource, such as
+// pods/exec. With matchPolicy Equivalent, the version is ignored. If operations are given, the
+// webhook rule must match one of them.
 func (h *Webhook) MatchesResource(
 	r schema.GroupVersionResource, operations ...admissionregistrationv1.OperationType,
 ) bool {
 	return MatchesRules(h.Rules, !h.MatchesEquivalent(), r, operations...)
 }
 
-// MatchesRules is like MatchesResource, for any rules. isExact means that the version must match too.
+// MatchesRules is like MatchesResource, for a list of webhook rules. isExact means that the version
+// must match too.
 func MatchesRules(
 	rules []admissionregistrationv1.RuleWithOperations, isExact bool, r schema.GroupVersionResource,
 	operations ...admissionregistrationv1.OperationType,
@@ -177,8 +185,8 @@ func MatchesPattern(pattern, resource string) bool {
 	return (wantParent == "*" || wantParent == parent) && (wantSub == "*" || wantSub == sub)
 }
 
-// ResourcesIn returns each resource that some rules name once. The group and the name may be
-// patterns.
+// ResourcesIn returns the resources that webhook rules name, without duplicates. The group and the
+// name may contain wildcards, as in pods/*.
 func ResourcesIn(rules ...admissionregistrationv1.RuleWithOperations) (resources []schema.GroupResource) {
 	seen := sets.New[schema.GroupResource]()
 	for _, r := range rules {
@@ -219,8 +227,8 @@ func (h *Webhook) Path() string { return URLPath(h.ClientConfig) }
 // ServerName returns the name for which the certificate of the webhook's server must be valid.
 func (h *Webhook) ServerName() string { return ServerName(h.ClientConfig) }
 
-// ReviewVersions returns the versions in admissionReviewVersions that exist, in order. It returns
-// v1 if none of them exists.
+// ReviewVersions returns the entries of admissionReviewVersions that Kubernetes supports (v1 and
+// v1beta1), in order. If there is no such entry, it returns v1.
 func (h *Webhook) ReviewVersions() []string {
 	var known []string
 	for _, version := range h.AdmissionReviewVersions {

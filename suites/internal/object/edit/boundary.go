@@ -1,16 +1,19 @@
 package edit
 
-// Side says on which side of a boundary an object is. It is zero for an object on neither side.
+// Side is the result of a test that divides objects into two classes, such as those that a webhook
+// allows (Inside) and denies (Outside). It is zero for an object in neither class.
 type Side int
 
-// The sides.
+// The two classes of objects between which [Approach] searches for the boundary.
 const (
 	Inside Side = iota + 1
 	Outside
 )
 
-// Approach moves two objects toward each other while each stays on its side. The results often differ in only
-// one field, and there by one in a number or in the length of a text or a list.
+// Approach searches for the boundary between two objects that sideOf classifies differently, such
+// as an allowed and a denied one. It returns a pair that is as similar as it can find, with one
+// object on each side. The two often differ in a single field, and only by one in a number or a
+// length, such as replicas: 10 and replicas: 11.
 func Approach(inside, outside Object, sideOf func(Object) Side) (Object, Object) {
 	move := func(candidate Object) Side {
 		side := sideOf(candidate)
@@ -49,10 +52,11 @@ func Approach(inside, outside Object, sideOf func(Object) Side) (Object, Object)
 	}
 }
 
-// scale returns the positions of two values on a line, and the value at each position between them. The
-// positions are equal if there is no such line.
+// scale prepares a binary search between two values. It returns a number for each (an integer
+// itself, or the length of a string or a list), and a function that builds the value for a number
+// between them. Both numbers are 0 if the values do not allow such a search.
 func scale(a, b any) (int64, int64, func(int64) any) {
-	const minLong = 20 // a shorter text is seldom wrong by its length
+	const minLong = 20 // a shorter string is rarely denied because of its length
 	switch b := b.(type) {
 	case int64:
 		if a, isNumber := a.(int64); isNumber {

@@ -22,7 +22,7 @@ import (
 type Change struct {
 	Path     Path
 	Old, New any
-	// Redact, if not nil, returns what String shows instead of the change.
+	// Redact, if not nil, returns the change without the values of Secrets. String calls it.
 	Redact func(Change) Change
 }
 
@@ -44,14 +44,15 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s changes from %s to %s", c.Path, shorten(from), shorten(to))
 }
 
-// Diff returns the changes from one object to another. By the schema, which may be nil, it ignores the order
-// in lists of the types set and map, and how quantities are written. It also ignores how durations and
-// times are written, because the schemas of their Go types are those of any string.
+// Diff returns the changes from one object to another. It uses the schema, which may be nil, to
+// ignore the order in lists of type set or map, and the notation of quantities (1Gi or 1024Mi). It
+// ignores the notation of durations and times (1m or 60s) in all strings, because schemas do not
+// reliably mark such fields.
 func Diff(schema *Schema, from, to Object) []Change {
 	return diff(cmp.Or(schema, &Schema{}), nil, from, to)
 }
 
-// Except omits the changes in the fields of other changes.
+// Except removes the changes whose path is at or below the path of an ignored change.
 func Except(changes, ignored []Change) []Change {
 	return slices.DeleteFunc(changes, func(c Change) bool {
 		return slices.ContainsFunc(ignored, func(other Change) bool { return c.Path.HasPrefix(other.Path) })
@@ -83,8 +84,9 @@ func diff(schema *Schema, path Path, from, to any) []Change {
 	return changes
 }
 
-// pair returns each old item with the new item that it has become, followed by the added items. It reports
-// whether the items that both lists have are in another order.
+// pair matches the items of an old and a new list. It returns each old item with its counterpart in
+// the new list (nil if it was removed), followed by the added items. It also reports whether the
+// common items changed their order.
 func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	keys := list.XListMapKeys
 	if len(keys) == 0 {
@@ -129,8 +131,9 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	return pairs, isReordered
 }
 
-// keepsValues reports whether to has all values of from, except for zero values. Beside an unchanged
-// value, a text may be completed or change its case, as nginx becomes nginx:latest.
+// keepsValues reports whether the value to could be the result of defaulting the value from: all
+// non-zero fields are unchanged. If at least one field is unchanged, strings may also grow or
+// change their case, as when nginx becomes nginx:latest.
 func keepsValues(schema *Schema, from, to any) bool {
 	changes := slices.DeleteFunc(diff(schema, nil, from, to), func(c Change) bool { return IsZero(c.Old) })
 	isLost := func(c Change) bool {
@@ -160,8 +163,8 @@ func isEquivalent(schema *Schema, a, b any) bool {
 		parseAlike(x, y, func(s string) (time.Time, error) { return time.Parse(time.RFC3339, s) }, time.Time.Equal)
 }
 
-// IsQuantity reports whether a schema is that of resource.Quantity. For a built-in kind, it allows strings and
-// numbers. In a CRD, it has a pattern with the suffixes.
+// IsQuantity reports whether a schema describes a resource.Quantity. In a built-in kind, such a
+// schema allows strings and numbers. In a CRD, it has a pattern that lists the unit suffixes.
 func IsQuantity(s *Schema) bool {
 	isNumber := func(alternative Schema) bool { return alternative.Type == "number" }
 	return slices.ContainsFunc(s.OneOf, isNumber) || (s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE"))
@@ -216,7 +219,8 @@ func MergePatch(from, to Object) Object { return inJSON(jsonpatch.CreateMergePat
 // Merged returns a copy of an object with the changes of a JSON merge patch.
 func Merged(object, patch Object) Object { return inJSON(jsonpatch.MergePatch, object, patch) }
 
-// inJSON calls a function for encoded objects. It has no errors, because decoded JSON can be encoded.
+// inJSON encodes two objects as JSON, calls combine with them, and decodes the result. It ignores
+// errors, because objects that came from JSON can always be encoded again.
 func inJSON(combine func(a, b []byte) ([]byte, error), a, b Object) Object {
 	encode := func(object Object) []byte {
 		if object == nil {

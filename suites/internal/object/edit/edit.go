@@ -25,13 +25,14 @@ type Op string
 const (
 	// Remove removes a field or a list item.
 	Remove Op = "remove"
-	// Set sets a field, also to null. It adds the objects that contain the field.
+	// Set sets a field, even to null. It creates missing parent objects.
 	Set Op = "set"
 	// Append adds an item at the end of a list. It adds the list if it is absent.
 	Append Op = "append"
 	// Prepend is like Append, but adds the item at the beginning.
 	Prepend Op = "prepend"
-	// Merge is like Set, but keeps the other fields of objects, also in the items of lists.
+	// Merge is like Set, but merges the value into the old one recursively, so that other fields
+	// stay. List items are merged by index.
 	Merge Op = "merge"
 )
 
@@ -113,7 +114,8 @@ func (e Edit) replace(old any) any {
 	return added
 }
 
-// union returns the fields and the items of two values. The second one has precedence. It may change both.
+// union merges added into old recursively: objects by key, and lists by index. In a conflict, added
+// wins. It may change both arguments.
 func union(old, added any) any {
 	switch added := added.(type) {
 	case Object:
@@ -188,7 +190,8 @@ func (edits Edits) String() string {
 	return strings.Join(texts, ", ")
 }
 
-// Paths returns the fields that the edits change, without values. One that is removed has a minus sign.
+// Paths lists the fields that the edits change, with a minus sign before removed ones, such as
+// "spec.image,-spec.replicas".
 func (edits Edits) Paths() string {
 	texts := make([]string, len(edits))
 	for i, e := range edits {
@@ -215,8 +218,9 @@ func Without(object Object, path ...string) Object {
 	return Edits{{Op: Remove, Path: path}}.Apply(object)
 }
 
-// Shrink returns an object without the fields and the list items that it does not need. It keeps those that
-// identify the object. accept gets each smaller object with the path of what it lacks, outer fields first.
+// Shrink minimizes an object. It tries to remove each field and list item, outer fields first, and
+// keeps a removal if accept returns true for the smaller object. It never removes apiVersion, kind,
+// the name, the namespace, or the only item of a list.
 func Shrink(object Object, accept func(smaller Object, removed Path) bool) Object {
 	identity := []string{"apiVersion", "kind", "metadata", "metadata.name", "metadata.generateName",
 		"metadata.namespace"}
@@ -251,7 +255,8 @@ func Shrink(object Object, accept func(smaller Object, removed Path) bool) Objec
 	return object
 }
 
-// Inside returns the same edits for an object that is a field of another one.
+// Inside returns the edits with a prefix before each path. For example, Inside("spec") turns edits
+// of a pod's spec into edits of the pod.
 func (edits Edits) Inside(path ...string) Edits {
 	edits = slices.Clone(edits)
 	for i := range edits {
@@ -260,7 +265,9 @@ func (edits Edits) Inside(path ...string) Edits {
 	return edits
 }
 
-// ReplaceTexts returns an object with replacements in all its strings. The new texts must need no escapes in JSON.
+// ReplaceTexts returns an object in which each key of newByOld is replaced by its value, wherever
+// it occurs. It works on the encoded JSON, so the texts must not contain characters that JSON
+// escapes.
 func ReplaceTexts(object Object, newByOld map[string]string) Object {
 	if len(newByOld) == 0 {
 		return object

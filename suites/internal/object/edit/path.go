@@ -16,7 +16,8 @@ import (
 // not the index 80. In JSON, keys are strings and indexes are numbers.
 type Path []string
 
-// indexMark begins the step for a list item. It is not valid UTF-8, so no key in JSON has it.
+// indexMark is the prefix that marks a step of a Path as a list index. It is not valid UTF-8, so no
+// JSON key can begin with it.
 const indexMark = "\xff"
 
 // Index returns the step of a path for a list item.
@@ -25,7 +26,7 @@ func Index(i int) string { return indexMark + strconv.Itoa(i) }
 // IsIndex reports whether a step of a path is for a list item.
 func IsIndex(step string) bool { return strings.HasPrefix(step, indexMark) }
 
-// indexOf returns the argument of Index, and false if the step is a key.
+// indexOf is the inverse of Index. It returns false if the step is the key of a map.
 func indexOf(step string) (int, bool) {
 	digits, isIndex := strings.CutPrefix(step, indexMark)
 	if !isIndex {
@@ -122,7 +123,8 @@ func (p *Path) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Leaves returns the sorted paths of the values in an object or a list that contain no others.
+// Leaves returns the sorted paths of all leaves in an object or a list. A leaf is a scalar, or an
+// empty object or list.
 func Leaves(value any) (paths []Path) {
 	add := func(step string, inner any) {
 		below := Leaves(inner)
@@ -147,8 +149,9 @@ func Leaves(value any) (paths []Path) {
 // fieldNames matches the names in the path of a field as API servers write it, such as spec.rules[0].
 var fieldNames = regexp.MustCompile(`\[([^]]*)\]|([^.[]+)`)
 
-// ParseField returns the path of a field in an error about an object. API servers write an index and a key
-// in the same way, so the object decides.
+// ParseField parses a field path from an API server's error about an object, such as
+// spec.ports[0].name. In that notation, [0] can be a list index or a map key, so ParseField looks
+// at the object to decide.
 func ParseField(object any, field string) (path Path) {
 	for _, match := range fieldNames.FindAllStringSubmatch(field, -1) {
 		step := match[1] + match[2]
@@ -161,7 +164,8 @@ func ParseField(object any, field string) (path Path) {
 	return path
 }
 
-// Leaves returns the paths of the values that contain no others, if a value is at p. That may be p itself.
+// Leaves is like the function [Leaves] for a value that is located at p: each path begins with p.
+// If the value is itself a leaf, such as a string, the only path is p.
 func (p Path) Leaves(value any) (paths []Path) {
 	for _, below := range Leaves(value) {
 		paths = append(paths, p.Child(below...))
@@ -172,7 +176,8 @@ func (p Path) Leaves(value any) (paths []Path) {
 	return paths
 }
 
-// InAllItems returns the paths that differ from p only in their indexes, for all items that a value has.
+// InAllItems expands each index in p to all items of that list in value. For a pod with two
+// containers, spec.containers[0].image yields itself and spec.containers[1].image.
 func (p Path) InAllItems(value any) (paths []Path) {
 	list := p.OutsideLists()
 	if len(list) == len(p) {

@@ -24,14 +24,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// mark replaces a value in a text.
+// mark replaces the value of a Secret in a text.
 const mark = "[redacted]"
 
-// A text can contain a short value by chance. So values below minAnywhere bytes count only as whole
-// words, and those below minWord bytes not at all.
+// A text can contain a short Secret value by coincidence. So values shorter than minAnywhere bytes
+// are redacted only as whole words, and values shorter than minWord bytes not at all.
 const minWord, minAnywhere = 3, 8
 
-// minBeginning is the length from which the beginning of a value counts too. Messages cut long values.
+// minBeginning is the minimum length in bytes at which a mere prefix of a Secret value is redacted
+// too. Messages often truncate long values.
 const minBeginning = 64
 
 // Redactor redacts the values of some Secrets in texts. The zero value knows none.
@@ -55,8 +56,9 @@ func NewRedactor[T any](objects ...T) Redactor {
 	return r
 }
 
-// add adds a value below a field at the top of a Secret. A list or a mapping is a mistake, which an error
-// may quote.
+// add records a value to redact. field is the top-level field of the Secret that contains it, such
+// as data. A list or a mapping is invalid there, but its contents are recorded too, because an
+// error message may quote them.
 func (r *Redactor) add(field string, value any) {
 	switch value := value.(type) {
 	case nil:
@@ -80,8 +82,9 @@ func (r *Redactor) add(field string, value any) {
 	}
 }
 
-// addText adds a value, and each of its pieces between line breaks and invalid bytes, because JSON and YAML change
-// these. A short piece of binary data is likely to occur in any text.
+// addText records a value to redact. It splits the value at line breaks and invalid UTF-8, which
+// JSON and YAML encoders rewrite, and records each piece. It skips short pieces of binary data,
+// because they are likely to occur in any text.
 func (r *Redactor) addText(value string) {
 	isBinary := !isText(value)
 	if isBinary || !utf8.ValidString(value) {
@@ -96,7 +99,8 @@ func (r *Redactor) addText(value string) {
 	}
 }
 
-// addQuoted adds a text, also as it is in quotes and in the path of a JSON patch.
+// addQuoted records a text to redact, along with its escaped forms in a JSON string, a Go string
+// and the path of a JSON patch.
 func (r *Redactor) addQuoted(text string) {
 	r.values = append(r.values, text, strings.ReplaceAll(strings.ReplaceAll(text, "~", "~0"), "/", "~1"))
 	inJSON, _ := json.Marshal(text) // no error for a string
@@ -107,21 +111,23 @@ func (r *Redactor) addQuoted(text string) {
 	}
 }
 
-// isText reports whether a value has no control characters, and is at least three quarters UTF-8, as a password in
-// Latin-1 is.
+// isText reports whether a value looks like text rather than binary data: it has no control
+// characters except white space, and at least three quarters of it are valid UTF-8. That tolerance
+// is for passwords in Latin-1.
 func isText(value string) bool {
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }
 	return !strings.ContainsFunc(value, isControl) && 4*len(strings.ToValidUTF8(value, "")) >= 3*len(value)
 }
 
-// Text returns a text of a webhook or a policy without the values.
+// Text redacts the Secret values in a text that a webhook or a policy wrote.
 func (r Redactor) Text(text string) string {
 	return r.replace(text, func(string, int, int) bool { return false })
 }
 
-// ServerText returns a message of the API server without the values that were copied into the object,
-// such as by kustomize. A value that is a plain word stays in a longer name or in a sentence, because
-// a user "postgres" often has a volume "postgres-data".
+// ServerText redacts the Secret values in a message of the API server. Such a message can quote an
+// object into which a value was copied, such as by kustomize. Unlike Text, it keeps a value that is
+// a lowercase word within a longer name or a sentence: the user name "postgres" in a Secret should
+// not garble the volume name "postgres-data".
 func (r Redactor) ServerText(text string) string { return r.replace(text, isWordInPhrase) }
 
 var (
@@ -135,14 +141,15 @@ func isWordInPhrase(text string, start, end int) bool {
 	return plainWord.MatchString(text[start:end]) && phraseCharacter.MatchString(before+after)
 }
 
-// replace returns a text with a mark for each value that is not there by chance.
-func (r Redactor) replace(text string, isByChance func(text string, start, end int) bool) string {
+// replace replaces each Secret value in a text by "[redacted]", except where isCoincidence returns
+// true.
+func (r Redactor) replace(text string, isCoincidence func(text string, start, end int) bool) string {
 	if r.values == nil {
 		return text
 	}
 	var redacted strings.Builder
 	for start := 0; start < len(text); {
-		if end := r.endOfValue(text, start); end > start && !isByChance(text, start, end) {
+		if end := r.endOfValue(text, start); end > start && !isCoincidence(text, start, end) {
 			redacted.WriteString(mark)
 			start = end
 		} else {
@@ -153,7 +160,8 @@ func (r Redactor) replace(text string, isByChance func(text string, start, end i
 	return redacted.String()
 }
 
-// endOfValue returns the end of the longest value that begins at an offset of a text, or else that offset.
+// endOfValue returns the offset after the longest Secret value that begins at text[start]. It
+// returns start if no value begins there.
 func (r Redactor) endOfValue(text string, start int) int {
 	end, candidates := start, r.values
 	for length := 1; start+length <= len(text); length++ {
@@ -170,7 +178,8 @@ func (r Redactor) endOfValue(text string, start int) int {
 	return end
 }
 
-// withByteAt returns the sorted texts that have a byte at an offset. All must be equal before this offset.
+// withByteAt returns the texts whose byte at offset is b. It uses binary search, so the texts must
+// be sorted, and be equal before that offset.
 func withByteAt(texts []string, offset int, b byte) []string {
 	from := sort.Search(len(texts), func(i int) bool { return len(texts[i]) > offset && texts[i][offset] >= b })
 	texts = texts[from:]
@@ -183,13 +192,14 @@ func splitsWord(text string, offset int) bool {
 		syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
 }
 
-// inValue returns a copy of decoded JSON that a webhook or a policy has written, without the values.
-// It keeps the keys, by which callers find the fields of a review.
+// inValue returns a copy of decoded JSON with the Secret values redacted in all strings. It does
+// not redact map keys, because callers need them to find the fields of an AdmissionReview.
 func (r Redactor) inValue(value any) any { return mapTexts(value, unchanged, r.Text) }
 
 func unchanged(text string) string { return text }
 
-// mapTexts returns a copy of decoded JSON with other keys and other strings.
+// mapTexts returns a copy of decoded JSON with mapKey applied to each map key, and mapString to
+// each string.
 func mapTexts(value any, mapKey, mapString func(string) string) any {
 	switch value := value.(type) {
 	case string:
@@ -222,12 +232,13 @@ func (r Redactor) inAnnotations(object map[string]any) map[string]any {
 	return object
 }
 
-// Object returns the body of a request about an object without values. The body may be a patch.
+// Object redacts the body of a request if the request is for a Secret. The body may be a patch,
+// which has no kind, so the caller also passes the object that the request is for.
 func (r Redactor) Object(body, object map[string]any) map[string]any {
 	return r.inAnnotations(OmitIn(body, object))
 }
 
-// Field returns what admission has written to a path of an object, without values.
+// Field redacts the Secret values in value, which is the content of the field at path in object.
 func (r Redactor) Field(object map[string]any, path edit.Path, value any) any {
 	if Is(object) {
 		value = OmitAt(path, value)
@@ -250,9 +261,10 @@ func (r Redactor) Diff(schema *edit.Schema, from, to map[string]any) []edit.Chan
 	return changes
 }
 
-// Status returns the error of an API server without values. isSecret says whether the request is about a
-// Secret. The API server itself quotes only fields of the request, and says which. Any other message may
-// come from a webhook or a policy.
+// Status redacts the Secret values in an error of the API server. isSecret says whether the request
+// is for a Secret. The server's own validation errors quote only the field that they name, so they
+// are redacted with ServerText. Any other message may come from a webhook or a policy, and is
+// redacted with the stricter Text.
 func (r Redactor) Status(status metav1.Status, isSecret bool) metav1.Status {
 	status = *status.DeepCopy()
 	isValidation := false
@@ -304,8 +316,8 @@ func withoutValue(cause metav1.StatusCause) string {
 	return kind.String() + rest[decoder.InputOffset():]
 }
 
-// Body returns the body of a request, a response or a review without values. isSecret says whether the
-// request is about a Secret.
+// Body redacts the Secret values in the body of a request, a response or an AdmissionReview.
+// isSecret says whether the request is for a Secret.
 func (r Redactor) Body(body string, isSecret bool) string {
 	if body == "" || (!isSecret && r.values == nil && !strings.Contains(body, `"Secret`)) {
 		return body
@@ -337,7 +349,8 @@ func (r Redactor) Body(body string, isSecret bool) string {
 	return string(data)
 }
 
-// response returns the response in an AdmissionReview without values.
+// response redacts the Secret values in the response of an AdmissionReview, including its
+// base64-encoded patch.
 func (r Redactor) response(response any, isSecret bool) any {
 	original, _ := response.(map[string]any)
 	fields, _ := r.inValue(response).(map[string]any)
@@ -356,7 +369,7 @@ func (r Redactor) response(response any, isSecret bool) any {
 	return fields
 }
 
-// patch returns a JSON patch without values.
+// patch redacts the Secret values in a decoded JSON patch.
 func (r Redactor) patch(patch any, isSecret bool) any {
 	patch = r.inValue(patch)
 	operations, _ := patch.([]any)
@@ -373,8 +386,9 @@ func (r Redactor) patch(patch any, isSecret bool) any {
 	return patch
 }
 
-// Record returns a decision without values. For a Secret, it has no details of changes and of evaluations,
-// which show parts of the object.
+// Record redacts the Secret values in the record of an admission decision. If the request is for a
+// Secret, it also drops the changes that webhooks and policies made and the values of CEL
+// subexpressions, because they show parts of the object.
 func (r Redactor) Record(record decision.Record) decision.Record {
 	isSecret := record.Request.Kind.Kind == "Secret"
 	record.Error, record.Steps = r.Text(record.Error), slices.Clone(record.Steps)

@@ -14,11 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// Omitted replaces a value in an object. It is valid base64, so the object can still be sent.
+// Omitted replaces each value in a Secret. It is valid base64, so the Secret can still be sent to
+// an API server.
 const Omitted = "redacted"
 
-// minAnnotation is the length from which an annotation of a Secret counts as a value. kubectl and other
-// programs keep copies of the object in annotations.
+// minAnnotation is the minimum length at which an annotation of a Secret is redacted like its data.
+// kubectl and other programs keep copies of the whole object in annotations.
 const minAnnotation = 32
 
 // Is reports whether an object is a Secret.
@@ -27,7 +28,7 @@ func Is(object map[string]any) bool {
 	return strings.EqualFold(kind, "Secret")
 }
 
-// Omit returns a copy of decoded JSON in which no Secret has its values.
+// Omit returns a copy of decoded JSON in which the values of all Secrets are replaced by [Omitted].
 func Omit(value any) any {
 	return eachSecret(value, false, func(secret map[string]any) any { return OmitAt(nil, secret) })
 }
@@ -40,14 +41,15 @@ func OmitIn(body, object map[string]any) map[string]any {
 	return OmitAt(nil, body).(map[string]any)
 }
 
-// OmitAt returns a copy of the field of a Secret at a path, without the values of the Secret.
+// OmitAt is like Omit for a part of a Secret: field is the content at path, such as data.
 func OmitAt(path []string, field any) any {
 	return MapValues(path, field, func([]string, any) any { return Omitted })
 }
 
-// MapValues returns a copy of the field of a Secret at a path, with other values of the Secret.
+// MapValues returns a copy of a part of a Secret in which each confidential value is replaced by
+// the result of replace. field is the content at path, or the whole Secret if path is empty.
 func MapValues(path []string, field any, replace func(path []string, value any) any) any {
-	isBelowKey := len(path) > 1 && path[0] != "metadata" // a value in braces is a mapping, with the value as its key
+	isBelowKey := len(path) > 1 && path[0] != "metadata" // YAML reads the value {abc} as a map with the key abc
 	if fields, isObject := field.(map[string]any); isObject && fields != nil && !isBelowKey {
 		mapped := make(map[string]any, len(fields))
 		for name, value := range fields {
@@ -64,10 +66,12 @@ func MapValues(path []string, field any, replace func(path []string, value any) 
 	return replace(path, field)
 }
 
-// mayHaveValue reports whether a key of a Secret is invalid, so that it may contain its value, as in {password:abc}.
+// mayHaveValue reports whether a key of a Secret is invalid, and so may contain the value because
+// of a typo. For example, YAML reads {password:abc} as the single key "password:abc".
 func mayHaveValue(key string) bool { return len(validation.IsConfigMapKey(key)) > 0 }
 
-// isValue reports whether a field may be a value. The name of data may be misspelled.
+// isValue reports whether the field of a Secret at a path may be confidential. That includes all
+// unknown top-level fields, because they may be a misspelling of data.
 func isValue(path []string, field any) bool {
 	switch text, _ := field.(string); {
 	case len(path) == 0:
@@ -93,7 +97,8 @@ func eachSecret(value any, isItem bool, replace func(map[string]any) any) any {
 		}
 		return items
 	case map[string]any:
-		// A reference to a Secret, such as the kind in a review, has this kind too.
+		// The kind alone is not enough: a reference, such as request.kind in an AdmissionReview,
+		// also has kind: Secret.
 		if isItem || (Is(value) && (value["metadata"] != nil || value["data"] != nil || value["stringData"] != nil)) {
 			return replace(value)
 		}

@@ -30,7 +30,7 @@ func TestBody(t *testing.T) {
 		"a typo":        {body: `{"kind":"Secret","metadata":{},"stringdata":{"a":"sesame"}}`, keeps: "stringdata"},
 		"a merge patch": {body: `{` + data + `}`, isSecret: true, keeps: `"a"`},
 		"a JSON patch":  {body: `[{"op":"add","path":"/data/a","value":"c2VzYW1l"}]`, isSecret: true, keeps: "/data/a"},
-		"an answer":     {body: `{"response":{"uid":"u","patch":"` + patch + `"}}`, isSecret: true, keeps: `"u"`},
+		"a response":    {body: `{"response":{"uid":"u","patch":"` + patch + `"}}`, isSecret: true, keeps: `"u"`},
 		"an error": {
 			body: `{"kind":"Status","message":"patch: ` + invalid + `","details":{"causes":[` +
 				`{"reason":"FieldValueInvalid","field":"patch","message":"` + invalid + `"}]}}`,
@@ -44,7 +44,7 @@ func TestBody(t *testing.T) {
 	}
 }
 
-func TestHide(t *testing.T) {
+func TestRedactValues(t *testing.T) {
 	h := NewRedactor(map[string]any{"kind": "Secret", "data": map[string]any{"a": "cG9zdGdyZXM=", "b": "/w=="},
 		"stringData": map[string]any{"pin": int64(8374), "short": "no", "lines": "first \"line\"\nsecond line"}})
 	for text, want := range map[string]string{

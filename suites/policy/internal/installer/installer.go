@@ -26,8 +26,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Installer has an API server on which cases run one after the other. They share the CRDs and, on fakeapi,
-// the policies, which take long to compile. A policy has no effect until a case creates its binding.
+// Installer owns an API server on which cases run one after the other. The cases share the CRDs
+// and, on fakeapi, the policies, which are slow to compile. A policy has no effect until a case
+// creates its binding.
 type Installer struct {
 	Options target.Options
 
@@ -36,22 +37,23 @@ type Installer struct {
 	Runner *runner.UserTables
 
 	webhooks  *webhookserver.Pool // nil if no case needs webhook servers
-	manifests []*manifest.Object  // those of the last Install
-	paths     []string            // of the installed objects
+	manifests []*manifest.Object  // passed to the last call of Install
+	paths     []string            // the URL paths of the installed objects
 }
 
 // IsShared reports whether cases may share a manifest.
 func IsShared(m *manifest.Object) bool { return m.IsCRD() || m.IsPolicy() }
 
-// installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
-// only then the runner can find out when both are in effect.
+// installs reports whether Install creates a manifest once for all cases. On a real API server,
+// each case creates the policies itself, after their params, because only in that order can the
+// runner find out when both are in effect.
 func (s *Installer) installs(m *manifest.Object) bool {
 	return m.IsCRD() || (m.IsPolicy() && s.Options.Name == target.FakeAPI)
 }
 
-// Install replaces the policies and the CRDs by those among the manifests. The error has a
-// *manifest.InvalidError for each one that the API server rejects. On fakeapi, nothing else is left of earlier
-// cases.
+// Install replaces the installed policies and CRDs with those in manifests. The error contains a
+// *manifest.InvalidError for each manifest that the API server rejects. On fakeapi, Install starts
+// a new server, so no objects of earlier cases remain.
 func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (err error) {
 	if s.Options.Name == target.FakeAPI {
 		err = s.Stop()
@@ -83,7 +85,8 @@ func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (
 	return err
 }
 
-// Has reports whether these manifests are installed, and no case has changed an object that others use.
+// Has reports whether these manifests are installed, and no case has changed an object that later
+// cases use.
 func (s *Installer) Has(manifests []*manifest.Object) bool {
 	return s.Runner != nil && !s.Runner.HasChangedOthers() && slices.Equal(s.manifests, manifests)
 }
@@ -116,7 +119,7 @@ func (s *Installer) Validate(ctx context.Context, m *manifest.Object) error {
 func (s *Installer) open(ctx context.Context) (err error) {
 	options := s.Options
 	options.Isolated = true
-	options.AssumeServiceAccounts = true // the runner cannot give a token to a container that a policy adds
+	options.AssumeServiceAccounts = true // mounts the token also in containers that a policy adds
 	if options.Needs.Has(format.NeedHooks) {
 		if s.webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
 			return err
@@ -129,7 +132,8 @@ func (s *Installer) open(ctx context.Context) (err error) {
 	return err
 }
 
-// Omits reports whether cases run without a manifest. A real API server cannot skip a webhook that matches.
+// Omits reports whether a manifest is left out when a case runs. This applies to webhook
+// configurations on a real API server, which, unlike fakeapi, cannot skip an unreachable webhook.
 func (s *Installer) Omits(m *manifest.Object) bool {
 	return m.IsWebhookConfiguration() && s.Options.Name != target.FakeAPI
 }
@@ -139,7 +143,7 @@ func (s *Installer) Run(ctx context.Context, c *format.LoadedCase) (reports.Case
 	own := *c
 	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), s.installs)
 	own.Manifests = slices.DeleteFunc(own.Manifests, s.Omits)
-	var left []string // the last one is the namespace of the case
+	var left []string // the URL paths of the case's remaining objects; the last is its namespace
 	s.Runner.OnLeftovers = func(_ string, all []string) { left = all }
 	result := s.Runner.Run(ctx, &own)
 	ctx = context.WithoutCancel(ctx)
@@ -168,7 +172,8 @@ func (s *Installer) Stop() (err error) {
 	return err
 }
 
-// HasConversionWebhook reports whether a manifest is a CRD that Install changes.
+// HasConversionWebhook reports whether a manifest is a CRD with a conversion webhook. Install
+// removes that webhook; see WithoutConversion.
 func HasConversionWebhook(m *manifest.Object) bool {
 	return m.IsCRD() && edit.Path{"spec", "conversion", "strategy"}.Get(m.Object) == "Webhook"
 }

@@ -13,7 +13,8 @@ import (
 type Coverage struct {
 	order  []*manifest.Object
 	counts map[*manifest.Object]*reports.PolicyCoverage
-	// first has the paths in Expression.First, by the paths of the expressions.
+	// first maps the path of each expression in a manifest to its Expression.First, the path under
+	// which it is counted.
 	first map[*manifest.Object]map[string]string
 }
 
@@ -22,19 +23,19 @@ func NewCoverage(manifests []*manifest.Object) *Coverage {
 	c := &Coverage{order: manifests, counts: map[*manifest.Object]*reports.PolicyCoverage{},
 		first: map[*manifest.Object]map[string]string{}}
 	for _, m := range manifests {
-		var all []rule
+		var all []locatedExpr
 		if m.IsCRD() {
 			all = rulesOf(m)
 		} else {
 			for _, x := range Expressions(m) {
-				all = append(all, rule{Expression: x, line: format.PositionOf(m, x.Path).Line})
+				all = append(all, locatedExpr{Expression: x, line: format.PositionOf(m, x.Path).Line})
 			}
 		}
 		expressions := []reports.ExpressionCoverage{}
 		c.first[m] = map[string]string{}
 		for _, x := range all {
 			c.first[m][x.Path] = x.First
-			if x.First == x.Path { // a rule that several versions have counts once
+			if x.First == x.Path { // a CRD validation rule that several versions repeat counts once
 				expressions = append(expressions, reports.ExpressionCoverage{
 					Path: x.Path, Line: x.line, Expression: x.Text, Boolean: x.IsBoolean(), Cost: x.cost,
 				})
@@ -56,7 +57,8 @@ func (c *Coverage) Policies() []reports.PolicyCoverage {
 	return policies
 }
 
-// Add counts the evaluations in the steps of a decision. The server has the manifests.
+// Add counts the evaluations in the steps of an admission decision. manifests are the objects that
+// were installed when the server made the decision.
 func (c *Coverage) Add(manifests []*manifest.Object, steps []decision.Step) {
 	for _, step := range steps {
 		m := Owner(manifests, Place{Kind: step.Plugin, Name: step.Configuration})

@@ -20,8 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-// rule is an expression of a CRD, with its line and its estimated cost.
-type rule struct {
+// locatedExpr is an expression with its line in the manifest and, in a CRD, its estimated cost.
+type locatedExpr struct {
 	Expression
 	line int
 	cost uint64
@@ -31,14 +31,15 @@ type rule struct {
 // messageExpressions.
 type ruleList struct {
 	manifest *manifest.Object
-	rules    []rule
-	// first has the first path of each expression, by its path in a schema and its text.
+	rules    []locatedExpr
+	// first finds expressions that several versions of the CRD repeat. It maps the path within a
+	// version's schema and the text of an expression to the full path of its first occurrence.
 	first map[[2]string]string
 }
 
-// rulesOf returns the rules of a CRD, with the costs that an API server estimates.
-// There are no rules if the CRD is invalid: the API server will reject it.
-func rulesOf(m *manifest.Object) []rule {
+// rulesOf returns the validation rules of a CRD, with the costs that an API server estimates. It
+// returns nil if the CRD cannot be decoded: the API server will reject it.
+func rulesOf(m *manifest.Object) []locatedExpr {
 	l := ruleList{manifest: m, first: map[[2]string]string{}}
 	var crd apiextensionsv1.CustomResourceDefinition
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &crd) != nil {
@@ -54,14 +55,14 @@ func rulesOf(m *manifest.Object) []rule {
 		context := validation.RootCELContext(&schema)
 		l.add(fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i), &schema, context)
 	}
-	slices.SortStableFunc(l.rules, func(a, b rule) int {
+	slices.SortStableFunc(l.rules, func(a, b locatedExpr) int {
 		return cmp.Or(a.line-b.line, strings.Compare(a.Path, b.Path))
 	})
 	return l.rules
 }
 
-// add adds the rules of a schema and of the schemas in it. The context is nil where the API server
-// does not estimate costs.
+// add adds the CRD validation rules of a schema and of its nested schemas. context is nil where the
+// API server does not estimate costs.
 func (l *ruleList) add(path string, schema *apiextensions.JSONSchemaProps, context *validation.CELSchemaContext) {
 	costs, messageCosts := ruleCosts(schema, context)
 	for i, rule := range schema.XValidations {
@@ -96,12 +97,12 @@ func (l *ruleList) addExpression(path string, text string, cost uint64) {
 	place := [2]string{inSchema, x.Text}
 	l.first[place] = cmp.Or(l.first[place], path)
 	x.First = l.first[place]
-	l.rules = append(l.rules, rule{x, format.PositionOf(l.manifest, path).Line, cost})
+	l.rules = append(l.rules, locatedExpr{x, format.PositionOf(l.manifest, path).Line, cost})
 }
 
-// ruleCosts returns the estimated costs of the rules of a schema and of their messageExpressions for
-// the largest possible object, as the API server computes them to accept or reject a CRD.
-// Unknown costs are 0.
+// ruleCosts returns the estimated costs of a schema's CRD validation rules and of their
+// messageExpressions for the largest possible object, as the API server computes them to accept or
+// reject a CRD. Unknown costs are 0.
 func ruleCosts(schema *apiextensions.JSONSchemaProps, context *validation.CELSchemaContext) (
 	rules, messages []uint64) {
 	rules, messages = make([]uint64, len(schema.XValidations)), make([]uint64, len(schema.XValidations))

@@ -12,37 +12,37 @@ import (
 
 // Place identifies an expression or another field in a policy, a binding or a CRD.
 type Place struct {
-	// Kind and Name are those of the policy or the CRD.
+	// Kind and Name identify the policy, the binding or the CRD.
 	Kind, Name string
 	// Path is the path in its manifest, such as spec.validations[0].expression.
 	Path string
 }
 
-// PlaceOf returns the place of an evaluation in a step.
+// PlaceOf returns the place of an expression that an admission step evaluated.
 func PlaceOf(step decision.Step, e decision.Evaluation) Place {
 	return Place{step.Plugin, step.Configuration, e.Expression}
 }
 
-// IsRule reports whether the expression belongs to a CRD.
-func (x Place) IsRule() bool { return x.Kind == reports.CRD }
+// IsInCRD reports whether the expression belongs to a CRD.
+func (x Place) IsInCRD() bool { return x.Kind == reports.CRD }
 
-// IsCEL reports whether the path is that of an expression, and not of another field.
+// IsCEL reports whether the field at the path holds a CEL expression.
 func (x Place) IsCEL() bool {
 	return strings.HasSuffix(x.Path, "xpression") || strings.HasSuffix(x.Path, "].rule")
 }
 
-// IsVariable reports whether the expression is that of a variable.
+// IsVariable reports whether the expression defines a variable.
 func (x Place) IsVariable() bool { return strings.HasPrefix(x.Path, "spec.variables[") }
 
 // IsCondition reports whether the expression is a match condition.
 func (x Place) IsCondition() bool { return strings.HasPrefix(x.Path, "spec.matchConditions[") }
 
-// IsMutation reports whether the expression is that of a mutation.
+// IsMutation reports whether the expression defines a mutation.
 func (x Place) IsMutation() bool { return strings.HasPrefix(x.Path, "spec.mutations[") }
 
 // IsValidation reports whether an object is denied if the expression is false.
 func (x Place) IsValidation() bool {
-	return (x.IsRule() || strings.HasPrefix(x.Path, "spec.validations[")) && !x.IsMessage()
+	return (x.IsInCRD() || strings.HasPrefix(x.Path, "spec.validations[")) && !x.IsMessage()
 }
 
 // IsMessage reports whether the expression is a messageExpression.
@@ -63,22 +63,23 @@ func violationsIn(step decision.Step) []Place {
 type expressionError struct {
 	// Place is the expression that failed, or the variable that made it fail.
 	Place
-	// Reader is the expression that has read this variable, or else the same.
+	// Reader is the expression that read the variable, if Place is a variable. Otherwise it equals
+	// Place.
 	Reader  Place
 	Message string
-	// Effect says what users see.
+	// Effect describes the consequence for the request, such as "the request passes unchecked".
 	Effect string
 }
 
-// errorContext matches what API servers write before an error of CEL.
+// errorContext matches the prefix that API servers put before a CEL error.
 var errorContext = regexp.MustCompile(`(?s)^.*(' resulted in error|" fails to evaluate): `)
 
-// errorsIn returns the errors of a step that have an effect. API servers evaluate the messages of
-// validations that are true, and all match conditions even if one is false. CEL can ignore the error of
-// a variable in && and ||.
+// errorsIn returns the evaluation errors in a step that affect the request. It leaves out errors in
+// the messageExpression of a validation that was not false, in a match condition if another one was
+// false, and in a variable whose error && or || ignored.
 func errorsIn(step decision.Step) []expressionError {
 	var found []expressionError
-	var variable *expressionError // the last one that failed, unless an expression has ignored that
+	var variable *expressionError // the first variable that failed since the last other expression
 	for _, e := range step.Evaluations {
 		message := errorContext.ReplaceAllString(e.Error, "")
 		failed := expressionError{Place: PlaceOf(step, e), Message: message}
@@ -126,8 +127,9 @@ func ErrorRule() reports.Rule {
 	}
 }
 
-// Errors returns a finding for each expression that has failed in a step of a case. If a validation is
-// false in the same step, only the errors of messages count.
+// Errors returns a finding for each expression that ended in an error in an admission step. If a
+// validation was false in the same step, the request is a violation anyway, so only errors in a
+// messageExpression are reported.
 func Errors(step decision.Step, caseName string) (findings []Finding) {
 	for _, failed := range errorsIn(step) {
 		if failed.Reader.IsMessage() || len(violationsIn(step)) == 0 {
@@ -143,14 +145,14 @@ func (e expressionError) finding(caseName string) Finding {
 		Message: fmt.Sprintf("the expression fails in the case %s, so %s: %s", caseName, e.Effect, e.Message),
 	}
 	switch {
-	case e.IsRule():
-		f.Fix = "Test optional fields with has(), as in !has(self.size) || self.size < 10, also those of " +
+	case e.IsInCRD():
+		f.Fix = "Test optional fields with has(), as in !has(self.size) || self.size < 10, including fields of " +
 			"oldSelf. Or make the field required."
 	case e.IsMutation():
 		f.Fix = "Test optional fields with has(). A JSON patch must add a parent such as /metadata/labels " +
 			"before its fields; an ApplyConfiguration does that itself."
 	}
-	if e.Reader.IsMessage() { // the request still gets the right verdict
+	if e.Reader.IsMessage() { // only the message is lost; the decision is still correct
 		f.Level, f.Key = reports.LevelNote, f.Key+" message"
 	}
 	return f

@@ -15,7 +15,8 @@ type Expression struct {
 	Text string
 	// Variable is the name of the variable that the expression defines, or "".
 	Variable string
-	// First is the path of the same rule in the first version that has it. For a policy, it equals Path.
+	// First is the path of the first copy of a CRD validation rule that several versions of the CRD
+	// repeat, so that coverage counts it once. For all other expressions, it equals Path.
 	First string
 }
 
@@ -31,8 +32,8 @@ func Brief(text string, limit int) string {
 	return string(characters)
 }
 
-// policyFields are the lists of a policy and the fields of their items that have expressions, in the
-// order of evaluation.
+// policyFields says where the spec of a policy contains expressions: each list, and the fields of
+// its items. The lists are in the order of evaluation.
 var policyFields = []struct {
 	list        string
 	expressions []string
@@ -75,7 +76,7 @@ func Text(m *manifest.Object, path string) string {
 	return strings.TrimSpace(text)
 }
 
-// pathOf returns the names in the path of a field in a manifest.
+// pathOf parses a field path such as spec.validations[0].expression.
 func pathOf(text string) (path edit.Path) {
 	steps, _ := tree.ParsePath(text) // an invalid path names no field
 	for _, step := range steps {

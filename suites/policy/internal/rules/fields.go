@@ -16,19 +16,23 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file finds misspelled fields. The type check of API servers does not: it leaves out variables, match
-// conditions, mutations and sums of lists, and it lacks some fields that objects can have.
+// This file finds misspelled fields in expressions. The API server's own type check is not enough:
+// it skips variables, match conditions, mutations and concatenated lists, and does not know some
+// fields that objects can have.
 
-// schemas are those that a value can have. An empty schema allows anything.
+// schemas lists the possible schemas of a CEL value, such as one for each kind that a policy
+// matches. An empty schema allows anything.
 type schemas []*edit.Schema
 
-const maxSchemas = 200 // variables can double them again and again
+const maxSchemas = 200 // for one value; each variable of a policy can double the number
 
 func anything() schemas { return schemas{{}} }
 
-// fieldChecker follows the schemas of a policy's kinds through its expressions.
+// fieldChecker infers the schemas of the values in a policy's expressions, and collects the
+// selected fields that no schema defines.
 type fieldChecker struct {
-	// names has the variables of CEL, and those of the policy with the prefix "variables.".
+	// names maps each variable to its schemas: the built-in ones, such as "object", and the
+	// policy's own as "variables.NAME".
 	names     map[string]schemas
 	undefined []string
 }
@@ -50,7 +54,8 @@ func (l *Linter) newFieldChecker(policy *manifest.Object) *fieldChecker {
 	return &fieldChecker{names: map[string]schemas{"object": objects, "oldObject": objects, "params": {params}}}
 }
 
-// objectSchemas returns the schemas of the objects that a policy gets, as far as the API server has their kinds.
+// objectSchemas returns the possible schemas of the variable "object" in a policy: those of the
+// served kinds that the policy matches. If the kinds are unknown, the result allows anything.
 func (l *Linter) objectSchemas(policy *manifest.Object) (all schemas) {
 	for _, rule := range SpecOf(policy).MatchConstraints.ResourceRules {
 		for _, name := range rule.Resources {
@@ -77,7 +82,8 @@ func (l *Linter) objectSchemas(policy *manifest.Object) (all schemas) {
 	return all
 }
 
-// undefinedIn returns the fields in an expression that no schema has. Call it in the order of evaluation.
+// undefinedIn returns the fields in an expression that no schema defines. Call it in the order of
+// evaluation, because it records the schemas of variables for later expressions.
 func (c *fieldChecker) undefinedIn(x Expression) []string {
 	c.undefined = nil
 	value := c.visit(Parse(x.Text), c.names)
@@ -110,7 +116,7 @@ func (c *fieldChecker) visit(e ast.Expr, names map[string]schemas) schemas {
 	if e.Kind() == ast.ListKind && len(items) <= maxSchemas {
 		return listsOf(items)
 	}
-	if len(operands) == 0 { // such as null, which has no fields to add to an alternative
+	if len(operands) == 0 { // a literal adds no schema, so "c ? object.spec : null" is still checked
 		return nil
 	}
 	return anything()
@@ -123,7 +129,8 @@ func lookUp(names map[string]schemas, name string) schemas {
 	return anything()
 }
 
-// field returns the schemas of a field, and notes it if no parent can have it.
+// field returns the schemas of the named field in parents. If no parent allows the field, it adds
+// the name to c.undefined.
 func (c *fieldChecker) field(parents schemas, name string) (found schemas) {
 	if unescaped, isValid := apiservercel.Unescape(name); isValid {
 		name = unescaped

@@ -28,19 +28,20 @@ import (
 
 const readme = "suites/policy/README.md"
 
-// Finding is a mistake in a manifest.
+// Finding is a bug in a manifest.
 type Finding struct {
 	Rule  reports.Rule
 	Place Place
-	// Key distinguishes the findings of a rule in one manifest. Fault is the same for copies of a mistake.
+	// Key distinguishes the findings of one rule in one manifest, for the baseline. CausePart is
+	// equal for findings that show the same bug, so that the report can group them.
 	Key, CausePart string
 	Message        string
-	// Fix and Level replace those of the rule.
+	// Fix and Level, if set, override the values in Rule.
 	Fix   string
 	Level reports.Level
 }
 
-// TypesRule returns the rule for the expressions of a policy.
+// TypesRule returns the rule that the expressions of a policy must pass a type check.
 func TypesRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.types", Level: reports.LevelWarning, Source: readme,
@@ -49,16 +50,17 @@ func TypesRule() reports.Rule {
 	}
 }
 
-// ResourcesRule returns the rule for the resources in a policy or a binding.
+// ResourcesRule returns the rule that the resources named in a policy or a binding must exist.
 func ResourcesRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
-		Statement: "The resources in rules exist.",
+		Statement: "The resources that a policy or a binding names in its resource rules exist.",
 		Fix:       "Use the group, the version and the plural name that kubectl api-resources shows.",
 	}
 }
 
-// ServedRule returns the rule for the caBundle of a CRD, and the version of a policy or a binding.
+// ServedRule returns the rule that a policy or a binding must use a served apiVersion, and that a
+// CRD must not have an invalid caBundle.
 func ServedRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.served", Level: reports.LevelWarning, Source: readme,
@@ -67,7 +69,8 @@ func ServedRule() reports.Rule {
 	}
 }
 
-// Linter checks manifests with the resources and the schemas of an API server that has them.
+// Linter checks manifests against the discovery data and the schemas of an API server on which they
+// are installed.
 type Linter struct {
 	client  *client.Client
 	served  []client.Resource
@@ -75,7 +78,8 @@ type Linter struct {
 	custom  map[schema.GroupVersionKind]*edit.Schema
 }
 
-// NewLinter reads the resources of an API server on which some manifests are installed.
+// NewLinter returns a Linter for the API server of c. The schemas of custom kinds come from the
+// CRDs in installed.
 func NewLinter(
 	ctx context.Context, c *client.Client, builtin *client.Schemas, installed []*manifest.Object,
 ) (*Linter, error) {
@@ -105,8 +109,8 @@ func (l *Linter) schemaOf(kind schema.GroupVersionKind) *edit.Schema {
 	return l.builtin.Get(l.client, kind)
 }
 
-// Lint returns the mistakes in a policy, a binding or a CRD. An error means that TypesRule is not
-// checked completely, because the API server has no result of its own type check.
+// Lint returns the bugs in a policy, a binding or a CRD. An error means that TypesRule was only
+// partly checked, because the policy's status.typeChecking is not available.
 func (l *Linter) Lint(ctx context.Context, m *manifest.Object) ([]Finding, error) {
 	switch {
 	case m.IsCRD():
@@ -130,7 +134,7 @@ func (l *Linter) LintVersion(m *manifest.Object, written schema.GroupVersionKind
 	message := fmt.Sprintf("this version of Kubernetes does not serve %s in %s by default; the cases ran with v1",
 		written.Kind, written.GroupVersion())
 	finding := newFinding(ServedRule(), m, "apiVersion", written.Kind, message)
-	finding.CausePart = written.Version // a policy and its binding have the same mistake
+	finding.CausePart = written.Version // a policy and its binding have the same bug
 	finding.Fix = "Write apiVersion: " + m.GetAPIVersion() + "."
 	return []Finding{finding}
 }
@@ -140,7 +144,8 @@ func newFinding(rule reports.Rule, m *manifest.Object, path, key, message string
 	return Finding{Rule: rule, Place: at, Key: key, CausePart: message, Message: message}
 }
 
-// checkFields reports the fields that no kind has. An expression may be meant for only some of the kinds.
+// checkFields reports the fields in a policy's expressions that none of the matched kinds defines.
+// One kind is enough, because an expression may be meant for only some of the kinds.
 func (l *Linter) checkFields(m *manifest.Object) (findings []Finding) {
 	fields := l.newFieldChecker(m)
 	for _, x := range Expressions(m) {
@@ -152,15 +157,16 @@ func (l *Linter) checkFields(m *manifest.Object) (findings []Finding) {
 	return findings
 }
 
-// overloadError matches an error in status.typeChecking, which has the format of the CEL compiler. It omits
-// operators for objects, whose types have a digit in their names: the compiler rejects containers +
-// initContainers, although it works.
+// overloadError matches a CEL compiler error about operand types in status.typeChecking. It does
+// not match if an operand has an object type, whose generated name contains a digit, because the
+// type check rejects containers + initContainers although that works at run time.
 var overloadError = regexp.MustCompile(
 	`ERROR: <input>:\d+:\d+: (found no matching overload for '.*' applied to '[^'0-9]*')`)
 
-// checkOperators reports the operators that fit no kind.
+// checkOperators reports the operators and functions whose operands have the wrong types for every
+// kind that the policy matches.
 func (l *Linter) checkOperators(ctx context.Context, m *manifest.Object) (findings []Finding, _ error) {
-	if m.GetKind() != "ValidatingAdmissionPolicy" { // API servers check no others
+	if m.GetKind() != "ValidatingAdmissionPolicy" { // API servers do not type-check mutating policies
 		return nil, nil
 	}
 	warnings, err := l.typeWarnings(ctx, m.GetName())
@@ -181,8 +187,9 @@ func (l *Linter) checkOperators(ctx context.Context, m *manifest.Object) (findin
 	return findings, nil
 }
 
-// errorsFor returns the paragraphs of a warning that are about some kinds. API servers also check kinds that a
-// rule does not match: for them, the group "" means any group.
+// errorsFor returns the paragraphs of a type check warning that are about the given kinds. The
+// warning can also cover kinds that the policy does not match, because the type checker takes the
+// API group "" in a resource rule to mean any group.
 func errorsFor(kinds []client.Resource, warning string) string {
 	paragraphs := slices.DeleteFunc(strings.Split(warning, "\n\n"), func(paragraph string) bool {
 		return !slices.ContainsFunc(kinds, func(r client.Resource) bool {
@@ -200,12 +207,13 @@ func (l *Linter) typeWarnings(ctx context.Context, name string) ([]admissionregi
 		return nil, err
 	}
 	if policy.Status.TypeChecking == nil {
-		return nil, errors.New("the API server has not checked its types")
+		return nil, errors.New("the API server did not type-check it")
 	}
 	return policy.Status.TypeChecking.ExpressionWarnings, nil
 }
 
-// checkResources reports the resources in the rules of a policy or a binding that match nothing.
+// checkResources reports the entries in the resource rules of a policy or a binding that match no
+// served resource.
 func (l *Linter) checkResources(m *manifest.Object) (findings []Finding) {
 	spec := SpecOf(m)
 	for _, list := range []struct {
@@ -221,7 +229,7 @@ func (l *Linter) checkResources(m *manifest.Object) (findings []Finding) {
 			for j, name := range rule.Resources {
 				if problem := whyUnmatched(l.served, rule.Rule, name); problem != "" {
 					path := fmt.Sprintf("%s[%d].resources[%d]", list.path, i, j)
-					message := fmt.Sprintf("the rule never matches %s: %s", name, problem)
+					message := fmt.Sprintf("the resource rule never matches %s: %s", name, problem)
 					findings = append(findings, newFinding(ResourcesRule(), m, path, name, message))
 				}
 			}
@@ -230,8 +238,9 @@ func (l *Linter) checkResources(m *manifest.Object) (findings []Finding) {
 	return findings
 }
 
-// whyUnmatched returns why a resource in a rule matches nothing, or "". It also returns "" if the rule has
-// a group of custom resources whose CRDs are missing.
+// whyUnmatched returns why pattern, an entry in the resources of a resource rule, matches no served
+// resource. It returns "" if it matches one, or if it may name a custom resource whose CRD is not
+// among the manifests.
 func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, pattern string) string {
 	has := func(list []string, name string) bool {
 		return slices.Contains(list, "*") || slices.Contains(list, name)
@@ -269,8 +278,9 @@ func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, p
 	return problem
 }
 
-// checkServed reports a caBundle with which API servers do not establish a CRD. The test server does
-// not get the conversion webhook, so it cannot say that.
+// checkServed reports an invalid caBundle, which keeps API servers from establishing a CRD. The API
+// server of the test cannot report this, because CRDs are installed without their conversion
+// webhooks.
 func checkServed(m *manifest.Object) []Finding {
 	const path = "spec.conversion.webhook.clientConfig.caBundle"
 	if c := CRDOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {

@@ -1,5 +1,8 @@
-// Package rules reads the manifests of admission policies and of CRDs: their
-// expressions, and what they match. It evaluates nothing.
+// Package rules analyzes the manifests of admission policies and CRDs: it lists their CEL
+// expressions, checks them for bugs, and computes coverage from the API server's decision records.
+// It evaluates no expression itself.
+//
+// A step is a decision.Step: the evaluation of one policy or CRD for one request.
 package rules
 
 import (
@@ -28,7 +31,8 @@ type Spec struct {
 	MatchResources admissionregistrationv1.MatchResources `json:"matchResources"`
 }
 
-// SpecOf returns the spec of a policy or a binding. It is incomplete if the API server rejects the manifest.
+// SpecOf decodes the spec of a policy or a binding. It ignores errors, which the API server
+// reports, so the result may be incomplete.
 func SpecOf(m *manifest.Object) Spec {
 	var spec Spec
 	fields, _ := m.Object["spec"].(edit.Object)
@@ -41,7 +45,8 @@ func (s Spec) Params() schema.GroupVersionKind {
 	return schema.FromAPIVersionAndKind(s.ParamKind.APIVersion, s.ParamKind.Kind)
 }
 
-// matches reports whether the rules of a policy name a resource or a subresource in its own version.
+// matches reports whether the resource rules of a policy match a resource or its subresource in
+// exactly this version, as with matchPolicy Exact.
 func (s Spec) matches(r client.Resource, subresource string) bool {
 	const isExact = true
 	var all []admissionregistrationv1.RuleWithOperations
@@ -51,7 +56,8 @@ func (s Spec) matches(r client.Resource, subresource string) bool {
 	return manifests.MatchesRules(all, isExact, r.GroupVersion().WithResource(path.Join(r.Resource, subresource)))
 }
 
-// CRDOf returns a CustomResourceDefinition. It is incomplete if the API server rejects the manifest.
+// CRDOf decodes a manifest as a CustomResourceDefinition. It ignores errors, which the API server
+// reports, so the result may be incomplete.
 func CRDOf(m *manifest.Object) *apiextensionsv1.CustomResourceDefinition {
 	crd := &apiextensionsv1.CustomResourceDefinition{}
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, crd)
@@ -68,7 +74,7 @@ func Binds(m, policy *manifest.Object) bool {
 	return m.GetKind() == policy.GetKind()+"Binding" && SpecOf(m).PolicyName == policy.GetName()
 }
 
-// IsOrphan reports whether a manifest is a binding whose policy is not among the others.
+// IsOrphan reports whether m is a binding whose policy is not in all.
 func IsOrphan(m *manifest.Object, all []*manifest.Object) bool {
 	isBound := func(policy *manifest.Object) bool { return Binds(m, policy) }
 	return IsBinding(m) && SpecOf(m).PolicyName != "" && !slices.ContainsFunc(all, isBound)
@@ -84,7 +90,7 @@ func MayMean(binding, policy *manifest.Object, all []*manifest.Object) bool {
 	return binding.File == policy.File || tree.DidYouMean(SpecOf(binding).PolicyName, []string{policy.GetName()}) != ""
 }
 
-// Owner returns the manifest that has an expression, or nil.
+// Owner returns the manifest with the kind and the name of x, or nil.
 func Owner(manifests []*manifest.Object, x Place) *manifest.Object {
 	for _, m := range manifests {
 		if m.GetKind() == x.Kind && m.GetName() == x.Name {

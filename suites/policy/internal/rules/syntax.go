@@ -28,7 +28,8 @@ func Operands(e ast.Expr) (operands []ast.Expr) {
 	return operands
 }
 
-// IsMacro reports whether a call has variables, such as list.all(item, condition).
+// IsMacro reports whether a call is a CEL macro that binds variables, such as list.all(item,
+// condition).
 func IsMacro(call ast.CallExpr) bool {
 	return call.IsMemberFunction() && len(call.Args()) > 1 && call.Args()[0].Kind() == ast.IdentKind &&
 		slices.Contains([]string{

@@ -5,4 +5,4 @@ spec:
   matchConstraints:
     resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
   validations:
-  - expression: object.spec.containers.all(c, c.resources.limits.memory <= '512Mi') # the mistake: it compares strings
+  - expression: object.spec.containers.all(c, c.resources.limits.memory <= '512Mi') # the bug: it compares strings

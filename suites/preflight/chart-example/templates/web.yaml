@@ -1,4 +1,4 @@
-# The selector has a mistake that only an upgrade shows: it contains the version.
+# The selector has a bug that only an upgrade shows: it contains the version.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}

@@ -59,16 +59,18 @@ func accessProbe(
 
 func (s *sentinels) user(worker, token string) string { return s.sentinel(worker) + ":" + token }
 
-// readAsUser impersonates the user of a round, as the cases do with theirs. The ConfigMap does not exist.
+// readAsUser gets a ConfigMap as the user of a round, by impersonation, which cases use too. The
+// ConfigMap does not exist, so NotFound means that the user is authorized.
 func (s *sentinels) readAsUser(ctx context.Context, worker, token string) error {
-	return s.plain.Send(ctx, &client.Request{
+	return s.asUser.Send(ctx, &client.Request{
 		Method: http.MethodGet, Path: "/api/v1/namespaces/" + s.name + "/configmaps/" + token,
 		User: &client.User{Username: s.user(worker, token)},
 	}).Err()
 }
 
-// TryUsers returns the error that an impersonated user gets although it has a role, or "". The cases show why
-// a role cannot be written.
+// TryUsers finds out whether cases can impersonate users. It grants a role to a new user, and
+// returns the error message if that user's requests stay forbidden. Otherwise it returns "", even
+// if the role cannot be created: the cases report that error.
 func (p *Prober) TryUsers(ctx context.Context) (denial string) {
 	tried := clusterRoleProbe(p.sentinels)
 	tried.check = func(ctx context.Context, worker, token string) (bool, string) {

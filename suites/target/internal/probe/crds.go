@@ -12,14 +12,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// sentinelResource returns the custom resource of a lane's sentinel CRD.
+// sentinelResource returns the custom resource of a worker's sentinel CRD.
 func (s *sentinels) sentinelResource(worker, version string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{
 		Group: s.sentinel(worker) + ".settle.gatehouse.dev", Version: version, Resource: "sentinels",
 	}
 }
 
-// writeCRD writes a lane's sentinel CRD. It adds the group, the scope and the names to spec.
+// writeCRD writes a worker's sentinel CRD. It adds the group, the scope and the names to spec.
 func (s *sentinels) writeCRD(ctx context.Context, worker string, spec map[string]any) error {
 	resource := s.sentinelResource(worker, "").GroupResource()
 	spec = merged(spec, map[string]any{
@@ -32,7 +32,7 @@ func (s *sentinels) writeCRD(ctx context.Context, worker string, spec map[string
 	return s.write(ctx, crds, "CustomResourceDefinition", "", resource.String(), map[string]any{"spec": spec})
 }
 
-// crdVersion returns a version of a sentinel CRD. The stored one is v1.
+// crdVersion returns an entry for spec.versions of a sentinel CRD. v1 is the storage version.
 func crdVersion(name string, openAPI map[string]any) map[string]any {
 	return map[string]any{
 		"name": name, "served": true, "storage": name == "v1", "schema": map[string]any{"openAPIV3Schema": openAPI},
@@ -70,8 +70,9 @@ func crdProbe(s *sentinels) probe {
 	}
 }
 
-// tryConversion finds out whether the server calls conversion webhooks. If the server does not serve the sentinel
-// CRD, it returns the zero value: the cases show why.
+// tryConversion finds out whether the server calls conversion webhooks. It returns the zero value
+// if the server does not serve the sentinel CRD; the conversion cases then run and report the
+// error.
 func tryConversion(ctx context.Context, s *sentinels) reports.Probe {
 	const worker = "conversion"
 	empty := map[string]any{"type": "object"}
@@ -93,8 +94,8 @@ func tryConversion(ctx context.Context, s *sentinels) reports.Probe {
 	_ = s.client.Resource(crds).Delete(ctx, resource.GroupResource().String(), metav1.DeleteOptions{})
 	switch {
 	case err == nil:
-		return reports.Probe{Effect: reports.EffectNone, Evidence: "the server has created a custom resource in a " +
-			"version that is not the stored one, although its conversion webhook cannot be reached"}
+		return reports.Probe{Effect: reports.EffectNone, Evidence: "the server created a custom resource in a " +
+			"version that is not the storage version, although its conversion webhook cannot be reached"}
 	case apierrors.IsInternalError(err):
 		return reports.Probe{Effect: reports.EffectSeen}
 	}

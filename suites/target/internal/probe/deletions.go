@@ -26,7 +26,8 @@ import (
 //go:embed inert.yaml
 var inertYAML string
 
-// inertObjects returns the objects of inert.yaml. Their names are unique if name is.
+// inertObjects returns the objects in inert.yaml, which have no effect on a cluster. Their names
+// are derived from name.
 func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
 	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(inertYAML, "NAME", name)), &objects); err != nil {
 		return nil, fmt.Errorf("inert.yaml: %w", err)
@@ -37,8 +38,9 @@ func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
 	return objects, nil
 }
 
-// TryDeletions creates and deletes an object of each kind. The run has no webhook or policy yet, so each
-// denial is the cluster's own. It returns an error if the run cannot delete namespaces.
+// TryDeletions creates and deletes an object of each kind, to find the kinds that the run could not
+// clean up. The run has not created a webhook or a policy yet, so any denial comes from the
+// cluster's own. It returns an error if the run cannot delete namespaces.
 func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], namespaceLabels labels.Set) error {
 	s := p.sentinels
 	s.namespaceLabels = namespaceLabels
@@ -60,11 +62,12 @@ func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], names
 	return err
 }
 
-// Undeletable returns the objects that TryDeletions has left.
+// Undeletable returns the objects that TryDeletions created but was not allowed to delete.
 func (p *Prober) Undeletable() []reports.Undeletable { return p.sentinels.undeletable }
 
-// tryDeletion adds an object to Undeletable if a webhook or a policy denies its deletion. The cases show why
-// a kind cannot be created, and the end of the run reports other errors of the deletion.
+// tryDeletion creates and deletes an object, and adds it to Undeletable if a webhook or a policy
+// denies the deletion. It ignores other errors: the cases report a kind that cannot be created, and
+// the final cleanup reports an object that is left.
 func (p *Prober) tryDeletion(ctx context.Context, object *unstructured.Unstructured) {
 	s := p.sentinels
 	ctx, cancel := context.WithTimeout(ctx, client.Timeout)
@@ -75,13 +78,13 @@ func (p *Prober) tryDeletion(ctx context.Context, object *unstructured.Unstructu
 	}
 	path := client.Resource{GroupVersionResource: resource}.Path("", object.GetName(), "")
 	remove := func() error { return s.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{}) }
-	isFailedCall := func(err error) bool { return namesRule(err) && apierrors.IsInternalError(err) }
+	isFailedCall := func(err error) bool { return isFromAdmission(err) && apierrors.IsInternalError(err) }
 	err := remove()
 	if isFailedCall(err) { // the webhook may be back in a moment
 		p.monitor.Report(reports.Resent, fmt.Sprintf("DELETE %s: %v", path, err))
 		err = retry.OnError(wait.Backoff{Duration: time.Second, Steps: 4}, isFailedCall, remove)
 	}
-	if kind, name := cluster.RuleIn(fmt.Sprint(err)); name != "" {
+	if kind, name := cluster.WebhookOrPolicyIn(fmt.Sprint(err)); name != "" {
 		s.undeletable = append(s.undeletable, reports.Undeletable{
 			Kind: object.GetKind(), Rule: kind + " " + name, Path: path,
 		})

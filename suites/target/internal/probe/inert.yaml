@@ -1,4 +1,4 @@
-# An object without any effect for each cluster-scoped kind that a run may create. See tryDeletions.
+# An object without any effect for each cluster-scoped kind that a run may create. See TryDeletions.
 - {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole}
 - apiVersion: rbac.authorization.k8s.io/v1
   kind: ClusterRoleBinding

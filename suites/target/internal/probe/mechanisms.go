@@ -21,10 +21,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// This file finds out before the first case which mechanisms a server has, and which probe shows their effect.
-// The result does not change later, so a mechanism that has worked is never given up.
+// This file finds out before the first case which admission mechanisms a server has, and which
+// probe works for each. The result is final: if a mechanism stops working later in the run, that is
+// reported, and the mechanism is not treated as missing.
 
-// firstTryTimeout is the time for the first round of the usual probe. A slower server gets another one.
+// firstTryTimeout limits the first round of the usual probe. If that round fails but the plain
+// probe works, the usual probe is tried again with a longer timeout.
 const firstTryTimeout = 5 * time.Second
 
 // resourcesOf returns the resources that configure a mechanism of admission.
@@ -56,12 +58,15 @@ func usualProbe(s *sentinels, m model.Mechanism) probe {
 	case model.MutatingPolicies:
 		usual = policyProbe(s, mutating)
 	}
-	usual.discard = func(ctx context.Context, worker string) error { return s.delete(ctx, "", worker, resourcesOf(m)...) }
+	usual.discard = func(ctx context.Context, worker string) error {
+		return s.delete(ctx, "", worker, resourcesOf(m)...)
+	}
 	return usual
 }
 
-// TryMechanisms finds out which of some mechanisms the server has. An error means that the environment has failed, or
-// that the server lacks something without which no probe can work.
+// TryMechanisms finds out which of the given mechanisms the server implements. An error means that
+// the environment failed, or that the server lacks a basic feature that all probes need, such as
+// creating namespaces.
 func (p *Prober) TryMechanisms(
 	ctx context.Context, mechanisms []model.Mechanism,
 ) (map[model.Mechanism]reports.Probe, error) {
@@ -86,7 +91,8 @@ func (p *Prober) TryMechanisms(
 		if results[i].Effect != reports.EffectPlain {
 			continue
 		}
-		// If the server ignores selectors, the sentinel of another mechanism may have caused the effect.
+		// Try this mechanism again alone. The probes above ran concurrently, so on a server that
+		// ignores selectors, the sentinel of another mechanism may have caused the effect.
 		switch alone, err := p.tryPlainProbe(ctx, m); {
 		case err != nil:
 			return nil, fmt.Errorf("confirm that the server has %s: %w", m, err)
@@ -97,7 +103,8 @@ func (p *Prober) TryMechanisms(
 	return p.found, nil
 }
 
-// tryMechanism tries the usual probe, and then the plain one.
+// tryMechanism finds out whether the server implements a mechanism, and which probe works for it.
+// It tries the usual probe first, and falls back to the plain probe.
 func (p *Prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
 	if p.sentinels.isOffLimits(m) {
 		return reports.Probe{}, nil
@@ -136,7 +143,8 @@ func (p *Prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout t
 		if isEffective, response := p.sentinels.checkToken(ctx, worker, token); !isEffective {
 			return false, response
 		}
-		response := p.sentinels.dryRunLease(ctx, "other", token) // or the sentinels would hide each other
+		// The sentinel must ignore the Leases of other workers, or its error would mask theirs.
+		response := p.sentinels.dryRunLease(ctx, "other", token)
 		return response == admitted, "it also rejects a Lease that the objectSelector does not select: " + response
 	}
 	return p.tryProbe(ctx, usual, timeout)
@@ -149,25 +157,26 @@ func (p *Prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
 	case errors.Is(err, cluster.ErrNoEffect):
-		evidence := fmt.Sprintf("for %v, the server has created ConfigMaps unchanged, although they match %s",
+		evidence := fmt.Sprintf("for %v, the server created ConfigMaps unchanged, although they match %s",
 			setupTimeout, describePlainSentinel(m))
 		return reports.Probe{Effect: reports.EffectNone, Evidence: evidence}, nil
-	case isRejection(err) && !apierrors.IsForbidden(err) && !namesRule(err):
+	case isRejection(err) && !apierrors.IsForbidden(err) && !isFromAdmission(err):
 		return reports.Probe{Effect: reports.EffectNotStored, Evidence: err.Error()}, nil
 	default:
 		return reports.Probe{Effect: reports.EffectPlain}, err
 	}
 }
 
-// tryProbe runs one round in a lane of its own, and deletes the sentinel.
+// tryProbe runs one round on a temporary worker, and deletes the sentinel.
 func (p *Prober) tryProbe(ctx context.Context, tried probe, timeout time.Duration) error {
 	own := &worker{name: utilrand.String(5)}
 	err := (&workerPool{prober: p, probe: tried}).runRound(ctx, own, timeout)
-	_ = tried.discard(ctx, own.name) // the end of the run tries again, and reports the error
+	_ = tried.discard(ctx, own.name) // the final cleanup retries, and reports errors
 	return err
 }
 
-// isOffLimits reports whether the run must not configure a mechanism, because it could not undo that.
+// isOffLimits reports whether the run must not use a mechanism, because the cluster denies the
+// deletion of the objects that configure it.
 func (s *sentinels) isOffLimits(m model.Mechanism) bool {
 	return slices.ContainsFunc(s.undeletable, func(object reports.Undeletable) bool {
 		resource, _ := meta.UnsafeGuessKindToResource(admissionregistrationv1.SchemeGroupVersion.WithKind(object.Kind))
@@ -175,8 +184,8 @@ func (s *sentinels) isOffLimits(m model.Mechanism) bool {
 	})
 }
 
-// isRejection reports whether an error is an answer of the API server, and not one of the network, of a proxy
-// or of an overloaded server.
+// isRejection reports whether the API server itself rejected a request, as opposed to an error from
+// the network, a proxy or an overloaded server.
 func isRejection(err error) bool {
 	status, hasAnswered := errors.AsType[*apierrors.StatusError](err)
 	if !hasAnswered {
@@ -186,7 +195,7 @@ func isRejection(err error) bool {
 	case http.StatusUnauthorized, http.StatusConflict, http.StatusTooManyRequests, http.StatusGatewayTimeout:
 		return false
 	case http.StatusBadGateway, http.StatusServiceUnavailable:
-		return !apierrors.IsUnexpectedServerError(err) // it has a Status
+		return !apierrors.IsUnexpectedServerError(err) // the API server sends a Status; a proxy does not
 	}
 	return true
 }

@@ -93,7 +93,9 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 				return err
 			}
 			paramRef := map[string]any{
-				"selector":                map[string]any{"matchLabels": map[string]any{workerLabel: s.sentinel(worker)}},
+				"selector": map[string]any{
+					"matchLabels": map[string]any{workerLabel: s.sentinel(worker)},
+				},
 				"parameterNotFoundAction": "Deny",
 			}
 			if namespace != "" {
@@ -123,8 +125,9 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 	if strings.HasSuffix(mapping.Resource.Group, format.ParamsDomain) {
 		return result // the CRD stays until the end of the run, so later rounds can use the sentinel
 	}
-	// Delete the sentinel. It would make the server continue to watch a custom resource that can be
-	// deleted and created again, and the policies of others could select the param.
+	// Delete the sentinel after each round. Its policy would keep the server watching a custom
+	// resource whose CRD a case may delete and create again, and other policies could select its
+	// param.
 	result.remove = func(ctx context.Context, worker string) error {
 		err := s.client.Resource(mapping.Resource).Namespace(namespace).Delete(ctx, s.sentinel(worker),
 			metav1.DeleteOptions{})
@@ -142,7 +145,7 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 	return result
 }
 
-// writeParam sets the token of the lane's param, and creates the param if necessary. If the kind
+// writeParam sets the token of the worker's param, and creates the param if necessary. If the kind
 // requires more than metadata, it copies the content of any existing object. It returns that
 // content for the next call.
 func (s *sentinels) writeParam(

@@ -14,11 +14,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// The plain probe is for unfinished servers. It needs no Leases, dry runs, match conditions or updates, no text in
-// an error, and only one of the two selectors. A round creates the sentinel, waits until a new ConfigMap is rejected
-// or changed, deletes the sentinel, and waits until a new ConfigMap is admitted again.
+// The plain probe is the fallback for incomplete API server implementations. It does not need
+// Leases, dry runs, match conditions, updates or particular error messages, and works if either
+// namespaceSelector or objectSelector does. A round creates the sentinel, waits until a new
+// ConfigMap is rejected or changed, deletes the sentinel, and waits until a new ConfigMap is
+// admitted again.
 
-// errNoPlainProbe means that a request of the plain probe fails that has nothing to do with the mechanism.
+// errNoPlainProbe means that the setup or cleanup of the plain probe failed, such as the creation
+// of its namespace. So it is unknown whether the server has the mechanism.
 var errNoPlainProbe = errors.New("the suite needs to create and delete namespaces, ConfigMaps and configurations")
 
 func plainProbe(s *sentinels, m model.Mechanism) probe {
@@ -50,7 +53,8 @@ func plainProbe(s *sentinels, m model.Mechanism) probe {
 	}
 }
 
-// preparePlainWorker creates the namespace of a lane, and checks that it admits ConfigMaps without the sentinel.
+// preparePlainWorker creates the namespace of a worker, and checks that it admits ConfigMaps
+// without the sentinel.
 func (s *sentinels) preparePlainWorker(ctx context.Context, worker string) error {
 	namespace := s.namespace()
 	namespace.SetName(s.sentinel(worker))
@@ -72,8 +76,8 @@ func (s *sentinels) waitUntilAdmitted(ctx context.Context, worker string) error 
 	return nil
 }
 
-// createConfigMap creates a ConfigMap that the lane's sentinel matches, and deletes it again. It reports whether
-// the server has rejected it or added data, and returns the answer.
+// createConfigMap creates a ConfigMap that the worker's sentinel matches, and deletes it again. It
+// reports whether the server rejected the ConfigMap or added data to it, and returns the response.
 func (s *sentinels) createConfigMap(ctx context.Context, worker string) (isAffected bool, response string) {
 	resource := s.client.Resource(configMaps).Namespace(s.sentinel(worker))
 	object := s.object("v1", "ConfigMap", s.sentinel(worker), "probe-"+utilrand.String(8), nil)
@@ -82,7 +86,7 @@ func (s *sentinels) createConfigMap(ctx context.Context, worker string) (isAffec
 	if err != nil {
 		return isRejection(err), err.Error()
 	}
-	_ = resource.Delete(ctx, object.GetName(), metav1.DeleteOptions{}) // or it is deleted with its namespace
+	_ = resource.Delete(ctx, object.GetName(), metav1.DeleteOptions{}) // on error, it goes with its namespace
 	if _, isChanged, _ := unstructured.NestedString(created.Object, "data", "sentinel"); isChanged {
 		return true, "the object was changed"
 	}
@@ -95,7 +99,7 @@ func (s *sentinels) writePlainSentinel(ctx context.Context, m model.Mechanism, w
 	case model.ValidatingPolicies:
 		spec["validations"] = []any{map[string]any{"expression": "false"}}
 		return s.writePolicy(ctx, validating, worker, spec, nil)
-	case model.MutatingPolicies: // a server may have only one type of patch
+	case model.MutatingPolicies: // use both patch types, because a server may implement only one
 		spec["mutations"] = []any{
 			map[string]any{"patchType": "JSONPatch", "jsonPatch": map[string]any{
 				"expression": `[JSONPatch{op: "add", path: "/data", value: {"sentinel": ""}}]`,

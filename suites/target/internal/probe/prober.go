@@ -22,21 +22,24 @@ import (
 type Prober struct {
 	sentinels *sentinels
 	monitor   *cluster.Monitor
-	// found has the results of TryMechanisms, which must not run at the same time as a wait.
+	// found holds the results of TryMechanisms. No lock protects it, so TryMechanisms must not run
+	// at the same time as WaitUntilEffective.
 	found map[model.Mechanism]reports.Probe
-	// confirmations is the number of further answers in a row that must show a change.
+	// confirmations is the number of additional responses in a row that must show a change before
+	// it counts as in effect. See NewForAllServers.
 	confirmations int
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	rounds sync.WaitGroup // the lanes that run
+	rounds sync.WaitGroup // the workers that run
 
-	mu    sync.Mutex             // held while a lane starts, and while the prober closes
+	mu    sync.Mutex             // held while a worker starts, and while the prober closes
 	pools map[string]*workerPool // by the probe's name
 }
 
-// New returns a Prober whose objects belong to the run with this id. server has what an earlier Prober of the run has
-// found out, if there is one. The caller must call Close.
+// New returns a Prober that labels its objects with the id run. server describes the API server,
+// including the results of TryMechanisms and TryCluster if another Prober has already called them.
+// The caller must call Close.
 func New(config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo) (*Prober, error) {
 	config, err := monitor.Wrap(config)
 	if err != nil {
@@ -51,7 +54,9 @@ func New(config *rest.Config, monitor *cluster.Monitor, run string, server repor
 	return p, nil
 }
 
-// NewForAllServers is like New, but its Prober takes seconds, and asks on many connections.
+// NewForAllServers is like New, for a cluster that may have several API servers behind a load
+// balancer. Its Prober opens a new connection for each request, and waits until all responses have
+// shown a change for two seconds.
 func NewForAllServers(
 	config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo,
 ) (*Prober, error) {
@@ -61,7 +66,7 @@ func NewForAllServers(
 	if err != nil {
 		return nil, err
 	}
-	p.confirmations = int(2 * time.Second / confirmationPause) // each API server reloads its policies twice
+	p.confirmations = int(2 * time.Second / confirmationPause) // API servers reload policies once a second
 	return p, nil
 }
 

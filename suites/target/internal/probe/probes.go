@@ -25,24 +25,27 @@ import (
 
 // probe finds out when changes of one resource are in effect.
 type probe struct {
-	// name identifies the probe. It is the resource, for error messages.
+	// name identifies the probe, also in error messages. It is usually the name of the resource.
 	name string
-	// mechanism is the one that the resource configures, or "".
+	// mechanism is the admission mechanism that the resource configures. It is "" for other
+	// resources, such as namespaces.
 	mechanism model.Mechanism
 	// workers is the number of rounds that can run at the same time; 0 means one.
 	workers int
-	// writeTwice makes a lane's first round write the sentinel twice, so that every round ends with
-	// a change of an existing sentinel.
+	// writeTwice makes a worker's first round write the sentinel twice, so that every round ends
+	// with a change of an existing sentinel.
 	writeTwice bool
-	// canBeLost makes a round repeat a write that has had no effect within rewriteDelay. Each write must then
-	// change the sentinel, also with the same token.
+	// canBeLost means that the server may miss an update of the sentinel, so a round repeats a
+	// write that had no effect within rewriteDelay. Each call of write must then change the
+	// sentinel, even if the token is the same.
 	canBeLost bool
 	// write sets the sentinel's token, and creates the sentinel if necessary.
 	write func(ctx context.Context, worker, token string) error
 	// check reports whether the sentinel is in effect with this token, and returns the server's
-	// answer.
+	// response.
 	check func(ctx context.Context, worker, token string) (effective bool, response string)
-	// discard deletes a sentinel. If it is nil, the probe has no second one; see the package comment.
+	// discard deletes a sentinel. If it is nil, rounds do not create the temporary second sentinel
+	// that the package comment describes.
 	discard func(ctx context.Context, worker string) error
 	// remove, if not nil, deletes the sentinel at the end of each round.
 	remove func(ctx context.Context, worker string) error
@@ -110,8 +113,8 @@ func (p *Prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 	return slices.Collect(maps.Values(byName)), nil
 }
 
-// dryRunLease sends a dry-run request to create a Lease that matches the lane's sentinel, and
-// returns the server's answer. If the sentinel is in effect, its match condition fails, and the
+// dryRunLease sends a dry-run request to create a Lease that matches the worker's sentinel, and
+// returns the server's response. If the sentinel is in effect, its match condition fails, and the
 // error message names the annotation that the condition reads.
 func (s *sentinels) dryRunLease(ctx context.Context, worker, round string) string {
 	lease := s.object(leases.GroupVersion().String(), "Lease", s.name, s.name, nil)
@@ -122,8 +125,8 @@ func (s *sentinels) dryRunLease(ctx context.Context, worker, round string) strin
 	if err == nil {
 		return admitted
 	}
-	// The error may be that of another policy that also rejects the request. Then the sentinel's
-	// error is among the causes.
+	// The message may come from another policy that also rejects the request. The sentinel's error
+	// is then in details.causes, so return the whole Status.
 	if status := apierrors.APIStatus(nil); errors.As(err, &status) {
 		if whole, err := json.Marshal(status.Status()); err == nil {
 			return string(whole)
@@ -134,13 +137,15 @@ func (s *sentinels) dryRunLease(ctx context.Context, worker, round string) strin
 
 const admitted = "the request was admitted"
 
-// isOld reports whether an answer of dryRunLease is that without the sentinel, or with an earlier token.
+// isOld reports whether a response from dryRunLease shows the state before the last write: the
+// request was admitted, or a sentinel rejected it. The caller has already ruled out the new token.
 func isOld(response string) bool {
 	return response == admitted || strings.Contains(response, markOf(""))
 }
 
-// markOf returns a text that only a sentinel with this token has. It is in its names and in its expression,
-// because the words of an error differ between servers.
+// markOf returns the text by which an error is recognized as coming from the sentinel with this
+// token. The text is in the names of the webhook and its match condition, and in the expression,
+// because servers differ in which of these they quote in an error.
 func markOf(token string) string { return "settled-" + token }
 
 // failingCondition returns a match condition that fails because an annotation does not exist.
@@ -151,9 +156,12 @@ func failingCondition(token string) []any {
 	}}
 }
 
-// matching returns the fields with which a sentinel matches only the new objects of its lane in a namespace: the
-// rules, under the given name, and two selectors.
-func (s *sentinels) matching(rules string, resource schema.GroupVersionResource, namespace, worker string) map[string]any {
+// matching returns the fields that make a sentinel match only the objects that its worker creates
+// in a namespace. rules is the name of the field that lists the resources: "rules" in a webhook,
+// and "resourceRules" in a policy.
+func (s *sentinels) matching(
+	rules string, resource schema.GroupVersionResource, namespace, worker string,
+) map[string]any {
 	return map[string]any{
 		rules: []any{map[string]any{
 			"apiGroups":   []any{resource.Group},
@@ -169,7 +177,8 @@ func (s *sentinels) matching(rules string, resource schema.GroupVersionResource,
 // closedPort is a URL that an API server cannot call.
 const closedPort = "https://127.0.0.1:1/"
 
-// webhookSuffix follows the mark in the name of a sentinel's webhook.
+// webhookSuffix follows markOf(token) in the name of a sentinel's webhook, which must be a fully
+// qualified name.
 const webhookSuffix = ".settle.gatehouse.dev"
 
 // webhook returns a webhook that rejects requests with an error that contains the token. It is
@@ -190,7 +199,7 @@ func (s *sentinels) webhook(worker, token string) map[string]any {
 	return merged(webhook, s.matching("rules", leases, s.name, worker))
 }
 
-// isRejectedBy reports whether the answer comes from the webhook or policy with this token.
+// isRejectedBy reports whether the response comes from the webhook or policy with this token.
 func isRejectedBy(response, token string) bool { return strings.Contains(response, markOf(token)) }
 
 // checkToken is the check function for sentinels whose condition reads an annotation named like the
@@ -200,7 +209,8 @@ func (s *sentinels) checkToken(ctx context.Context, worker, token string) (bool,
 	return isRejectedBy(response, token), response
 }
 
-// writeWebhooks writes a lane's sentinel configuration. It is a validating one unless m is MutatingWebhooks.
+// writeWebhooks writes a worker's sentinel configuration. It is a validating one unless m is
+// MutatingWebhooks.
 func (s *sentinels) writeWebhooks(ctx context.Context, m model.Mechanism, worker string, webhooks ...any) error {
 	resource, kind := validatingWebhooks, "ValidatingWebhookConfiguration"
 	if m == model.MutatingWebhooks {
@@ -223,7 +233,7 @@ func webhookProbe(s *sentinels, m model.Mechanism) probe {
 		canBeLost:  true,
 		write: func(ctx context.Context, worker, token string) error {
 			webhook := s.webhook(worker, token)
-			// An update that changes nothing causes no event.
+			// Use a random URL, because an update that changes nothing causes no watch event.
 			webhook["clientConfig"] = map[string]any{"url": closedPort + utilrand.String(8)}
 			return s.writeWebhooks(ctx, m, worker, webhook)
 		},
@@ -302,7 +312,7 @@ var (
 	}
 )
 
-// writePolicy writes a lane's sentinel policy and its binding. It adds the given fields to the
+// writePolicy writes a worker's sentinel policy and its binding. It adds the given fields to the
 // required ones.
 func (s *sentinels) writePolicy(
 	ctx context.Context, kind policyKind, worker string, spec, bindingSpec map[string]any,

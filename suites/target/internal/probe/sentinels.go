@@ -30,8 +30,9 @@ import (
 )
 
 const (
-	// workerLabel holds the name of a lane's sentinel. A sentinel matches only requests of its own lane.
-	workerLabel = "settle.gatehouse.dev/lane"
+	// workerLabel holds the name of a worker's sentinel. The sentinel selects objects by this
+	// label, so it matches only the requests of its own worker.
+	workerLabel = "settle.gatehouse.dev/worker"
 	// roundLabel holds the token of the round.
 	roundLabel = "settle.gatehouse.dev/round"
 )
@@ -39,13 +40,15 @@ const (
 // sentinels writes the objects of a prober, and sends the requests that they match.
 type sentinels struct {
 	client dynamic.Interface
-	plain  *client.Client // for requests of other users
+	asUser *client.Client // for requests that impersonate a user
 	mapper *restmapper.DeferredDiscoveryRESTMapper
 	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
-	labels map[string]string // of all objects
-	// namespaceLabels are the further labels of the namespace. Set them before the first wait.
+	labels map[string]string // set on every object that the prober creates
+	// namespaceLabels are additional labels for the prober's namespace. Set them before the first
+	// call of WaitUntilEffective.
 	namespaceLabels labels.Set
-	// undeletable has the kinds that must not be created. Set it before the first wait.
+	// undeletable lists the kinds that the prober must not create, because the cluster denies their
+	// deletion. Set it before the first call of WaitUntilEffective.
 	undeletable []reports.Undeletable
 
 	hasMatchConditions bool // whether the server supports the match conditions of webhooks
@@ -71,7 +74,7 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 		return nil, fmt.Errorf("create a client for the prober: %w", err)
 	}
 	return &sentinels{
-		client: objects, plain: plain,
+		client: objects, asUser: plain,
 		mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discoveryClient)),
 		// The server calls webhooks of different configurations in the order of their names. The
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
@@ -84,7 +87,8 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 	}, nil
 }
 
-// namespace returns the prober's namespace. Servers before v1.21 do not add the label with its name.
+// namespace returns the prober's namespace. It sets the label kubernetes.io/metadata.name, because
+// servers before v1.21 do not add it.
 func (s *sentinels) namespace() *unstructured.Unstructured {
 	namespace := s.object("v1", "Namespace", "", s.name, nil)
 	namespace.SetLabels(labels.Merge(s.namespaceLabels, s.labels))
@@ -111,16 +115,18 @@ func (s *sentinels) write(
 	return s.store(ctx, gvr, s.object(gvr.GroupVersion().String(), kind, namespace, name, content))
 }
 
-// store creates an object, or updates it. It needs no kind of patch, which an unfinished server may lack.
+// store creates or updates an object. It does not use PATCH, which an incomplete API server may not
+// support.
 func (s *sentinels) store(
 	ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured,
 ) error {
 	if err := cluster.CheckDeletable(s.undeletable, object.GetKind()); err != nil {
 		return err
 	}
-	// A mutating policy of the cluster's owner is unavailable for some seconds if the kind is new.
+	// For some seconds after a CRD is created, the cluster's own mutating policies fail for objects
+	// of the new kind.
 	forNewKinds := wait.Backoff{Duration: time.Second, Steps: 30}
-	// Controllers write the status of policies and CRDs.
+	// An update can conflict with the controllers that write the status of policies and CRDs.
 	forConflicts := wait.Backoff{Duration: probePauseMax, Jitter: 1, Steps: 30}
 	return retry.OnError(forNewKinds, cluster.IsUnknownKind, func() error {
 		return retry.RetryOnConflict(forConflicts, func() error { return s.storeOnce(ctx, gvr, object) })
@@ -167,11 +173,14 @@ func setLabel(object *unstructured.Unstructured, key, value string) {
 	object.SetLabels(labels)
 }
 
-// sentinel returns the name of a lane's sentinel.
+// sentinel returns the name of a worker's sentinel.
 func (s *sentinels) sentinel(worker string) string { return s.name + "-" + worker }
 
-// delete deletes the objects of a lane's sentinel, if they exist. It begins with the last resource.
-func (s *sentinels) delete(ctx context.Context, namespace, worker string, resources ...schema.GroupVersionResource) error {
+// delete deletes the objects that make up a worker's sentinel, if they exist. It goes through
+// resources in reverse order, so that a binding is deleted before its policy or role.
+func (s *sentinels) delete(
+	ctx context.Context, namespace, worker string, resources ...schema.GroupVersionResource,
+) error {
 	for _, resource := range slices.Backward(resources) {
 		err := s.client.Resource(resource).Namespace(namespace).Delete(ctx, s.sentinel(worker), metav1.DeleteOptions{})
 		if err != nil && !apierrors.IsNotFound(err) {

@@ -24,10 +24,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// This file tries what the cases need of an existing cluster, so that they do not blame the API server for
-// the network or for the rules of the owner.
+// This file tests whether an existing cluster admits the namespaces and pods that cases need.
+// Otherwise a case would blame the API server for a denial by the cluster's own webhooks and
+// policies.
 
-// The time that a cluster gets to react to a write, and that between two attempts.
+// setupTimeout is how long a cluster may take to react to a write before the first case, and
+// setupInterval is the pause between two checks.
 const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
 // Tryout is the result of TryCluster.
@@ -37,17 +39,19 @@ type Tryout struct {
 	HasInTreePlugins bool
 }
 
-// TryCluster tries a namespace with some labels, and a pod. It must not run at the same time as a wait.
+// TryCluster finds out whether the cluster admits a namespace with the required labels, and a pod
+// in that namespace. It must not run at the same time as WaitUntilEffective.
 func (p *Prober) TryCluster(ctx context.Context, client kubernetes.Interface, required labels.Set) (Tryout, error) {
 	s := p.sentinels
-	mutating, err := ruleNames(ctx, s, mutatingPolicies, mutatingWebhooks)
+	mutating, err := ownAdmissionNames(ctx, s, mutatingPolicies, mutatingWebhooks)
 	if err != nil {
 		return Tryout{}, err
 	}
 	s.namespaceLabels = required
-	if err := s.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
+	err = s.createNamespace(ctx)
+	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || isFromAdmission(err) {
 		return Tryout{}, fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that "+
-			"its rules require with --namespace-label KEY=VALUE, or exempt the label %s from them",
+			"its webhooks and policies require with --namespace-label KEY=VALUE, or exempt the label %s from them",
 			err, cluster.RunLabel)
 	} else if err != nil {
 		return Tryout{}, fmt.Errorf("each case needs a namespace: %w", err)
@@ -60,24 +64,26 @@ func (p *Prober) TryCluster(ctx context.Context, client kubernetes.Interface, re
 	return found, nil
 }
 
-// namesRule reports whether a webhook or a policy has caused an error.
-func namesRule(err error) bool {
-	_, name := cluster.RuleIn(fmt.Sprint(err))
+// isFromAdmission reports whether an error names a webhook or a policy as its cause.
+func isFromAdmission(err error) bool {
+	_, name := cluster.WebhookOrPolicyIn(fmt.Sprint(err))
 	return name != ""
 }
 
-// smallResources returns those that the pods of cases have. Quotas and policies often require some.
+// smallResources returns the resource limits that the pods in cases use. Quotas and policies often
+// deny a pod without limits.
 func smallResources() corev1.ResourceRequirements {
 	return corev1.ResourceRequirements{Limits: corev1.ResourceList{
 		corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("64Mi"),
 	}}
 }
 
-// ruleNames returns the names of the policies and the webhooks that belong to no run.
-func ruleNames(ctx context.Context, s *sentinels, resources ...schema.GroupVersionResource) ([]string, error) {
+// ownAdmissionNames returns the names of the cluster's own webhooks and policies among the given
+// resources. It leaves out those that a Gatehouse run created.
+func ownAdmissionNames(ctx context.Context, s *sentinels, resources ...schema.GroupVersionResource) ([]string, error) {
 	names := sets.New[string]()
 	for _, resource := range resources {
-		// Before a kind has v1, a cluster can enable another version.
+		// Use any served version: an older cluster may serve the kind only as alpha or beta.
 		served, err := s.mapper.ResourceFor(resource.GroupResource().WithVersion(""))
 		if meta.IsNoMatchError(err) {
 			continue
@@ -108,7 +114,7 @@ func tryPods(ctx context.Context, s *sentinels, client kubernetes.Interface) (fo
 		_, err := client.CoreV1().ServiceAccounts(namespace).Get(ctx, "default", metav1.GetOptions{})
 		return err == nil
 	}
-	if hasServiceAccount(ctx, metav1.NamespacePublic) { // a controller creates them, and pods need them
+	if hasServiceAccount(ctx, metav1.NamespacePublic) { // so a controller creates the default service accounts
 		await(ctx, func(ctx context.Context) bool { return hasServiceAccount(ctx, s.name) })
 	}
 	if hasPodSecurity(ctx, s, client) && labelAsPrivileged(ctx, s) {
@@ -120,16 +126,17 @@ func tryPods(ctx context.Context, s *sentinels, client kubernetes.Interface) (fo
 	case err == nil && pod.Spec.Priority != nil:
 		found.HasInTreePlugins = true
 	case err == nil:
-	case isOfPodSecurity(err.Error()) || namesRule(err):
+	case isOfPodSecurity(err.Error()) || isFromAdmission(err):
 		found.PodDenial = err.Error()
-	case errors.As(err, new(*apierrors.StatusError)): // the cases show a missing kind, or a fault of the server
+	case errors.As(err, new(*apierrors.StatusError)): // Pod is not served, or a server bug: cases will report it
 	default:
 		return found, err
 	}
 	return found, nil
 }
 
-// await waits for a condition, but at most setupTimeout. The next request shows whether it is true.
+// await polls isTrue for at most setupTimeout. It returns no error on a timeout, because callers
+// see the outcome in the response to a request.
 func await(ctx context.Context, isTrue func(context.Context) bool) {
 	_ = wait.PollUntilContextTimeout(ctx, setupInterval, setupTimeout, true, func(ctx context.Context) (bool, error) {
 		return isTrue(ctx), nil
@@ -152,8 +159,8 @@ func hasPodSecurity(ctx context.Context, s *sentinels, client kubernetes.Interfa
 
 func isOfPodSecurity(message string) bool { return strings.Contains(message, `PodSecurity "`) }
 
-// labelAsPrivileged turns Pod Security off for the namespaces of the run. It reports false if the cluster denies
-// that, or if the user has chosen a level.
+// labelAsPrivileged turns Pod Security off for the namespaces of the run. It returns false if the
+// cluster denies the labels, or if the user chose another level with --namespace-label.
 func labelAsPrivileged(ctx context.Context, s *sentinels) bool {
 	const level = string(podsecurity.LevelPrivileged)
 	privileged := labels.Set{podsecurity.EnforceLevelLabel: level, podsecurity.WarnLevelLabel: level}
@@ -162,7 +169,7 @@ func labelAsPrivileged(ctx context.Context, s *sentinels) bool {
 		return false
 	}
 	s.namespaceLabels = labels.Merge(before, privileged)
-	other := s.namespace() // a rule may deny the label only in a new namespace
+	other := s.namespace() // a webhook or a policy may deny the label on CREATE, but not on UPDATE
 	other.SetName(s.name + "-new")
 	_, err := s.client.Resource(namespaces).Create(ctx, other, dryRun)
 	if err != nil || s.store(ctx, namespaces, s.namespace()) != nil {

@@ -18,52 +18,56 @@ const (
 	// effectTimeout is the maximum duration of one round. Policies take effect within some seconds
 	// even on a busy server.
 	effectTimeout = 60 * time.Second
-	// stalledTimeout replaces it after maxStalled rounds in a row have timed out, until one succeeds.
-	// Otherwise a server that has stopped reacting would keep the run going for many hours.
+	// stalledTimeout replaces effectTimeout after maxStalled rounds in a row timed out, until a
+	// round succeeds. Otherwise a server that stopped applying changes would keep the run going for
+	// many hours.
 	stalledTimeout, maxStalled = 10 * time.Second, 3
 	// probePause is the first pause between two checks of a sentinel. Each pause is twice as long
 	// as the one before, up to probePauseMax.
 	probePause    = time.Millisecond
 	probePauseMax = 50 * time.Millisecond
 
-	// rewriteDelay is the time after which a write of a sentinel may have been lost.
+	// rewriteDelay is how long a round waits for an effect before it assumes that the server lost
+	// the update, and writes the sentinel again. See probe.canBeLost.
 	rewriteDelay = 2 * time.Second
 
 	confirmationPause = 125 * time.Millisecond
-	// unconfirmedPause replaces the rounds of a probe that does not work on a server.
+	// unconfirmedPause is how long a worker sleeps instead of running a round, if its probe does
+	// not work on the server.
 	unconfirmedPause = 2 * time.Second
 )
 
-// workerPool run the rounds of one probe. Each lane has its own sentinel and runs one round at a time.
-// For probes with long rounds there are several lanes, so that callers can start a round earlier
-// than the end of the current one.
+// workerPool runs the rounds of one probe. Each worker has its own sentinel and runs one round at a
+// time. A probe with long rounds has several workers, so that a caller can start a round before the
+// current one ends.
 type workerPool struct {
 	prober *Prober
 	probe  probe
 
-	mu  sync.Mutex // protects the fields running and next of each lane
+	mu  sync.Mutex // protects the fields running and next of each worker
 	all []*worker
 }
 
-// worker is a sequence of rounds with one sentinel.
+// worker runs the rounds for one sentinel, one after the other.
 type worker struct {
 	name string // unique within the prober; short, because it is the value of a label
 
 	running bool
 	next    *round // the next round; nil if no caller waits for it
 
-	// only the running round uses these fields
+	// Only the running round uses the fields below, so they need no lock.
 	count     int  // rounds so far
 	exists    bool // the sentinel exists on the server
 	hasWorked bool // a round has succeeded
 	stalled   int  // rounds that have timed out since then
-	// unsupported says why the lane only pauses, or is nil.
+	// unsupported is the reason why the probe does not work on this server, or nil. Once it is set,
+	// the worker sleeps instead of running rounds.
 	unsupported error
 }
 
 // timeout returns the maximum duration of the next round.
-func (l *worker) timeout() time.Duration {
-	if l.stalled >= maxStalled {
+func (w *worker) timeout() time.Duration {
+	if w.stalled >= maxStalled {
 		return stalledTimeout
 	}
 	return effectTimeout
@@ -75,24 +79,24 @@ type round struct {
 	err  error // read it only after done is closed
 }
 
-// wait waits until a round has ended that started after this call.
-func (l *workerPool) wait(ctx context.Context) error {
-	mine := l.join()
+// wait waits for the end of a round that starts after this call.
+func (w *workerPool) wait(ctx context.Context) error {
+	mine := w.join()
 	select {
 	case <-mine.done:
 		return mine.err
 	case <-ctx.Done():
-		return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, context.Cause(ctx))
+		return fmt.Errorf("wait until changes of %s are in effect: %w", w.probe.name, context.Cause(ctx))
 	}
 }
 
-// join returns a round that has not started yet. It starts one in a free lane if there is any;
-// otherwise it returns the next round of a busy lane, which several callers can share.
-func (l *workerPool) join() *round {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	chosen := l.all[0]
-	for _, candidate := range l.all {
+// join returns a round that has not started yet. If a worker is idle, join gives it a new round.
+// Otherwise it returns the next round of a busy worker, which several callers can share.
+func (w *workerPool) join() *round {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	chosen := w.all[0]
+	for _, candidate := range w.all {
 		if !candidate.running {
 			chosen = candidate
 			break
@@ -106,9 +110,9 @@ func (l *workerPool) join() *round {
 	}
 	mine := chosen.next
 	if !chosen.running {
-		if err := l.prober.start(func() { l.run(chosen) }); err != nil {
+		if err := w.prober.start(func() { w.run(chosen) }); err != nil {
 			chosen.next = nil
-			mine.err = fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
+			mine.err = fmt.Errorf("wait until changes of %s are in effect: %w", w.probe.name, err)
 			close(mine.done)
 			return mine
 		}
@@ -117,29 +121,30 @@ func (l *workerPool) join() *round {
 	return mine
 }
 
-// run runs the lane's rounds until no caller waits for another one.
-func (l *workerPool) run(worker *worker) {
+// run runs the worker's rounds until no caller waits for another one.
+func (w *workerPool) run(worker *worker) {
 	defer utilruntime.HandleCrash()
 	for {
-		l.mu.Lock()
+		w.mu.Lock()
 		r := worker.next
 		worker.next = nil
 		if r == nil {
 			worker.running = false
-			l.mu.Unlock()
+			w.mu.Unlock()
 			return
 		}
-		l.mu.Unlock()
-		r.err = l.runOrPause(worker)
+		w.mu.Unlock()
+		r.err = w.runOrPause(worker)
 		close(r.done)
 	}
 }
 
-// runOrPause runs a round. The probes for namespaces, roles, params and CRDs need features that an unfinished
-// server may lack. If such a probe has never worked, a pause replaces it, and the cases show what is wrong.
-func (l *workerPool) runOrPause(worker *worker) error {
+// runOrPause runs a round, or sleeps if the probe does not work on this server. The probes for
+// namespaces, roles, params and CRDs need features that an incomplete API server may lack. If such
+// a probe has never worked, the run continues, so that failing cases can show what is missing.
+func (w *workerPool) runOrPause(worker *worker) error {
 	if worker.unsupported == nil {
-		err := l.runRound(l.prober.ctx, worker, worker.timeout())
+		err := w.runRound(w.prober.ctx, worker, worker.timeout())
 		if err == nil {
 			worker.hasWorked, worker.stalled = true, 0
 			return nil
@@ -149,52 +154,54 @@ func (l *workerPool) runOrPause(worker *worker) error {
 			worker.stalled++
 		}
 		isUnsupported := hasTimedOut || isRejection(err)
-		if !isUnsupported || worker.hasWorked || l.probe.mechanism != "" {
-			return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
+		if !isUnsupported || worker.hasWorked || w.probe.mechanism != "" {
+			return fmt.Errorf("wait until changes of %s are in effect: %w", w.probe.name, err)
 		}
-		worker.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", l.probe.name, err,
+		worker.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", w.probe.name, err,
 			cluster.ErrUnconfirmed)
 	}
 	time.Sleep(unconfirmedPause)
 	return worker.unsupported
 }
 
-// errOtherResponse means that a probe has got neither the old nor the new answer until its deadline.
-var errOtherResponse = errors.New("the probe has not got the expected answer")
+// errOtherResponse means that a round timed out, and that the last response showed neither the old
+// nor the new state of the sentinel.
+var errOtherResponse = errors.New("the probe did not get the expected response")
 
-// runRound runs one round. If that fails during an outage, it says nothing about the probe, and runs again.
-func (l *workerPool) runRound(ctx context.Context, worker *worker, timeout time.Duration) (err error) {
+// runRound runs one round. If the round fails while the API server is down, runRound tries once
+// more, because such a failure does not show whether the probe works.
+func (w *workerPool) runRound(ctx context.Context, worker *worker, timeout time.Duration) (err error) {
 	for range 2 {
-		hasSeenOutage := l.prober.monitor.WatchOutages(ctx)
-		err = l.tryRound(ctx, worker, timeout)
+		hasSeenOutage := w.prober.monitor.WatchOutages(ctx)
+		err = w.tryRound(ctx, worker, timeout)
 		if err == nil || !hasSeenOutage() {
-			return cmp.Or(l.prober.monitor.Err(), err)
+			return cmp.Or(w.prober.monitor.Err(), err)
 		}
 	}
-	return fmt.Errorf("two outages have interrupted the probe: %v", err) // not %w: the cause is unknown
+	return fmt.Errorf("two outages interrupted the probe: %v", err) // not %w: the cause is unknown
 }
 
 // tryRound writes the sentinel and waits until it is in effect.
-func (l *workerPool) tryRound(ctx context.Context, worker *worker, timeout time.Duration) error {
+func (w *workerPool) tryRound(ctx context.Context, worker *worker, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherResponse)
 	defer cancel()
 	names := []string{worker.name}
-	if worker.exists && l.probe.discard != nil && l.prober.monitor.IsExistingCluster() {
+	if worker.exists && w.probe.discard != nil && w.prober.monitor.IsExistingCluster() {
 		second := fmt.Sprint(worker.name, "-", worker.count)
 		names = append(names, second)
-		defer func() { _ = l.probe.discard(ctx, second) }() // the end of the run tries again, and reports the error
+		defer func() { _ = w.probe.discard(ctx, second) }() // the final cleanup retries, and reports errors
 	}
-	err := l.prober.sentinels.createNamespace(ctx)
-	if err == nil && l.probe.writeTwice && !worker.exists {
-		err = l.probeOnce(ctx, worker, names)
+	err := w.prober.sentinels.createNamespace(ctx)
+	if err == nil && w.probe.writeTwice && !worker.exists {
+		err = w.probeOnce(ctx, worker, names)
 	}
 	if err == nil {
 		worker.exists = true
-		err = l.probeOnce(ctx, worker, names)
+		err = w.probeOnce(ctx, worker, names)
 	}
-	if err == nil && l.probe.remove != nil {
+	if err == nil && w.probe.remove != nil {
 		worker.exists = false
-		err = l.probe.remove(ctx, worker.name)
+		err = w.probe.remove(ctx, worker.name)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
 		return fmt.Errorf("after %v, %w", timeout.Round(time.Second), err)
@@ -202,19 +209,20 @@ func (l *workerPool) tryRound(ctx context.Context, worker *worker, timeout time.
 	return err
 }
 
-// probeOnce writes the sentinels of some lanes with a new token, and waits until all are in effect.
-func (l *workerPool) probeOnce(ctx context.Context, worker *worker, names []string) error {
+// probeOnce writes a new token into the sentinel for each of names, and waits until all of these
+// sentinels are in effect.
+func (w *workerPool) probeOnce(ctx context.Context, worker *worker, names []string) error {
 	worker.count++
 	// All tokens have the same length, so that no token is a prefix of another.
 	token := fmt.Sprintf("round-%06d", worker.count)
 	for _, name := range names {
-		if err := l.probe.write(ctx, name, token); err != nil {
+		if err := w.probe.write(ctx, name, token); err != nil {
 			return err
 		}
 	}
 	check := func() (isEffective bool, response string) {
 		for _, name := range names {
-			if isEffective, response = l.probe.check(ctx, name, token); !isEffective {
+			if isEffective, response = w.probe.check(ctx, name, token); !isEffective {
 				break
 			}
 		}
@@ -223,17 +231,18 @@ func (l *workerPool) probeOnce(ctx context.Context, worker *worker, names []stri
 	writtenAt := time.Now()
 	return pollUntil(ctx, func() (bool, string) {
 		isEffective, response := check()
-		for i := 0; i < l.prober.confirmations && isEffective; i++ {
+		for i := 0; i < w.prober.confirmations && isEffective; i++ {
 			time.Sleep(confirmationPause)
 			isEffective, response = check()
 		}
-		if l.prober.monitor.Err() != nil { // runRound returns it
+		if w.prober.monitor.Err() != nil { // stop polling; runRound returns this error
 			return true, response
 		}
-		if !isEffective && l.probe.canBeLost && time.Since(writtenAt) > rewriteDelay {
-			l.prober.monitor.Report(reports.LostUpdate, l.probe.name)
-			// The token stays, so a slow server needs only the first write. If this one fails, the next one follows.
-			_ = l.probe.write(ctx, worker.name, token)
+		if !isEffective && w.probe.canBeLost && time.Since(writtenAt) > rewriteDelay {
+			w.prober.monitor.Report(reports.LostUpdate, w.probe.name)
+			// Keep the token, so that the first write still counts on a server that is merely slow.
+			// Ignore an error: the write is repeated after the next rewriteDelay.
+			_ = w.probe.write(ctx, worker.name, token)
 			writtenAt = time.Now()
 		}
 		return isEffective, response
@@ -249,7 +258,7 @@ func pollUntil(ctx context.Context, check func() (done bool, response string)) e
 		switch {
 		case done:
 			return nil
-		case ctx.Err() == nil || time.Since(start) > effectTimeout/2: // not if the deadline has cut a prompt answer
+		case ctx.Err() == nil || time.Since(start) > effectTimeout/2: // skip a check that the deadline cut short
 			last = response
 		}
 		select {
@@ -259,27 +268,27 @@ func pollUntil(ctx context.Context, check func() (done bool, response string)) e
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) && isOld(last) {
 				cause = cluster.ErrNoEffect
 			}
-			return fmt.Errorf("%w; its last answer: %s", cause, last)
+			return fmt.Errorf("%w; its last response: %s", cause, last)
 		}
 	}
 }
 
-// poolFor returns the lanes of the probe, and creates them on the first call.
+// poolFor returns the worker pool of the probe, and creates it on the first call.
 func (p *Prober) poolFor(probe probe) *workerPool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l, found := p.pools[probe.name]
+	w, found := p.pools[probe.name]
 	if !found {
-		l = &workerPool{prober: p, probe: probe}
+		w = &workerPool{prober: p, probe: probe}
 		for n := range max(1, probe.workers) {
-			l.all = append(l.all, &worker{name: fmt.Sprintf("%d-%d", len(p.pools), n)})
+			w.all = append(w.all, &worker{name: fmt.Sprintf("%d-%d", len(p.pools), n)})
 		}
-		p.pools[probe.name] = l
+		p.pools[probe.name] = w
 	}
-	return l
+	return w
 }
 
-// start runs a lane, unless the prober has been closed.
+// start calls run in a goroutine that Close waits for. It returns errStopped after Close.
 func (p *Prober) start(run func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-// newWorkerPool returns lanes for a probe that needs no server.
+// newWorkerPool returns a worker pool for a probe that needs no server.
 func newWorkerPool(t *testing.T, p probe) *workerPool {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -59,10 +59,10 @@ func (s *lateServer) acts(entry string) (bool, int) {
 	return false, s.applied
 }
 
-// TestLanesNeverReturnEarly runs many callers that write and wait at the same time.
-func TestLanesNeverReturnEarly(t *testing.T) {
+// TestWorkersNeverReturnEarly runs many callers that write and wait at the same time.
+func TestWorkersNeverReturnEarly(t *testing.T) {
 	for _, count := range []int{0, 1, 3} {
-		t.Run(fmt.Sprintf("%d lanes", count), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d workers", count), func(t *testing.T) {
 			server := &lateServer{}
 			l := newWorkerPool(t, probe{
 				name: "test", workers: count, writeTwice: count == 1,
@@ -109,8 +109,8 @@ func TestLanesNeverReturnEarly(t *testing.T) {
 	}
 }
 
-// TestLanesJoin checks that all callers that arrive during a round share the next round.
-func TestLanesJoin(t *testing.T) {
+// TestWorkersJoin checks that all callers that arrive during a round share the next round.
+func TestWorkersJoin(t *testing.T) {
 	writes := make(chan string)
 	l := newWorkerPool(t, probe{
 		name:  "test",
@@ -151,9 +151,9 @@ func waitForJoin(t *testing.T, l *workerPool, so func(*worker) bool) {
 	}
 }
 
-// TestLanesErrors checks that all waiting callers get the error of a failed round, and that the
+// TestWorkersErrors checks that all waiting callers get the error of a failed round, and that the
 // next round works again.
-func TestLanesErrors(t *testing.T) {
+func TestWorkersErrors(t *testing.T) {
 	writeError, canceled := errors.New("write failed"), errors.New("canceled")
 	fail := true
 	l := newWorkerPool(t, probe{
@@ -181,7 +181,7 @@ func TestLanesErrors(t *testing.T) {
 	}
 }
 
-func TestOnlyOldAnswersBlameTheServer(t *testing.T) {
+func TestOnlyOldResponsesBlameTheServer(t *testing.T) {
 	for response, want := range map[string]bool{admitted: true, markOf("round-1"): true, "too many requests": false} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), effectTimeout)

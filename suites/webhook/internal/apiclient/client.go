@@ -39,10 +39,11 @@ type Client struct {
 	resources map[schema.GroupVersionKind]*check.Resource
 	schemas   client.Schemas
 	writes    *writeTimes
-	// user makes the requests that name none.
+	// user is the default user, for the requests of cases and samples that specify no user.
 	user *check.User
-	// defaults has the default objects of namespaces by their paths, and replaced those that a
-	// user's object replaces.
+	// defaults maps URL paths to the objects that AddDefaults created, such as the ServiceAccount
+	// "default". replaced holds those that were deleted to make room for a user's object of the
+	// same name.
 	defaults, replaced map[string]Object
 	// unconverted are the names of the CRDs whose conversion webhooks are not under test.
 	unconverted []string
@@ -50,7 +51,7 @@ type Client struct {
 	installed sets.Set[schema.GroupVersionKind]
 }
 
-// New returns a client of an API server. user makes the requests that name none. The client
+// New returns a client of an API server. user is the default user; see [Client.User]. The client
 // knows no resource until Discover is called.
 func New(t target.Target, user *check.User, clock clock.PassiveClock) (*Client, error) {
 	writes := &writeTimes{clock: clock}
@@ -65,19 +66,22 @@ func New(t target.Target, user *check.User, clock clock.PassiveClock) (*Client, 
 	}, nil
 }
 
-// Fail records an error of the environment, unless it is nil or not the first one.
+// Fail records an error of the test environment, such as a lost connection to the API server. Only
+// the first non-nil error is kept.
 func (c *Client) Fail(err error) { c.err = cmp.Or(c.err, err) }
 
-// Err returns the first error of the environment. After one, the results of a run say nothing.
+// Err returns the first error that was passed to Fail. If it is not nil, the results of the run
+// cannot be trusted.
 func (c *Client) Err() error { return c.err }
 
-// User returns the user of the requests that name none.
+// User returns the default user, for the requests of cases and samples that specify no user.
 func (c *Client) User() *check.User { return c.user }
 
 // RESTConfig returns the client configuration of an administrator.
 func (c *Client) RESTConfig() *rest.Config { return c.target.RESTConfig() }
 
-// Decisions returns the API server's records for a request, or nil if it keeps none.
+// Decisions returns the admission decisions that the API server recorded for a request, or nil if
+// the target does not record them.
 func (c *Client) Decisions(auditID string) []decision.Record {
 	if recorder, keepsRecords := c.target.(runner.DecisionRecorder); keepsRecords {
 		return recorder.Decisions(auditID)
@@ -111,7 +115,8 @@ func (c *Client) Do(ctx context.Context, method, path string, body any) *client.
 	return c.Send(ctx, NewRequest(SetupUser(), method, path, body))
 }
 
-// WaitUntilInEffect waits until all that was installed affects new requests.
+// WaitUntilInEffect waits until the API server applies the stored webhook configurations, policy
+// bindings, CRDs, ClusterRoleBindings and namespaces to new requests.
 func (c *Client) WaitUntilInEffect(ctx context.Context) error {
 	var resources []schema.GroupResource
 	for _, name := range []string{
@@ -125,6 +130,6 @@ func (c *Client) WaitUntilInEffect(ctx context.Context) error {
 	return c.target.WaitUntilEffective(ctx, resources...)
 }
 
-// IsIsolated reports whether the API server skips all webhooks but those at the forwarder's
-// address.
+// IsIsolated reports whether the API server calls only Gatehouse's own servers, such as the
+// forwarder, and skips webhooks with other addresses. Only fakeapi can do that.
 func (c *Client) IsIsolated() bool { return c.target.Info().Name == target.FakeAPI }

@@ -91,8 +91,8 @@ func (c *Client) Install(ctx context.Context, object Object) error {
 	return c.AddDefaults(ctx, created.Field("metadata", "name"))
 }
 
-// CreateAsUser creates an object with the mutations and the validations of the webhook, as its
-// installer would.
+// CreateAsUser creates an object as an administrator would, so that the webhooks mutate and
+// validate it. It is not an error if the object exists.
 func (c *Client) CreateAsUser(ctx context.Context, object Object) error {
 	path := c.ResourceOf(object).CollectionPath(object)
 	response := c.Send(ctx, NewRequest(*check.Administrator(), http.MethodPost, path, object))
@@ -102,7 +102,7 @@ func (c *Client) CreateAsUser(ctx context.Context, object Object) error {
 	return response.Err()
 }
 
-// DeleteNow is the body of a DELETE request.
+// DeleteNow returns the DeleteOptions for a deletion without a grace period.
 func DeleteNow() Object {
 	return Object{"apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0, "propagationPolicy": "Background"}
 }
@@ -143,7 +143,7 @@ func (c *Client) Remove(ctx context.Context, object Object) error {
 	return nil
 }
 
-// Restore takes back the changes of an object, or its deletion.
+// Restore returns an object to its original state, and creates it again if it was deleted.
 func (c *Client) Restore(ctx context.Context, original Object) error {
 	resource := c.ResourceOf(original)
 	current, err := c.Read(ctx, original)
@@ -157,10 +157,11 @@ func (c *Client) Restore(ctx context.Context, original Object) error {
 			return nil
 		}
 	}
-	return errors.Join(c.Remove(ctx, original), c.Install(ctx, original)) // no update takes some changes back
+	return errors.Join(c.Remove(ctx, original), c.Install(ctx, original)) // a patch cannot undo all changes
 }
 
-// Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
+// Validate creates an object as a dry run with strict field validation, and returns the error of
+// the API server. It is not an error if the object exists.
 func (c *Client) Validate(ctx context.Context, object Object) error {
 	if c.ResourceOf(object) == nil {
 		return fmt.Errorf("API servers do not serve %v", object["apiVersion"])
@@ -185,8 +186,9 @@ func (c *Client) tryCreate(ctx context.Context, object Object) *client.Response 
 		edit.Without(object, "metadata", "resourceVersion"))
 }
 
-// Rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError,
-// unless the API server has not answered.
+// Rejection turns the error from creating a manifest object into a redacted *manifest.InvalidError
+// with the object's position. If the API server did not respond, the manifest is not to blame, and
+// err is returned unchanged.
 func (c *Client) Rejection(redactor secrets.Redactor, object Object, at manifest.Position, err error) error {
 	failure, hasAnswered := errors.AsType[*apierrors.StatusError](err)
 	if hasAnswered {

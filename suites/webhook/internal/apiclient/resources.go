@@ -18,8 +18,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Discover reads which resources the API server serves. A resource stays known when its CRD is
-// gone, because it may come back with a setup.
+// Discover reads which resources the API server serves. A resource stays known after its CRD is
+// deleted, because the program may create the CRD again for the objects of a later request.
 func (c *Client) Discover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
 	all, err := c.client.Resources(ctx)
 	if err != nil {
@@ -38,7 +38,7 @@ func (c *Client) Discover(ctx context.Context, crds []*apiextensionsv1.CustomRes
 			r.CRD.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{r.DefinedVersion()}
 		}
 		if kind := r.GroupVersion().WithKind(r.Kind); !reflect.DeepEqual(c.resources[kind], r) {
-			c.resources[kind] = r // an equal one keeps its address, by which callers compare resources
+			c.resources[kind] = r // only after a change, because callers compare resources by pointer
 		}
 	}
 	return nil
@@ -91,17 +91,19 @@ func (c *Client) Serves(named schema.GroupResource) bool {
 	})
 }
 
-// EndInstallation says that the kinds that are known now belong to the installation.
+// EndInstallation marks the end of the installation of the manifests. [Client.IsLateKind] is true
+// for each kind that is discovered after this call.
 func (c *Client) EndInstallation() { c.installed = sets.KeySet(c.resources) }
 
-// IsLateKind reports whether the kind of an object does not belong to the installation. A program
-// may define such a kind for another object, and remove it together with that object.
+// IsLateKind reports whether the kind of an object was unknown at the time of EndInstallation. A
+// program may create such a CRD for another object and delete it with that object, as Gatekeeper
+// does for a ConstraintTemplate.
 func (c *Client) IsLateKind(object Object) bool { return !c.installed.Has(kindOf(object)) }
 
 // ServesNow asks the API server whether it serves the kind of an object.
 func (c *Client) ServesNow(ctx context.Context, object Object) bool {
 	kind := kindOf(object)
-	resources, _ := c.client.Discover(ctx, kind.GroupVersion()) // the request for the object has the error
+	resources, _ := c.client.Discover(ctx, kind.GroupVersion()) // a later request reports any error
 	return slices.ContainsFunc(resources, func(r check.Served) bool { return r.Kind == kind.Kind })
 }
 
@@ -109,13 +111,15 @@ func kindOf(object Object) schema.GroupVersionKind {
 	return (&unstructured.Unstructured{Object: object}).GroupVersionKind()
 }
 
-// IsInstallable reports whether the API server serves the kind of an object, and can work with it.
-// It could not reach the server of an APIService, without which namespaces are never deleted.
+// IsInstallable reports whether the API server serves the kind of an object, and the object is not
+// an APIService. The server behind an APIService would be unreachable, which blocks the deletion of
+// namespaces.
 func (c *Client) IsInstallable(object Object) bool {
 	return c.ResourceOf(object) != nil && object["kind"] != "APIService"
 }
 
-// InNamespace returns an object with a namespace, if its kind needs one.
+// InNamespace returns the object with the namespace fallback if it is namespaced and names no
+// namespace. It removes the namespace of a cluster-scoped object.
 func (c *Client) InNamespace(object Object, fallback string) Object {
 	if !c.ResourceOf(object).IsNamespaced {
 		return edit.Without(object, "metadata", "namespace")
@@ -127,6 +131,7 @@ func (c *Client) InNamespace(object Object, fallback string) Object {
 // PathOf returns the URL path of an object whose kind the API server serves.
 func (c *Client) PathOf(object Object) string { return c.ResourceOf(object).ObjectPath(object) }
 
-// IgnoreConversions lets the resources of a CRD seem to have no other versions, from the next
-// Discover on. It is for a conversion webhook that is not under test.
+// IgnoreConversions makes later calls of Discover describe each version of a CRD as its only
+// version, so that no check converts its objects. Use it if the CRD's conversion webhook is not
+// under test.
 func (c *Client) IgnoreConversions(crd string) { c.unconverted = append(c.unconverted, crd) }

@@ -14,13 +14,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// SetupUser returns the user that prepares the API server for steps. No webhook is called for it.
+// SetupUser returns the user as which Gatehouse creates and removes the objects that its test
+// requests need. A match condition excludes this user from the admission webhooks under test.
 func SetupUser() check.User {
 	return check.User{Username: "gatehouse-setup", Groups: []string{"system:masters"}}
 }
 
-// Unobserved returns the API server with SetupUser as its administrator. LastWrite counts its
-// writes.
+// Unobserved returns the target with a RESTConfig that impersonates SetupUser, so that the
+// admission webhooks do not see its requests. LastWrite includes its writes.
 func (c *Client) Unobserved() target.Target { return unobserved{c.target, c.writes} }
 
 type unobserved struct {

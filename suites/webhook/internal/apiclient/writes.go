@@ -12,13 +12,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
-// writeTimes knows when Gatehouse has last written each resource.
+// writeTimes records when Gatehouse last wrote each resource, so that it can give the webhook's
+// caches time to catch up.
 type writeTimes struct {
 	clock clock.PassiveClock
 	times sync.Map // has a time.Time for each schema.GroupResource
 }
 
-// LastWrite returns when Gatehouse last wrote one of some resources. It is zero if it has not.
+// LastWrite returns when Gatehouse last wrote a resource for which matches is true, or the zero
+// time if it never did.
 func (c *Client) LastWrite(matches func(schema.GroupResource) bool) (last time.Time) {
 	for resource, at := range c.writes.times.Range {
 		if at := at.(time.Time); at.After(last) && matches(resource.(schema.GroupResource)) {

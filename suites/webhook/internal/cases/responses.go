@@ -13,7 +13,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// responsesTo describes the calls of a request.
+// responsesTo summarizes, for the table runner, how each webhook responded to a request, or why it
+// was not called.
 func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Responses {
 	responses := runner.Responses{IsCalled: map[string]bool{}}
 	var lines []string
@@ -37,13 +38,14 @@ func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Respon
 			responses.Denials = append(responses.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
 		}
 		responses.Warnings = append(responses.Warnings, c.Response.Warnings...)
-		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // the check has registered a longer one
+		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // Gatehouse registers a longer timeout
 			responses.Problem = fmt.Sprintf("the webhook %s does not answer within its timeout of %s", h, h.Timeout())
 		}
 	}
 	switch {
 	case result.Broken != nil:
-		responses.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", result.Broken.Webhook, result.Problem)
+		responses.Problem = fmt.Sprintf("the webhook %s gives no valid response: %s",
+			result.Broken.Webhook, result.Problem)
 	case result.FailsInConversion():
 		responses.Problem = "a conversion fails: " + result.Reason()
 	}
@@ -57,7 +59,7 @@ func titleOf(h *manifests.Webhook) string {
 	return fmt.Sprintf("webhook %s (configuration %s)", h.Name, h.Configuration)
 }
 
-// describeCall returns the answer of a call, with its changes and its warnings.
+// describeCall returns one line about the response to a call, with its changes and its warnings.
 func describeCall(r *check.Result, c *check.Call) string {
 	var changes []string
 	for _, change := range c.Changes() {

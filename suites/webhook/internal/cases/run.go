@@ -25,13 +25,14 @@ import (
 type caseRun struct {
 	runner *Runner
 	result Result
-	// created are the objects of the case, and originals are other objects before the case has
-	// written them.
+	// created are the objects that the case created. originals are copies of existing objects from
+	// before the case changed them. Undo needs both.
 	created, originals []Object
 	writes             []expectedWrite
-	// otherWebhook names the resource of the last step, but is not under test. It may be nil.
+	// otherWebhook is a webhook in the manifests that matches the resource of the last step, but
+	// that the program does not serve. It may explain a failure, and is nil if there is none.
 	otherWebhook *manifests.Webhook
-	// resume ends the pause that Undo begins.
+	// resume turns the webhooks on again after Undo paused the forwarder.
 	resume func()
 }
 
@@ -51,7 +52,8 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 
 func (c *caseRun) Redactor() secrets.Redactor { return c.runner.project.Redactor() }
 
-// WaitForCaches also follows the program, which may have changed its webhooks because of the setup.
+// WaitForCaches gives the program time to see the setup of the case. Then it reads the webhook
+// configurations again, because the program may have changed them for the setup.
 func (c *caseRun) WaitForCaches(ctx context.Context) {
 	c.runner.program.WaitForCaches(ctx)
 	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
@@ -130,12 +132,13 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 	return original.Succeeded()
 }
 
-// Undo leaves the webhooks paused, so that they cannot keep the namespace of the case.
+// Undo removes the objects that the case created, and restores those that it changed. It leaves the
+// forwarder paused, so that no webhook can block the deletion of the case's namespace.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
-	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // it ends with its CRD
+	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // deleted with its CRD
 	hasSideEffects := slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects)
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
-		if hasSideEffects { // the webhook may undo them
+		if hasSideEffects { // let the webhook see the deletion, so that it can undo its side effects
 			c.runner.sender.DeleteAsUser(ctx, object)
 		}
 		err = errors.Join(err, c.runner.api.Remove(ctx, object))

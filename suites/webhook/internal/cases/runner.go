@@ -31,7 +31,8 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// Runner runs the author's cases, and keeps their results true if the program changes its webhooks.
+// Runner runs the author's cases and holds their results. A result is outdated if the program (the
+// webhook's server) changed its webhook configurations after the case began.
 type Runner struct {
 	// OnResult, if not nil, gets each result of Run and of RerunOutdated.
 	OnResult func(Result)
@@ -45,7 +46,7 @@ type Runner struct {
 	counts       *reach.Counts
 	tables       *runner.UserTables
 
-	// denials are the steps of all cases that expect one.
+	// denials are the steps, from all cases, that expect a denial or an error.
 	denials []format.Step
 
 	log caseLog
@@ -71,11 +72,11 @@ type caseLog []*loggedCase
 type loggedCase struct {
 	loaded *format.LoadedCase
 	result Result
-	// generation is that of the webhooks when the case began.
+	// generation identifies the state of the webhook configurations when the case began.
 	generation registration.Generation
 }
 
-// outdated returns the cases that began with other webhooks.
+// outdated returns the cases that began with webhook configurations other than the current ones.
 func (l caseLog) outdated(now registration.Generation) caseLog {
 	return slices.DeleteFunc(slices.Clone(l), func(c *loggedCase) bool { return c.generation == now })
 }
@@ -87,8 +88,9 @@ func (l caseLog) writes() (all []expectedWrite) {
 	return all
 }
 
-// Run runs a case, unless it has run: with a second timing, opposite expectations could both
-// pass. RerunOutdated runs it again only if the program has changed its webhooks.
+// Run runs a case, or returns its result if it already ran. A case gets no second attempt: if the
+// response depends on timing, two cases with opposite expectations could then both pass. Only
+// RerunOutdated repeats a case.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
 		generation := r.registration.AwaitLasting(ctx)
@@ -118,13 +120,15 @@ func (r *Runner) ResultOf(id string) Result {
 	return c
 }
 
-// MayWithdraw reports whether RerunOutdated can still withdraw the failure of a case, because the
-// program has the permission to change its webhooks.
+// MayWithdraw reports whether a failed case may still pass in RerunOutdated. That requires that the
+// program has permission to change its webhook configurations, and that the failure is not a crash
+// or a rejected patch.
 func (r *Runner) MayWithdraw(ctx context.Context, c Result) bool {
 	return c.Outcome == reports.Fail && !c.Last().HasLastingFailure() && r.program.MayWriteWebhooks(ctx)
 }
 
-// RerunOutdated runs the outdated cases again.
+// RerunOutdated repeats the cases that ran before the program last changed its webhook
+// configurations.
 func (r *Runner) RerunOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		c.generation = r.registration.AwaitLasting(ctx)
@@ -136,7 +140,8 @@ func (r *Runner) RerunOutdated(ctx context.Context) error {
 const writeFinalWebhooks = "Write the webhooks into the manifests as the program stores them, or let it store " +
 	"them before it is ready, for example by turning off leader election."
 
-// MarkOutdated gives a gap to the outdated cases that have passed.
+// MarkOutdated adds a gap to each case that passed before the program last changed its webhook
+// configurations, because the case might fail now.
 func (r *Runner) MarkOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		if c.result.Outcome == reports.Pass {
@@ -147,8 +152,9 @@ func (r *Runner) MarkOutdated(ctx context.Context) error {
 	})
 }
 
-// forOutdatedCases calls a function for each case that has not run with the current webhooks. No
-// objects of a step may exist, because a change can come and go with them.
+// forOutdatedCases calls do for each case that has not run with the current webhook configurations.
+// The caller must first remove the objects of earlier requests, because some programs register a
+// webhook only while such an object exists.
 func (r *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) error {
 	outdated := r.log.outdated(r.registration.Generation())
 	if len(outdated) == 0 {
@@ -163,7 +169,8 @@ func (r *Runner) forOutdatedCases(ctx context.Context, do func(*loggedCase)) err
 	return r.api.Err()
 }
 
-// afterRerun returns the result of a case that ran before and after a change of the webhooks.
+// afterRerun combines the two results of a case that ran before and after the program changed its
+// webhooks. Usually the second result counts, but a crash or a rejected patch is never dropped.
 func afterRerun(first, second Result) Result {
 	passed, failed := first, second
 	if first.Outcome == reports.Fail {
@@ -188,7 +195,8 @@ func afterRerun(first, second Result) Result {
 	return passed
 }
 
-// haveSameCalls reports whether two runs of a case reached the same webhooks, as far as both got.
+// haveSameCalls reports whether two runs of a case called the same webhooks and got the same HTTP
+// status codes. If one run stopped early, it compares only the requests that both made.
 func haveSameCalls(a, b Result) bool {
 	isSame := func(a, b *check.Call) bool { return a.Webhook == b.Webhook && a.Path == b.Path && a.Code == b.Code }
 	n := min(len(a.Requests), len(b.Requests))
@@ -197,23 +205,25 @@ func haveSameCalls(a, b Result) bool {
 	})
 }
 
-// Result is what has happened to a case.
+// Result is the outcome of a case, with the requests that it made.
 type Result struct {
 	reports.Case
-	// Namespace is the name of the namespace that the case has had.
+	// Namespace is the name of the namespace that was created for the case.
 	Namespace string
-	// Requests are those of the steps, also those that read a stored object.
+	// Requests are the results of the requests of the case's steps, including those that read a
+	// stored object back. Setup requests are left out.
 	Requests []*check.Result
-	// Explanations has the answers of the webhooks for each step.
+	// Explanations describe the responses of the webhooks for each step, for --explain.
 	Explanations []reports.Evidence
-	// Gap says why a pass does not count. It has no reason if it does.
+	// Gap says why the case counts as not checked although it passed. Normally its Reason is empty.
 	Gap reports.Gap
 
-	// writes are those of a case that has passed.
+	// writes are the allowed create and update requests of the case. They are set only if it
+	// passed.
 	writes []expectedWrite
 }
 
-// Last returns the last request. It is empty before the first one.
+// Last returns the result of the case's last request, or an empty result if it made none.
 func (c Result) Last() *check.Result {
 	if len(c.Requests) == 0 {
 		return &check.Result{}

@@ -19,18 +19,19 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
-// expectedWrite is a creation or an update that a step of a case has made.
+// expectedWrite is an allowed create or update request of a case. If the case passes, it shows that
+// the author intends the webhook to allow such requests.
 type expectedWrite struct {
 	resource schema.GroupVersionResource
 	check.CaseWrite
-	// namespace is that of the object at that time. isInOwnNamespace means that its name was made
-	// for the case.
+	// namespace is the object's Namespace at the time of the write. isInOwnNamespace means that the
+	// name of the namespace was generated for the case.
 	namespace        Object
 	isInOwnNamespace bool
 }
 
-// addWrite keeps the result of a step if it is an allowed creation, or an allowed update of an old
-// object.
+// addWrite records the result of a step in c.writes if it is an allowed create or update request.
+// old is the object before an update, or nil.
 func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.Result, old Object) {
 	if !r.Allowed() || request.Method == http.MethodGet || request.Method == http.MethodDelete {
 		return
@@ -46,14 +47,14 @@ func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.
 		write.Whole = c.runner.api.Do(ctx, http.MethodGet, request.Object, nil).Fields()
 	}
 	if name, _ := edit.Get(write.Whole, "metadata", "namespace").(string); name != "" {
-		// Without its namespace, the case explains no finding.
+		// Ignore the error: at worst, a finding is reported although the case expects the behavior.
 		write.namespace, _ = c.runner.api.Read(ctx, edit.NewNamespace(name, nil))
 		write.isInOwnNamespace = strings.Contains(name, request.Case)
 	}
 	c.writes = append(c.writes, write)
 }
 
-// ExpectedLike implements check.Surroundings.ExpectedLike.
+// ExpectedLike implements check.Environment.ExpectedLike.
 func (r *Runner) ExpectedLike(ctx context.Context, step check.Step) (writes []check.CaseWrite) {
 	resource, user := cmp.Or(r.api.ResourceOf(step.Old), r.api.ResourceOf(step.Body)), cmp.Or(step.User, r.api.User())
 	for _, write := range r.log.writes() {
@@ -62,18 +63,19 @@ func (r *Runner) ExpectedLike(ctx context.Context, step check.Step) (writes []ch
 		isSameUser := write.User.Username == user.Username &&
 			sets.New(write.User.Groups...).Equal(sets.New(user.Groups...))
 		if isSameRequest && isSameUser {
-			write.Places = r.placesFor(ctx, write)
+			write.Namespaces = r.placesFor(ctx, write)
 			writes = append(writes, write.CaseWrite)
 		}
 	}
 	return writes
 }
 
-// placesFor returns the namespaces that stand for that of a write. If its name has other labels by
-// now, there is one with the name and one with the labels.
-func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Place {
+// placesFor returns the namespaces in which a check can repeat the write of a case. If the labels
+// of the original namespace have changed since, there are two: the original namespace, and a new
+// one with the original labels.
+func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.CaseNamespace {
 	if write.namespace == nil {
-		return []check.Place{{}}
+		return []check.CaseNamespace{{}}
 	}
 	contentOf := func(namespace Object, name string) Object {
 		labels, _ := edit.Get(namespace, "metadata", "labels").(Object)
@@ -81,18 +83,18 @@ func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.Pla
 		return edit.With(content, edit.Get(namespace, "metadata", "annotations"), "metadata", "annotations")
 	}
 	name, otherName := edit.NameOf(write.namespace), check.Namespace+"-case"
-	withName := check.Place{Namespace: name, Setup: []Object{contentOf(write.namespace, name)}}
-	withLabels := check.Place{Namespace: otherName, Setup: []Object{contentOf(write.namespace, otherName)}}
+	withName := check.CaseNamespace{Namespace: name, Setup: []Object{contentOf(write.namespace, name)}}
+	withLabels := check.CaseNamespace{Namespace: otherName, Setup: []Object{contentOf(write.namespace, otherName)}}
 	stored, err := r.api.Read(ctx, write.namespace)
 	switch {
 	case write.isInOwnNamespace:
-		return []check.Place{withLabels}
+		return []check.CaseNamespace{withLabels}
 	case err != nil, slices.ContainsFunc(r.sender.Setup(), edit.IsSameAs(write.namespace)):
-		return []check.Place{withName}
+		return []check.CaseNamespace{withName}
 	case reflect.DeepEqual(contentOf(stored, name), withName.Setup[0]):
-		return []check.Place{{Namespace: name}}
+		return []check.CaseNamespace{{Namespace: name}}
 	}
-	return []check.Place{{Namespace: name}, withLabels}
+	return []check.CaseNamespace{{Namespace: name}, withLabels}
 }
 
 // deniedSteps returns the steps of some cases that expect a denial or an error.
@@ -107,7 +109,7 @@ func deniedSteps(cases []*format.LoadedCase) (denied []format.Step) {
 	return denied
 }
 
-// ExpectsDenial implements check.Surroundings.IsExpectedDenial.
+// ExpectsDenial implements check.Environment.IsExpectedDenial.
 func (r *Runner) ExpectsDenial(step check.Step) bool {
 	return slices.ContainsFunc(r.denials, func(other format.Step) bool {
 		if step.Subresource == "" {

@@ -1,4 +1,5 @@
-// Package casetext writes requests as the cases of tables. Start reading at [Context.Case].
+// Package casetext formats requests as YAML cases that users can put into their tables. Start
+// reading at [Context.Case].
 package casetext
 
 import (
@@ -20,21 +21,26 @@ type Field struct {
 	Value any
 }
 
-// Context is what the cases for some requests have in common.
+// Context holds the information, besides the request itself, that is needed to write a request as a
+// case.
 type Context struct {
-	// Namespace is the namespace for which a case has its own.
+	// Namespace is the Namespace in which the request was made. Each case runs in a new namespace,
+	// so the text has only its labels and annotations, and ${namespace} in place of its name.
 	Namespace object
 	// Setup are objects that a case must create.
 	Setup []object
-	// FileOf, if not nil, returns the text with which a table can name an object, or "".
+	// FileOf, if not nil, returns the file reference that a table can use in place of an object,
+	// such as "pods.yaml#web", or "" if there is none.
 	FileOf func(object) string
-	// Base is an object that the created one resembles, or nil.
+	// Base is the sample from which the created object was derived, or nil. If Base is in a file,
+	// the case names that file and adds a merge patch.
 	Base object
 	// Resource is the resource of a request whose body has another kind, such as pods for an Eviction.
 	Resource string
 }
 
-// Fields returns the fields namespace and setup, as far as they are needed.
+// Fields returns the "namespace" and "setup" fields of a case, and omits those that would be empty.
+// The objects in more are appended to the setup.
 func (c Context) Fields(more ...object) []Field {
 	var fields []Field
 	settings := object{}
@@ -58,7 +64,8 @@ func (c Context) Fields(more ...object) []Field {
 	return fields
 }
 
-// written returns an object as a case has it.
+// written returns the form of an object in a case: a file reference if there is one, or else the
+// object itself.
 func (c Context) written(o object) any {
 	if c.FileOf != nil && c.FileOf(o) != "" {
 		return c.FileOf(o)
@@ -66,7 +73,8 @@ func (c Context) written(o object) any {
 	return c.local(o)
 }
 
-// local returns an object without the namespace of the context.
+// local removes metadata.namespace from an object that is in c.Namespace, so that a case creates it
+// in the case's own namespace.
 func (c Context) local(o object) object {
 	if (edit.Path{"metadata", "namespace"}).Get(o) == c.name() {
 		return edit.Without(o, "metadata", "namespace")
@@ -79,7 +87,8 @@ func (c Context) name() string {
 	return name
 }
 
-// Case returns a case that makes a step, or "" if tables have no form for it. It omits the expectation if it is nil.
+// Case returns the YAML of a case that sends the request of a step, or "" if a table cannot express
+// that request. It omits the "expect" field if expect is nil.
 func (c Context) Case(name string, step check.Step, expect any) string {
 	request := c.request(step)
 	if request == nil {
@@ -88,14 +97,14 @@ func (c Context) Case(name string, step check.Step, expect any) string {
 	if expect != nil {
 		request = append(request, Field{"expect", expect})
 	}
-	surroundings := c.Fields()
+	environment := c.Fields()
 	if step.Old != nil {
-		surroundings = c.Fields(step.Old)
+		environment = c.Fields(step.Old)
 	}
-	return c.Item(slices.Concat([]Field{{"name", name}}, surroundings, request)...)
+	return c.Item(slices.Concat([]Field{{"name", name}}, environment, request)...)
 }
 
-// Item returns fields as an item of a list.
+// Item formats fields as one item of a YAML list.
 func (c Context) Item(fields ...Field) string {
 	return string(tree.EncodeShort(&tree.Node{Kind: tree.List, Items: []*tree.Node{c.node(fields)}}))
 }
@@ -126,7 +135,8 @@ func (c Context) request(step check.Step) (fields []Field) {
 	return fields
 }
 
-// creation returns the fields of a step that creates an object, as a change of a file if that is possible.
+// creation returns the fields of a step that creates an object. If possible, they name the file of
+// c.Base and a merge patch instead of the whole object.
 func (c Context) creation(o object) []Field {
 	if file, hasFile := c.written(c.Base).(string); hasFile && c.FileOf(o) == "" {
 		if patch := edit.MergePatch(c.Base, o); reflect.DeepEqual(edit.Merged(c.Base, patch), o) { // o has no null
@@ -154,7 +164,8 @@ func (c Context) Format(fields ...Field) string {
 	return string(tree.EncodeShort(c.node(fields)))
 }
 
-// node returns a mapping with the fields. The name of the namespace becomes a reference.
+// node returns a YAML mapping with the fields. It replaces the name of the namespace with
+// ${namespace}, and escapes each literal "${".
 func (c Context) node(fields []Field) *tree.Node {
 	references := []string{"${", "$${"}
 	if c.name() != "" {
@@ -163,7 +174,7 @@ func (c Context) node(fields []Field) *tree.Node {
 	mapping := &tree.Node{Kind: tree.Map}
 	for _, field := range fields {
 		value, _ := tree.FromValue(field.Value) // no error for plain data
-		if field.Name != "name" {               // it cannot have references
+		if field.Name != "name" {               // the name of a case cannot contain ${...}
 			replaceIn(value, strings.NewReplacer(references...))
 		}
 		mapping = mapping.With(field.Name, value)

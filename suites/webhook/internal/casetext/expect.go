@@ -11,9 +11,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Changes returns the field object of an expectation: what admission has changed from one object to
-// another. It is nil if nothing is left. pins reports whether to expect the value at a path of the second
-// object; isAdded means that the first one has no value there.
+// Changes returns the value for expect.object in a case: the fields that admission changed between
+// before and after, or nil if there are none to expect. pins reports whether the case should expect
+// the value at a path of after; isAdded means that before has no value there.
 func Changes(before, after object, pins func(path edit.Path, isAdded bool) bool) object {
 	expected, _ := pinner(pins).changes(nil, before, after)
 	fields, _ := expected.(object)
@@ -22,7 +22,8 @@ func Changes(before, after object, pins func(path edit.Path, isAdded bool) bool)
 
 type pinner func(path edit.Path, isAdded bool) bool
 
-// changes returns what to expect of a value, and whether there is anything.
+// changes returns the parts of after that differ from before and that the case should expect. The
+// boolean is false if there are none.
 func (pins pinner) changes(path edit.Path, before, after any) (any, bool) {
 	if reflect.DeepEqual(before, after) {
 		return nil, false
@@ -47,7 +48,8 @@ func (pins pinner) changes(path edit.Path, before, after any) (any, bool) {
 	return after, pins(path, before == nil)
 }
 
-// items is like changes for a list. A case must have all of its items, but needs none of their fields.
+// items is like changes for a list. An expectation must have an entry for each item of the list, so
+// an unchanged item is written with only its name, or as {}.
 func (pins pinner) items(path edit.Path, before, after []any) (any, bool) {
 	const isAdded = false
 	items, isPinned := []any{}, len(before) != len(after)
@@ -70,7 +72,8 @@ func (pins pinner) items(path edit.Path, before, after []any) (any, bool) {
 	return items, isPinned
 }
 
-// counterpart returns the old form of the item at an index, or nil.
+// counterpart returns the element of before that corresponds to an item of the mutated list, or
+// nil. It matches by content or by name, and items without a name also by index.
 func counterpart(before []any, index int, item object) any {
 	for i, old := range before {
 		hasSameName := reflect.DeepEqual(edit.Path{"name"}.Get(old), item["name"])
@@ -81,7 +84,8 @@ func counterpart(before []any, index int, item object) any {
 	return nil
 }
 
-// IsDefault reports whether the API server gives an object the same value at a path if that is left out.
+// IsDefault reports whether the value at a path of an object is a default of the API server. It
+// finds out with a dry run that leaves the field out and skips all webhooks.
 func IsDefault(ctx context.Context, server check.UnderTest, o object, path edit.Path) bool {
 	step := check.Step{Body: edit.Without(o, path...), Mode: check.DryRun, Without: check.AllWebhooks}
 	r := server.Send(ctx, step)

@@ -13,8 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// ReferenceTo returns the text with which a table in a directory names one of the objects in a file, or ""
-// if that is ambiguous.
+// ReferenceTo returns the reference with which a table in dir names the object m, such as
+// "pod.yaml" or "pods.yaml#web". inFile are all objects in the file of m. It returns "" if there is
+// no unambiguous reference.
 func ReferenceTo(dir string, m manifest.Object, inFile []manifest.Object) string {
 	others := slices.DeleteFunc(slices.Clone(inFile), func(other manifest.Object) bool { return other == m })
 	switch {
@@ -29,12 +30,13 @@ func ReferenceTo(dir string, m manifest.Object, inFile []manifest.Object) string
 	return Relative(dir, m.Position.File) + "#" + m.GetName()
 }
 
-// canBeNamed reports whether a path has no characters with another meaning in a table.
+// canBeNamed reports whether a table can refer to a path. It cannot if the path contains special
+// characters, such as "#" or "${".
 func canBeNamed(path string) bool {
 	return utf8.ValidString(path) && !strings.ContainsAny(path, "#\n") && !strings.Contains(path, "${")
 }
 
-// Relative returns the path with which a table in a directory names a file.
+// Relative returns the path of a file relative to dir, with forward slashes.
 func Relative(dir, file string) string {
 	from, fromErr := filepath.Abs(dir)
 	to, toErr := filepath.Abs(file)
@@ -45,7 +47,8 @@ func Relative(dir, file string) string {
 	return filepath.ToSlash(path)
 }
 
-// CreateFile writes a new file, or none if there is an error.
+// CreateFile writes a new file, and creates its directory. It fails if the file exists, and leaves
+// no partial file behind.
 func CreateFile(path, text string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -31,7 +31,8 @@ func (l *List) Comment(format string, args ...any) {
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// NewName returns a name for a case that no other one has.
+// NewName joins words into a case name that is unique in the list, such as "pod-web" or
+// "pod-web-2".
 func (l *List) NewName(words ...string) string {
 	wanted := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(strings.Join(words, "-")), "-"), "-")
 	wanted = cmp.Or(wanted, "case")
@@ -46,8 +47,8 @@ func (l *List) NewName(words ...string) string {
 // HasCases reports whether NewName was called.
 func (l *List) HasCases() bool { return len(l.names) > 0 }
 
-// Distinction returns words for the first field in which an object differs from another, with its value.
-// It returns "" for equal objects.
+// Distinction describes the first field in which the object of differs from other, for use in a
+// case name: for example, "replicas 11" or "without image". It returns "" for equal objects.
 func Distinction(of, other object) string {
 	const maxLength = 24
 	edits := edit.Between(other, of)

@@ -10,14 +10,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// This file finds inputs for the bugs that ordinary batches hide. A batch also has the field that
-// the code forgot to check, and it cannot have a second member of a union.
+// This file finds inputs for bugs that stay hidden when many absent fields are set at once in a
+// batch. For example, code that reads field b whenever field a is set crashes only if a is set
+// alone. A batch also cannot add a member to a union if the sample already sets another member.
 
-// inputsPerExtra is the number of inputs for which a sample gets one more member of a union, and
-// one more single name with dots.
+// inputsPerExtra scales the extra inputs of this file with the limit of variations. For every
+// inputsPerExtra variations, a sample gets one more alternative member of a union, and one more
+// input that sets only a name with dots.
 const inputsPerExtra = 10
 
-// nearTop returns the batched additions near the top of the spec, the outermost first.
+// nearTop returns the additions from the batches for which IsNearTop is true, except those in the
+// status. The least deeply nested fields come first.
 func (b *batcher) nearTop() []generate.Addition {
 	top := slices.DeleteFunc(slices.Clone(b.batched), func(added generate.Addition) bool {
 		return !added.IsNearTop || added.Field[0] == "status"
@@ -26,8 +29,8 @@ func (b *batcher) nearTop() []generate.Addition {
 	return top
 }
 
-// failingAlone sends up to limit absent fields alone, and returns the inputs for which a webhook
-// fails. planned are the inputs that the checks get anyway.
+// failingAlone adds up to limit absent fields to the sample, one per request, and returns the
+// inputs that may show a bug. It skips the inputs in planned, which the checks get anyway.
 func (b *batcher) failingAlone(planned []Input, limit int) (inputs []Input) {
 	unplanned := slices.DeleteFunc(b.nearTop(), func(added generate.Addition) bool {
 		return slices.ContainsFunc(planned, func(in Input) bool { return reflect.DeepEqual(in, b.input(added)) })
@@ -40,13 +43,15 @@ func (b *batcher) failingAlone(planned []Input, limit int) (inputs []Input) {
 	return inputs
 }
 
-// mayShowBug reports whether the checks may have a finding for the result of a probe.
+// mayShowBug reports whether the result of [Pass.probe] is suspicious enough to run the checks on
+// its input.
 func (p *Pass) mayShowBug(r *Result) bool {
 	return p.Assess(r) == Wrong || r.HasStackTraces() || (r.IsForReader() && !r.Allowed())
 }
 
-// otherMembers returns inputs with an absent struct in place of a field of the sample. It tries up
-// to limit replacements, and keeps the first allowed one for each struct.
+// otherMembers returns inputs that switch a union to another member, such as a volume from emptyDir
+// to hostPath: each removes a field of the sample and adds an absent struct beside it. It tries up
+// to limit replacements. For each struct, it keeps the first that is allowed or may show a bug.
 func (b *batcher) otherMembers(limit int) (inputs []Input) {
 	all, placed := b.replacements(limit), sets.New[string]()
 	for _, r := range all[:min(len(all), limit)] {
@@ -64,9 +69,10 @@ func (b *batcher) otherMembers(limit int) (inputs []Input) {
 	return inputs
 }
 
-// replacements returns the replacements for those structs that are not allowed beside the fields
-// of the sample. It tries up to limit structs. The most likely replacements come first: those of a
-// field that the error names, and then those of other structs.
+// replacements finds the absent structs that are rejected or denied when added to the sample, and
+// so may be members of a union. It tries up to limit structs, and returns the ways to put each in
+// place of a sibling field. The most likely come first: replacing a field that the error names, and
+// then replacing another struct.
 func (b *batcher) replacements(limit int) []generate.Replacement {
 	var named, structs []generate.Replacement
 	for _, added := range b.nearTop() {
@@ -93,16 +99,18 @@ func (b *batcher) replacements(limit int) []generate.Replacement {
 	return append(named, structs...)
 }
 
-// isInvalidOnlyInside reports whether the API server has rejected a request, and only for fields
-// inside of a struct.
+// isInvalidOnlyInside reports whether the API server rejected the request, and all invalid fields
+// are below path.
 func (r *Result) isInvalidOnlyInside(path edit.Path) bool {
 	isOutside := func(field edit.Path) bool { return len(field) <= len(path) || !field.HasPrefix(path) }
 	invalid := r.InvalidFields()
 	return r.Rejected() && len(invalid) > 0 && !slices.ContainsFunc(invalid, isOutside)
 }
 
-// withDottedNames returns a batch of the allowed names with dots, and some of the others alone. It
-// has its own probes, so that it displaces no other input.
+// withDottedNames returns inputs that put a name with dots, such as gatehouse-1.example.com, into
+// fields that refer to other objects: one batch for the fields that allow it, and single inputs for
+// a few of the rest. It has a separate budget of requests, so that it does not displace other
+// inputs.
 func (b *batcher) withDottedNames(limit int) []Input {
 	if !b.Base().Allowed() {
 		return nil

@@ -10,21 +10,25 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file decides whether the answer of a webhook is wrong. Nothing else excuses an answer.
+// This file decides whether a webhook is to blame for a failed request. It is the only place that
+// can waive a wrong response, so that it does not count as a bug.
 
-// Assessment says whether a webhook is at fault for a request that has failed.
+// Assessment says whether a webhook is to blame for a failed request.
 type Assessment string
 
-// The assessments. All but the first four excuse a wrong answer.
+// The assessments. InvalidInput and the values after it waive a wrong response; the method waiver
+// gives the reason for each.
 const (
-	// Correct means that the webhooks have given valid answers.
+	// Correct means that the webhooks gave valid responses.
 	Correct Assessment = "correct"
-	// Wrong means a crash, or an answer or a patch that the API server rejects.
+	// Wrong means that a webhook crashed, or that the API server rejected its response or its
+	// patch.
 	Wrong Assessment = "wrong"
-	// OwnRequest means that the webhook's process has made the request, so no check can repeat it.
+	// OwnRequest means that the webhook's own process sent the request, so no check can repeat it.
 	OwnRequest Assessment = "own-request"
-	// VariedReference means that the API server has rejected a patch that was made from a generated
-	// variation of another object. The check that has varied it reports or counts that.
+	// VariedReference means that the API server rejected a patch while an object that the webhook
+	// reads was replaced by a generated variation. The check that varied the object decides whether
+	// that is a bug.
 	VariedReference Assessment = "varied-reference"
 
 	InvalidInput    Assessment = "invalid-input"
@@ -35,7 +39,8 @@ const (
 	OutsideSteps    Assessment = "outside-steps"
 )
 
-// waiver returns why a wrong answer is no finding, or "".
+// waiver returns the reason why a wrong response does not count as a bug, or "" if the assessment
+// does not waive it.
 func (a Assessment) waiver() string {
 	return map[Assessment]string{
 		InvalidInput:    "no API server would accept the request anyway",
@@ -43,18 +48,20 @@ func (a Assessment) waiver() string {
 		ExpectedByCase:  "a case expects the error",
 		NewIssuer:       "the process had replaced its certificate, and the call succeeds with its new caBundle",
 		Disturbed:       "a check disturbed the webhook at that time",
-		OutsideSteps:    "no step of the check has made the request",
+		OutsideSteps:    "the request did not come from a check",
 	}[a]
 }
 
-// MayBeWrong reports whether a request has failed in a way that a webhook can have caused by mistake.
+// MayBeWrong reports whether the request failed in a way that a bug in a webhook could explain: a
+// call got no valid response, a conversion failed, or the API server rejected the patched object.
 func (r *Result) MayBeWrong() bool {
 	hasRejectedPatch := r.IsChanged() && r.Rejected() && r.Code != http.StatusConflict
 	return r.Broken != nil || r.FailsInConversion() || hasRejectedPatch
 }
 
-// Assessment returns what follows from the circumstance of a request, or else what [Pass.Assess]
-// has found. It is "" if neither is known.
+// Assessment returns the assessment that follows from how the request was sent (see
+// [Circumstance]), or else the one that [Pass.Assess] stored. It returns "" if the result is not
+// assessed yet.
 func (r *Result) Assessment() Assessment {
 	switch r.Circumstance {
 	case FromProgram:
@@ -77,14 +84,16 @@ func (r *Result) Assessment() Assessment {
 	return r.assessment
 }
 
-// IsWaived reports whether a webhook has failed for a request, but that is no finding.
+// IsWaived reports whether a webhook failed for the request, but for a reason that does not count
+// as a bug, such as an invalid input.
 func (r *Result) IsWaived() bool { return r.Assessment().waiver() != "" }
 
-// HasCrashed reports whether a call has no valid answer, and nothing excuses that.
+// HasCrashed reports whether a call got no valid response and that failure is not waived.
 func (r *Result) HasCrashed() bool { return r.Broken != nil && !r.IsWaived() }
 
-// HasLastingFailure reports whether a request shows a crash or a rejected patch. These count with
-// any configuration, unlike a wrong path or a wrong caBundle.
+// HasLastingFailure reports whether the request shows a crash or a rejected patch. Such a failure
+// still counts after the program changes its webhook configuration, whereas a 404 or an untrusted
+// certificate may only be due to an outdated path or caBundle.
 func (r *Result) HasLastingFailure() bool {
 	isOfAddress := func(c *Call) bool { return c.Code == http.StatusNotFound || c.IsUntrusted() }
 	hasCrashed := func(c *Call) bool { return c.Crash != "" || (c.Problem() != "" && !isOfAddress(c)) }
@@ -92,8 +101,8 @@ func (r *Result) HasLastingFailure() bool {
 	return slices.ContainsFunc(r.Calls, hasCrashed) || (isWrong && !slices.ContainsFunc(r.Calls, isOfAddress))
 }
 
-// Assess returns the assessment of a result, by the object that was sent. The first call may make
-// control requests.
+// Assess decides whether a webhook is to blame for a result, based on the object that was actually
+// sent. It may send control requests (see [Pass.Control]), so it caches the assessment in r.
 func (p *Pass) Assess(r *Result) Assessment {
 	if r.Assessment() == "" {
 		own := *p
@@ -103,22 +112,23 @@ func (p *Pass) Assess(r *Result) Assessment {
 	return r.Assessment()
 }
 
-// SentInput returns the object of a request as a sample with edits. It differs from r.Input if a
-// check has changed its input before it sent it, or has sent another object.
+// SentInput expresses the object that a request sent as a sample with edits. The result differs
+// from r.Input if the check modified its input before sending it, or sent a different object.
 func (p *Pass) SentInput(r *Result) Input {
 	in := r.Input
 	switch {
 	case r.Verb == Create && (in.Sample == nil || !reflect.DeepEqual(r.Body, in.Object())):
 		return p.nearestInput(r)
 	case r.Verb == Patch && r.Subresource == "" && in.Sample != nil && !in.IsEdited():
-		// Checks change the metadata only in harmless ways, so a denial of that change waives nothing.
+		// Leave out the metadata. Checks change it only in harmless ways, so a denial of such a
+		// change must not make the input look invalid and waive a crash.
 		in.Edits = edit.Between(r.Old, edit.Merged(r.Old, edit.Without(r.Body, "metadata")))
 	}
 	return in
 }
 
-// nearestInput returns the object of a creation as the sample or the setup object that needs the
-// fewest edits. If none has its kind, it counts as a generated sample.
+// nearestInput expresses the object of a CREATE as edits of the most similar sample or setup
+// object. If none of them has the same kind, the object itself is treated as a generated sample.
 func (p *Pass) nearestInput(r *Result) Input {
 	var inputs []Input
 	add := func(s Sample) {
@@ -146,7 +156,7 @@ func (p *Pass) assess(r *Result) Assessment {
 	switch {
 	case !r.MayBeWrong():
 		return Correct
-	case r.WithoutOperations != nil && r.Broken == nil: // this is not the webhook's patch
+	case r.WithoutOperations != nil && r.Broken == nil: // the check removed a part of the patch
 		return Correct
 	case r.WithoutOperations != nil:
 		return Disturbed
@@ -156,7 +166,7 @@ func (p *Pass) assess(r *Result) Assessment {
 		return p.assessPatch(r)
 	case r.Without == MutatingWebhooks && !p.breaksWithDefaults(r):
 		return WithoutDefaults
-	case r.Defect == EndsProcess: // then other requests fail too
+	case r.Defect == EndsProcess: // never waived, because valid requests then fail too
 		return Wrong
 	case r.Broken.Webhook.Mutating && p.rejectedControl(r) != nil: // API servers validate the object later
 		return InvalidInput
@@ -178,8 +188,10 @@ func (p *Pass) assessPatch(r *Result) Assessment {
 	return InvalidInput
 }
 
-// assessConversion assesses a request for which a conversion has failed. API servers convert an object for a webhook
-// before they validate it, and the checks also store objects that admission denies.
+// assessConversion assesses a request whose conversion failed. The failure is waived if the object
+// is invalid or denied anyway. A conversion webhook can get such objects because API servers
+// convert an object for admission webhooks before they validate it, and because checks store
+// objects without admission.
 func (p *Pass) assessConversion(r *Result) Assessment {
 	var steps []Step
 	if r.Verb != Get {
@@ -194,25 +206,31 @@ func (p *Pass) assessConversion(r *Result) Assessment {
 	return Wrong
 }
 
-// breaksWithDefaults reports whether the webhook that has failed in a control also fails as users reach it.
+// breaksWithDefaults reports whether a webhook that failed while the mutating webhooks were skipped
+// also fails when they run and set their defaults, as they do for real users.
 func (p *Pass) breaksWithDefaults(r *Result) bool {
 	usual := p.Control(r.Step, 0)
 	return usual.Broken != nil && usual.Broken.Webhook == r.Broken.Webhook
 }
 
-// rejectedControl returns the request that shows that no server would accept a step, or nil.
+// rejectedControl looks for evidence that the request of r would fail even if the mutating webhooks
+// worked. It sends a control request, and returns the result if it is denied or rejected. Otherwise
+// it returns nil.
 //
-// The control has the defaults that admission gives the sample, and skips the mutating webhooks. If the input is
-// a sample or only omits fields, the validating webhooks may need defaults that are not known. Then the API server
-// alone decides. Its schemas do not list all required fields.
+// The control request skips the mutating webhooks, but its object has the defaults that they give
+// the sample. If the input is an unedited sample or only omits fields, the validating webhooks may
+// rely on defaults that are unknown here, so they are skipped too and the API server alone decides.
+// Reading the schema would not be enough, because it does not list all required fields.
 func (p *Pass) rejectedControl(r *Result) *Result {
 	mayBeInvalid := p.IsEdited() || (p.Sample != nil && p.Sample.mayBeInvalid())
 	switch {
-	case r.Verb == Post: // most of these fail without a node
+	case r.Verb == Post: // most such requests, like exec, fail anyway without a node
 		return nil
 	case r.Verb == Create && !mayBeInvalid:
 		return nil
-	case (r.Verb == Create || r.ID == editingID) && p.Restores(r): // other steps can have the values themselves
+	case (r.Verb == Create || r.ID == editingID) && p.Restores(r):
+		// The patch sets defaults for the omitted fields, so omitting them is valid. Other steps do
+		// not show that, because their objects may already contain the values.
 		return nil
 	}
 	without := MutatingWebhooks
@@ -260,7 +278,8 @@ func (r *Result) isTurnedDown() bool {
 	return r.Denied() || (r.Rejected() && r.Code < http.StatusInternalServerError)
 }
 
-// hasReasonsOf reports whether the API server has rejected a request for all reasons that it gives for another one.
+// hasReasonsOf reports whether the API server's error for r includes every cause in its error for
+// other. If other has no causes, it compares the status codes.
 func (r *Result) hasReasonsOf(other *Result) bool {
 	if len(other.Causes) == 0 {
 		return r.Rejected() && r.Code == other.Code
@@ -276,8 +295,9 @@ func (in Input) OnlyOmits() bool {
 	})
 }
 
-// Restores reports whether the patches for a request have a default for each value that the input omits. A zero
-// value is no default: programs write it when they encode their types.
+// Restores reports whether the mutating webhooks set a default for every value that the input
+// removes from its sample. A zero value does not count as a default, because programs write zero
+// values whenever they encode their structs.
 func (in Input) Restores(r *Result) bool {
 	patcher := r.Patcher()
 	if patcher == nil || !in.IsEdited() || !in.OnlyOmits() {
@@ -292,8 +312,9 @@ func (in Input) Restores(r *Result) bool {
 	return len(omitted) > 0 && !slices.ContainsFunc(omitted, lacksDefault)
 }
 
-// WithDefaults returns a step whose object has the changes that admission makes to the sample, except in the fields
-// that the input edits. Other steps than a creation begin with a stored object, which has them.
+// WithDefaults applies the changes that the mutating webhooks make to the sample to the object of a
+// CREATE, except in the fields that the input edits. It returns other steps unchanged, because they
+// start from a stored object that already has those defaults.
 func (p *Pass) WithDefaults(step Step) Step {
 	if step.Verb != Create || !p.IsEdited() {
 		return step
@@ -310,8 +331,8 @@ func (p *Pass) WithDefaults(step Step) Step {
 	return step
 }
 
-// transfer returns the edits that make a change of a sample in a variation of it. A change in an item of a list
-// is made in all items.
+// transfer returns the edits that repeat c, a change that admission made to sample, in a variation
+// of that sample. A change inside one list item is repeated in all items of the list.
 func transfer(c edit.Change, sample, variation Object) (edits edit.Edits) {
 	parent, name := c.Path[:len(c.Path)-1], c.Path[len(c.Path)-1]
 	if edit.IsIndex(name) && c.Old == nil {
@@ -323,7 +344,7 @@ func transfer(c edit.Change, sample, variation Object) (edits edit.Edits) {
 		ownFields, isObject := own.(Object)
 		addedItems, addsList := c.New.([]any)
 		switch {
-		case at.Get(variation) == nil && parent.Get(sample) != nil: // the variation omits what is around the field
+		case at.Get(variation) == nil && parent.Get(sample) != nil: // the variation omits the parent of the field
 		case reflect.DeepEqual(own, c.Path.Get(sample)) && c.IsRemoval():
 			edits = append(edits, edit.Edit{Op: edit.Remove, Path: path})
 		case reflect.DeepEqual(own, c.Path.Get(sample)):
@@ -339,7 +360,8 @@ func transfer(c edit.Change, sample, variation Object) (edits edit.Edits) {
 	return edits
 }
 
-// appending returns the edits that add items to a list, unless it has them or items with their names.
+// appending returns the edits that append items to a list in object. It skips an item if the list
+// already contains an equal item or one with the same name.
 func appending(list edit.Path, object Object, items []any) (edits edit.Edits) {
 	existing, _ := list.Get(object).([]any)
 	for _, item := range items {

@@ -26,19 +26,21 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// Call is a call of a webhook. Its fields are for decisions. Its methods are for messages: they redact the values
-// of Secrets.
+// Call is one review that was sent to a webhook, with the response. Its fields can contain the
+// values of Secrets, so use them only for decisions. For messages, use methods such as Status and
+// Evidence, which redact those values.
 type Call struct {
 	Webhook *manifests.Webhook
-	// Path is that of the URL at the time of the call.
+	// Path is the path of the webhook's URL at the time of the call.
 	Path string
-	// Review is the body of the request, and Request is its content.
+	// Review is the encoded body of the HTTP request, and Request is the request decoded from it.
 	Review  []byte
 	Request *admissionv1.AdmissionRequest
 	deploy.HTTPResponse
-	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
+	// Response is the decoded response. It is empty if the webhook did not answer with an
+	// AdmissionReview.
 	Response admissionv1.AdmissionResponse
-	// Redactor knows the values of Secrets.
+	// Redactor removes the values of Secrets from messages.
 	Redactor secrets.Redactor
 	// Crash describes the panic or the exception that a framework has turned into a denial, or is "".
 	Crash string
@@ -72,7 +74,7 @@ func (c *Call) HasConnected() bool {
 	return !isRefused && !c.IsUntrusted() && !errors.Is(c.Err, ErrNotReady)
 }
 
-// Evidence returns the review and the answer.
+// Evidence returns the review and the response for a report, with the values of Secrets redacted.
 func (c *Call) Evidence() reports.Call {
 	redact := func(body []byte) string {
 		text := c.Redactor.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
@@ -81,10 +83,11 @@ func (c *Call) Evidence() reports.Call {
 	return reports.Call{Hook: c.Webhook.String(), Review: redact(c.Review), Response: redact(c.Body)}
 }
 
-// Warnings returns the warnings in the answer.
+// Warnings returns the redacted warnings of the response.
 func (c *Call) Warnings() []string { return c.Redactor.Texts(c.Response.Warnings) }
 
-// Status returns the status in the answer, which may be empty.
+// Status returns the status of the response with a redacted message, or the zero value if the
+// response has no status.
 func (c *Call) Status() metav1.Status {
 	if c.Response.Result == nil {
 		return metav1.Status{}
@@ -94,7 +97,8 @@ func (c *Call) Status() metav1.Status {
 	return status
 }
 
-// Problem returns why the call has no answer with a successful status code, or "".
+// Problem describes the connection error or the unsuccessful HTTP status of the call. It returns ""
+// if the HTTP request succeeded.
 func (c *Call) Problem() string {
 	switch {
 	case c.Err != nil:
@@ -105,18 +109,19 @@ func (c *Call) Problem() string {
 	return ""
 }
 
-// Denies reports whether the answer is a deliberate denial.
+// Denies reports whether the response is a deliberate denial.
 func (c *Call) Denies() bool {
 	return !c.Webhook.IsConversion && c.Problem() == "" && c.Crash == "" && !c.Response.Allowed
 }
 
-// HasServerError reports whether the answer is a denial with a code of 500 or more.
+// HasServerError reports whether the response is a denial with a code of 500 or more.
 func (c *Call) HasServerError() bool {
 	return c.Denies() && c.Status().Code >= http.StatusInternalServerError
 }
 
-// IsBadRequest reports whether the answer is a denial with the code 400, which libraries use if they cannot
-// decode an object. API servers also give this code to a denial that has none.
+// IsBadRequest reports whether the response is a denial with code 400, which webhook libraries use
+// when they cannot decode an object. The code that the client gets cannot show this, because API
+// servers also return 400 for a denial without a code.
 func (c *Call) IsBadRequest() bool { return c.Denies() && c.Status().Code == http.StatusBadRequest }
 
 // Changes returns what the patch changes in the object of the review, except in the fields that the API server
@@ -149,7 +154,8 @@ func (c *Call) Patched() (patched Object) {
 	return patched
 }
 
-// patchedJSON returns the encoded object of the review, with the patch if that applies.
+// patchedJSON returns the review's object as JSON after the patch. It returns the unchanged object
+// if the request was denied or the patch does not apply.
 func (c *Call) patchedJSON() []byte {
 	if patch, err := jsonpatch.DecodePatch(c.Response.Patch); err == nil && c.Response.Allowed {
 		if patched, err := applyPatch(patch, c.Request.Object.Raw); err == nil {
@@ -159,8 +165,9 @@ func (c *Call) patchedJSON() []byte {
 	return c.Request.Object.Raw
 }
 
-// applyPatch applies a patch with the library of API servers. Its later versions differ: they
-// reject replace for an absent field. Package manifest sets its limit for copies.
+// applyPatch applies a patch with json-patch v4, as API servers do. Later versions of that library
+// differ: they reject a replace operation for an absent field. Package manifest sets the library's
+// global size limit for copy operations.
 func applyPatch(patch jsonpatch.Patch, object []byte) (patched []byte, err error) {
 	defer func() {
 		if problem := recover(); problem != nil { // the library panics for some invalid patches
@@ -206,7 +213,8 @@ func (c *Call) Values() sets.Set[string] {
 	return values
 }
 
-// DenialKey returns what is the same for the denials with one reason: the message, without the values in the objects.
+// DenialKey returns a string that is equal for denials with the same reason. It is the denial's
+// message without the parts that vary, such as numbers, quoted strings and values from the objects.
 func (c *Call) DenialKey() string {
 	values := c.Values()
 	isValue := func(word string) bool { return values.Has(strings.Trim(word, ".,:;'()[]")) }

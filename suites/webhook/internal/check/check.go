@@ -1,13 +1,26 @@
-// Package check runs checks of admission, and turns what they report into findings.
+// Package check runs checks against admission webhooks and turns their outcomes into findings.
 //
 // A [Check] tests one rule, and does not depend on a specific [Input]. [Run] calls each check
 // with each input. The check gets a [Pass], which it uses to send requests to the webhook
 // ([UnderTest]). The check returns an [Outcome]. Run confirms each finding by running the check
 // again, shrinks its input, and returns a [Summary] for each check.
 //
-// Start reading at Check and Step. The checks themselves are in package properties, and
-// package undertest has the webhook. Package crash says whether a call has crashed. Only this
-// package decides whether the webhook is at fault for that; see [Pass.Assess].
+// Start reading at Check and Step. The checks themselves are in package properties, and package
+// undertest implements UnderTest. Package crash detects whether a call crashed. Only this package
+// decides whether the webhook is to blame for the crash; see [Pass.Assess].
+//
+// The package uses these terms:
+//
+//   - An input is a sample, or a variation of it: the sample with some edits.
+//   - A batch is a variation that sets many absent fields at once, to save requests. A probe is a
+//     request that only finds out which variations are worth giving to the checks.
+//   - A step is a request to the API server. Its setup is the other objects that exist at the time.
+//   - A call is a review that is sent to a webhook, with its response.
+//   - A control request repeats a step without some webhooks, to show whether they cause its result.
+//   - An observer is a check that evaluates the requests of all checks; see [Check.Observe].
+//   - A reader is a sample whose result depends on an object in its setup; see [Reader].
+//   - The key of a finding identifies it in a baseline. Its cause groups it with the other findings
+//     of the same bug, so that reports show them as one.
 package check
 
 import (
@@ -38,30 +51,35 @@ type UnderTest interface {
 	ResourceOf(Object) *Resource
 	// SchemaOf returns the schema of an object. It is empty if the API server publishes none.
 	SchemaOf(Object) *edit.Schema
-	// Matches reports whether a request with one of the operations may show something new. It only saves
-	// requests: the API server decides what applies to them.
+	// Matches reports whether the webhook rules of any webhook match the resource or subresource
+	// with one of the operations. Checks use it only to save requests: the API server decides which
+	// webhooks it calls.
 	Matches(r *Resource, subresource string, operations ...admissionregistrationv1.OperationType) bool
-	// Environment returns what belongs to the webhook.
+	// Environment returns the webhooks, manifests and users that the checks work with.
 	Environment() Environment
-	// Send makes a step. After an error of the environment, it does nothing.
+	// Send sends the request of a step and returns its result. It does nothing once Err returns an
+	// error.
 	Send(context.Context, Step) *Result
-	// TakeRecord returns the results of all requests since its last call for which MayBeWrong is true. It
-	// leaves out those for which a case has failed.
-	TakeRecord() []*Result
-	// LateStackTraces waits for the output of the webhook. It returns a new result for each earlier step whose
-	// stack trace came too late for the first one.
+	// TakeRecordedCalls returns the results that were recorded since it was last called and for which
+	// [Result.MayBeWrong] is true. It omits the requests that made a case fail, because the case
+	// already reports them.
+	TakeRecordedCalls() []*Result
+	// LateStackTraces waits for the webhook's buffered log output. It returns an updated result for
+	// each earlier step whose stack trace was printed only after Send had returned.
 	LateStackTraces(context.Context) []*Result
 	// Count records that a check has evaluated the result of a step for an input.
 	Count(*Result, Input)
-	// SkipReason returns why a check cannot run. The gap has no reason if it can.
+	// SkipReason returns why a check with the given need cannot run. The Reason of the gap is empty
+	// if the check can run.
 	SkipReason(Need) reports.Gap
-	// Err returns the first error of the environment.
+	// Err returns the first error that prevents further testing, such as a failure of the API
+	// server.
 	Err() error
 }
 
 // Environment is what checks know about a webhook.
 type Environment struct {
-	// Webhooks are all that are under test, also those for conversions.
+	// Webhooks lists all webhooks under test, including conversion webhooks.
 	Webhooks []*manifests.Webhook
 	// Manifests are the objects of the installation.
 	Manifests []manifest.Object
@@ -69,88 +87,98 @@ type Environment struct {
 	User *User
 	// Controller is the user of the controllers in the webhook's process.
 	Controller *User
-	// AddsFinalizer reports whether that process puts a finalizer on an object that a step stores.
+	// AddsFinalizer reports whether the webhook's process adds a finalizer to the object that the
+	// step stores.
 	AddsFinalizer func(context.Context, Step) bool
-	// Managers returns the field managers with which that process has written.
+	// Managers returns the field managers that the webhook's process has used in its writes.
 	Managers func() sets.Set[string]
-	// IsExpectedDenial reports whether a case expects that a request like a step is denied: a deletion of the
-	// same kind, or a request for the same subresource.
+	// IsExpectedDenial reports whether one of the user's cases expects the denial of a request that
+	// resembles the step: a deletion of the same kind, or a request for the same subresource.
 	IsExpectedDenial func(Step) bool
-	// ExpectedLike returns the allowed requests of passing cases that have the user, the operation, the resource and
-	// the subresource of a creation or a patch. They have no Body.
+	// ExpectedLike returns the allowed writes of passing cases that have the same user, operation,
+	// resource and subresource as the step, which must be a creation or a patch. The Body of the
+	// returned writes is nil.
 	ExpectedLike func(context.Context, Step) []CaseWrite
 }
 
-// CaseWrite is an allowed write of a case that has passed.
+// CaseWrite is a creation or an update that was allowed in a passing case.
 type CaseWrite struct {
 	*Result
-	// Whole is the object after the write, also if the request was for a subresource.
+	// Whole is the whole object after the write, even if the request was for a subresource.
 	Whole Object
-	// Places stand for the namespace of the case. There is at least one.
-	Places []Place
+	// Namespaces lists where a check must repeat the write to reproduce the name and the labels of
+	// the case's namespace. It is never empty.
+	Namespaces []CaseNamespace
 }
 
-// Place is a namespace, with the objects that a step must create for it. The name is "" for a cluster-scoped kind.
-type Place struct {
+// CaseNamespace is a namespace in which a check repeats the write of a case. Setup contains the
+// Namespace object if the step must create it first. The name is "" for a cluster-scoped kind.
+type CaseNamespace struct {
 	Namespace string
 	Setup     []Object
 }
 
 // Check is one rule for webhooks, with its documentation and its code.
 type Check struct {
-	// Rule may have {fail} in its Effect, which stands for what happens to a request without a valid
-	// answer. That depends on failurePolicy.
+	// Rule documents the check. Its Effect may contain the placeholder {fail}, which reports
+	// replace with what the webhook's failurePolicy does to a request that gets no valid response.
 	reports.Rule
-	// InGo is added to the advice for webhooks that are written in Go.
+	// InGo is appended to the rule's Fix if the webhook is written in Go.
 	InGo  string
 	Needs Need
 	Scope Scope
-	// Only, if not zero, has the kinds of webhooks for which the rule is a test.
+	// Only, if not zero, limits the kinds of webhooks for which reports list the rule as a test;
+	// see [Summary.Tests].
 	Only Kinds
-	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
+	// IsKeyedByInput means that different inputs usually show different bugs, so the key of a
+	// finding includes its sample or its edited fields.
 	IsKeyedByInput bool
-	// Run makes the requests of the check and evaluates them. If one of them gets no valid answer, the
-	// input does not count as checked for that webhook.
+	// Run makes the requests of the check and evaluates them. If a webhook gives no valid response
+	// to one of the requests, the input counts as not checked for that webhook.
 	Run Func
-	// Observe replaces Run for a rule about each request. It gets the results of the requests of all
-	// checks, and of those that Requests makes.
+	// Observe is set instead of Run for a rule that applies to every request, such as "the webhook
+	// does not crash". It is called with the results of the other checks' requests, and of the
+	// requests that Requests sends.
 	Observe  func(*Pass, *Result) Outcome
 	Requests func(*Pass)
 
-	// isReplay means that the check repeats a request which no check has observed.
+	// isReplay marks the temporary check that run.replay creates to send a recorded request again.
 	isReplay bool
 }
 
 // Func is the code of a check.
 type Func func(*Pass) Outcome
 
-// Documented returns the rule as a catalog has it.
+// Documented returns the rule as the catalog of rules shows it, with the placeholder {fail}
+// replaced.
 func (c *Check) Documented() reports.Rule {
 	rule := c.Rule
 	rule.Effect = strings.ReplaceAll(rule.Effect, "{fail}", "fail")
 	return rule
 }
 
-// Need is what a check works with. If it is missing, the rule is not checked.
+// Need is a prerequisite of a check. If it is not met, the rule is reported as not checked.
 type Need int
 
 const (
-	// NeedWebhook is the running webhook behind an API server.
+	// NeedWebhook requires a running webhook behind an API server.
 	NeedWebhook Need = iota
-	// NeedProxy is a webhook whose requests to the API server are recorded.
+	// NeedProxy requires the proxy that records the webhook's own requests to the API server.
 	NeedProxy
-	// NeedProcess is a webhook whose process Gatehouse has started.
+	// NeedProcess requires that Gatehouse started the webhook's process.
 	NeedProcess
-	// NeedServer is an API server.
+	// NeedServer requires an API server, but not a running webhook.
 	NeedServer
-	// NeedManifests is nothing but the manifests.
+	// NeedManifests requires only the manifests.
 	NeedManifests
 )
 
-// Kinds is a set of kinds of what is tested.
+// Kinds is a bit set that says what a rule applies to: certain types of webhooks, or the process
+// that serves them.
 type Kinds int
 
-// The kinds. A rule for the Process is one test.
+// The values of Kinds. A rule for Process is reported as a single test, not as one test per
+// webhook.
 const (
 	Mutating Kinds = 1 << iota
 	Validating
@@ -170,13 +198,15 @@ func Only(kinds Kinds, checks ...*Check) []*Check {
 type Scope int
 
 const (
-	// Once runs the check without an input, after those that have one.
+	// Once runs the check a single time, without an input. Unless the check needs only the
+	// manifests, it runs after the checks that take inputs.
 	Once Scope = iota
 	// Samples runs the check for each sample.
 	Samples
 	// Inputs runs the check for each sample and for each of its variations.
 	Inputs
-	// References runs the check for each object that samples need, and for each of its variations.
+	// References runs the check for each setup object that affects the result of a sample (see
+	// [Reader]), and for each variation of that object.
 	References
 )
 
@@ -184,9 +214,10 @@ const (
 type Input struct {
 	Sample *Sample
 	Edits  edit.Edits
-	// IsFromDenied means that the values of the edits come from a case that is denied.
+	// IsFromDenied means that the edits copy their values from an object that a case expects to be
+	// denied.
 	IsFromDenied bool
-	// IsBatch means that the edits are independent. There may be hundreds.
+	// IsBatch means that the input combines unrelated edits, possibly hundreds, to save requests.
 	IsBatch bool
 }
 
@@ -217,34 +248,41 @@ func (in Input) String() string {
 
 // Finding is one reason why a rule is broken.
 type Finding struct {
-	// Webhook is the webhook at fault. The default is the one that decided Result.
+	// Webhook is the webhook to blame. The default is the webhook that decided Result.
 	Webhook *manifests.Webhook
-	// KeyPart distinguishes the findings of a check. It is a part of the key, so it has only ids and
-	// paths. The default is the id of the step of Result, or Path.
+	// KeyPart is the part of Key that the check supplies to tell its findings apart. Baselines
+	// store the key, so it must contain only ids and field paths. The default is the step id of
+	// Result, or else Path.
 	KeyPart string
 	Message string
-	// CausePart is the same for the findings of a check that one mistake explains, whatever their inputs and
-	// webhooks are. It is data, and no message of a webhook. The default is the id of the step of Result.
+	// CausePart is the part of [Finding.Cause] that the check supplies. It must be equal for all
+	// findings that one bug explains, whatever their inputs and webhooks are, so it must not quote
+	// a webhook's message. The default is the step id of Result.
 	CausePart string
-	// Field and Version say where the mistake shows. The default of Field are the edited fields.
+	// Field and Version are the field path and the API version in which the bug shows. If the check
+	// is keyed by input, Field defaults to the first edited field.
 	Field, Version string
-	// Operation is the operation at fault, or nil; see Blame.
+	// Operation is the JSON patch operation that causes the finding, or nil; see [Finding.Blame].
 	Operation *Operation
-	// Effect, Change and Level replace those of the check.
+	// Effect, Fix and Level, if set, override the values in the check's rule.
 	Effect, Fix string
 	Level       reports.Level
-	// Result is the request that shows the fault, or nil.
+	// Result is the request that shows the bug, or nil.
 	Result *Result
-	// StackTraces are the stack traces that show the bug. The default are those of the failed call of Result.
+	// StackTraces are the stack traces that show the bug. By default, they come from the failed
+	// call of Result.
 	StackTraces stacktrace.List
-	// Position and Path are the place of the fault in a manifest.
+	// Position and Path locate the problem in a manifest.
 	Position tree.Position
 	Path     string
-	// IsCertain means that the finding needs no confirmation, or that the fault prevents one.
+	// IsCertain means that Run accepts the finding without running the check again, because a
+	// confirmation is unnecessary or the bug makes it impossible.
 	IsCertain bool
-	// NeedsWholeRun means that any other check or case may have made the request.
+	// NeedsWholeRun means that running only this check may not reproduce the finding, for example
+	// because another check or a case made the request.
 	NeedsWholeRun bool
-	// ShowsCase means that a case can expect Result, so that it is no finding.
+	// ShowsCase means that the webhook may behave this way on purpose. The report then suggests a
+	// case that expects Result, which the user can add to resolve the finding.
 	ShowsCase bool
 
 	// Check, Origin and Input are set by Run. Origin is the check that made the request.
@@ -254,8 +292,9 @@ type Finding struct {
 	Key string
 }
 
-// Cause returns what is the same for the findings that people should see as one. A wrong operation, a
-// crash or a denial can break several rules.
+// Cause returns a string that is equal for all findings of one bug, so that reports can show them
+// as one. The findings may come from different checks, because a single patch operation, crash or
+// denial can break several rules.
 func (f Finding) Cause() string {
 	if f.Operation != nil && cmp.Or(f.Level, f.Check.Level) != reports.LevelNote {
 		return f.Operation.cause()
@@ -269,18 +308,19 @@ func (f Finding) Cause() string {
 	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.CausePart, f.Place())
 }
 
-// Place returns where in the webhook's code the request of the finding has crashed, or "".
+// Place returns the location in the webhook's source code where the request crashed, or "" if it is
+// not known.
 func (f Finding) Place() string { return f.StackTraces.Place() }
 
-// Covers reports whether another finding of the same check adds nothing to f: it has the same key,
-// and is not a crash at another place.
+// Covers reports whether other, a finding of the same check, is a duplicate of f: it has the same
+// key and is not a crash at a different source location.
 func (f Finding) Covers(other Finding) bool { return f.Key == other.Key && f.hasPlaceOf(other) }
 
 func (f Finding) hasPlaceOf(other Finding) bool {
 	return other.Place() == "" || other.Place() == f.Place()
 }
 
-// IsCrash reports whether the finding is about a request without a valid answer.
+// IsCrash reports whether the finding is about a request that got no valid response.
 func (f Finding) IsCrash() bool { return f.Result != nil && f.Result.HasCrashed() }
 
 // Pass is one run of a check.
@@ -294,7 +334,7 @@ type Pass struct {
 	ctx           context.Context
 	redactor      secrets.Redactor
 	check, origin *Check
-	used          []*Result // by the check
+	used          []*Result // the results on which the outcome of the check depends
 	*attempt
 }
 
@@ -311,7 +351,8 @@ func (p *Pass) run() {
 // Context returns the context of the run.
 func (p *Pass) Context() context.Context { return p.ctx }
 
-// Diff returns the changes between two forms of an object, by its schema. Messages can show them.
+// Diff returns the changes between two states of an object, compared according to its schema. The
+// values of Secrets are redacted, so messages can quote the changes.
 func (p *Pass) Diff(from, to Object) []edit.Change {
 	if from == nil || to == nil {
 		return p.redactor.Diff(nil, from, to)
@@ -319,7 +360,8 @@ func (p *Pass) Diff(from, to Object) []edit.Change {
 	return p.redactor.Diff(p.SchemaOf(from), from, to)
 }
 
-// report completes a finding, and adds it to the attempt.
+// report fills in the defaults and the key of a finding, and adds it to the findings for the
+// current input.
 func (p *Pass) report(f Finding) {
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
 	f.NeedsWholeRun = f.NeedsWholeRun || p.origin.isReplay
@@ -344,8 +386,9 @@ func (p *Pass) report(f Finding) {
 	p.findings = append(p.findings, f)
 }
 
-// KeyFor returns the key that the finding has for its sample with some edits. It has no values. With edits, it
-// has only the kind of the sample, because a new case can change which sample gets variations.
+// KeyFor returns the key that the finding would have if its input had the given edits. A key
+// contains the paths of the edits, but not their values. If there are edits, the key names only the
+// kind of the sample, because adding a case can change which sample of that kind is varied.
 func (f Finding) KeyFor(edits edit.Edits) string {
 	words := []string{"", f.KeyPart}
 	if f.Webhook != nil {

@@ -41,7 +41,7 @@ func (f *fake) SkipReason(check.Need) reports.Gap       { return f.lacks }
 func (f *fake) Environment() check.Environment {
 	return check.Environment{Managers: func() sets.Set[string] { return sets.New("controller") }}
 }
-func (f *fake) TakeRecord() []*check.Result                     { return nil }
+func (f *fake) TakeRecordedCalls() []*check.Result              { return nil }
 func (f *fake) LateStackTraces(context.Context) []*check.Result { return nil }
 func (f *fake) Err() error                                      { return f.err }
 
@@ -181,9 +181,9 @@ func TestWhatIsNotChecked(t *testing.T) {
 	if got := run(t, &fake{lacks: reports.Gap{Reason: "no webhook"}}, o).Gap(); got.Reason != "no webhook" {
 		t.Errorf("a check that cannot run has the gap %+v", got)
 	}
-	unanswered := run(t, &fake{gap: reports.Gap{Reason: "no answer"}}, o)
-	if got := unanswered.Gap(); got.Reason != "w (validating): no answer" {
-		t.Errorf("a check that passes without an answer has the gap %+v", got)
+	unanswered := run(t, &fake{gap: reports.Gap{Reason: "no response"}}, o)
+	if got := unanswered.Gap(); got.Reason != "w (validating): no response" {
+		t.Errorf("a check that passes without a response has the gap %+v", got)
 	}
 }
 
@@ -305,17 +305,17 @@ func TestNoteDoesNotHideAnUnconfirmedFinding(t *testing.T) {
 	}
 }
 
-func TestGivenInputs(t *testing.T) {
+func TestExtraInputs(t *testing.T) {
 	var got []string
 	c := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
 		got = append(got, p.Edits.Paths())
 		return check.Passed()
 	}}
 	s := sample()
-	given := check.Input{Sample: s, Edits: edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "zone"}}}}
-	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{s}, ExtraInputs: []check.Input{given}}
+	extra := check.Input{Sample: s, Edits: edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "zone"}}}}
+	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{s}, ExtraInputs: []check.Input{extra}}
 	if _, _, err := check.Run(t.Context(), &fake{}, o); err != nil || !slices.Equal(got, []string{"", "-spec.zone"}) {
-		t.Errorf("got the inputs %q and the error %v, want the sample and the given one", got, err)
+		t.Errorf("got the inputs %q and the error %v, want the sample and the extra input", got, err)
 	}
 }
 

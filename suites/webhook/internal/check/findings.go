@@ -12,8 +12,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// withoutNested omits the findings with the same mistake and cause as another one whose edit is in the same
-// field, or in a field inside or around it. It keeps the one with the smallest edit.
+// withoutNested removes duplicates: findings with the same webhook, KeyPart and Cause whose edited
+// fields are equal or nested, such as spec and spec.size. It prefers to keep a finding that removes
+// a field, and among those the one with the innermost field.
 func withoutNested(findings []Finding) []Finding {
 	pathOf := func(f Finding) edit.Path {
 		if !f.Input.IsEdited() || !f.Check.IsKeyedByInput {
@@ -24,7 +25,7 @@ func withoutNested(findings []Finding) []Finding {
 	isRemoval := func(f Finding) bool { return f.Input.IsEdited() && f.Input.Edits[0].Op == edit.Remove }
 	var groups []Finding
 	for _, f := range slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
-		if isRemoval(a) && isRemoval(b) { // the innermost field says most
+		if isRemoval(a) && isRemoval(b) { // the innermost field is the most precise
 			return len(pathOf(b)) - len(pathOf(a))
 		}
 		return rank(a, isRemoval) - rank(b, isRemoval)
@@ -42,8 +43,9 @@ func withoutNested(findings []Finding) []Finding {
 	return groups
 }
 
-// MayBeReportedAs reports whether Run may drop f for a finding with another key. For example, it
-// drops a crash without spec for one without spec.size. The key begins with the id of a check.
+// MayBeReportedAs reports whether Run may drop f as a duplicate of the finding with the given key,
+// which begins with the id of a check. For example, Run drops a crash for a missing spec in favor
+// of the same crash for a missing spec.size.
 func (f Finding) MayBeReportedAs(key string) bool {
 	if !f.Input.IsEdited() || !f.Check.IsKeyedByInput || key == f.Check.ID+" "+f.KeyFor(f.Input.Edits) {
 		return false
@@ -61,9 +63,10 @@ func (f Finding) MayBeReportedAs(key string) bool {
 	return false
 }
 
-// Numbered returns the findings of a check with distinct keys. If crashes at several places share
-// one, the second gets the suffix #2, and so on. They count in the order of the code, which depends
-// neither on the order of the cases nor on added lines.
+// Numbered returns the findings of a check with their keys made unique. If crashes at several
+// source locations share a key, the second gets the suffix #2, and so on. They are numbered in
+// source order, so the numbers stay the same when cases are reordered or lines are added to the
+// webhook.
 func Numbered(findings []Finding) []Finding {
 	sortKey := func(f Finding) string {
 		return numbers.ReplaceAllStringFunc(f.Place(), func(line string) string { return fmt.Sprintf("%9s", line) })
@@ -84,10 +87,11 @@ func numberedKey(key string, number int) string {
 	if number == 1 {
 		return key
 	}
-	return fmt.Sprintf("%s#%d", key, number) // after a space, YAML would read it as a comment
+	return fmt.Sprintf("%s#%d", key, number) // no space: " #" would start a comment in a YAML baseline
 }
 
-// rank orders findings: those for samples, then for removals, then for other edits.
+// rank returns the sort order of a finding: unedited samples first, then inputs that remove a
+// field, then other edits.
 func rank(f Finding, isRemoval func(Finding) bool) int {
 	switch {
 	case !f.Input.IsEdited():
@@ -106,7 +110,8 @@ const (
 	maxShrinksWithRestart = 4
 )
 
-// shrinkFirst shrinks the first finding with each mistake that somebody will read.
+// shrinkFirst shrinks the input of the first finding with each Cause, because reports show findings
+// with the same Cause as one. It shrinks at most maxShrunk findings.
 func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
 	for i, f := range Numbered(findings) {
@@ -135,9 +140,10 @@ func (r *run) shrink(f *Finding) {
 	}
 }
 
-// narrow returns a finding with only those edits of its batch that it needs. It drops halves, then quarters and so on.
+// narrow reduces the input of f, a batch of many edits, to the edits that are needed to reproduce
+// f. It tries to drop halves of the edits, then quarters, and so on.
 func (r *run) narrow(f Finding) Finding {
-	const maxNeeded = 4 // more are a sign that the finding comes by chance
+	const maxNeeded = 4 // a finding that seems to need more edits is probably flaky
 	isSame := func(other Finding) bool {
 		return other.Check == f.Check && other.KeyPart == f.KeyPart && other.Webhook == f.Webhook && other.hasPlaceOf(f)
 	}
@@ -156,9 +162,13 @@ func (r *run) narrow(f Finding) Finding {
 	return f
 }
 
-// canShrink reports whether a finding has an input, a reader, and requests that are fast enough.
+// canShrink reports whether the input of a finding is worth shrinking: it comes from a check that
+// takes variations, the baseline does not accept the finding, and the webhook answers fast enough
+// for many more requests.
 func (r *run) canShrink(f Finding) bool {
-	showsSample := f.ShowsCase && !f.Input.IsEdited() // a case with a smaller object may not settle the finding
+	// The report suggests a case for this sample. A case with a smaller object might not resolve
+	// the finding.
+	showsSample := f.ShowsCase && !f.Input.IsEdited()
 	hasVariations := f.Origin.Scope == Inputs || f.Origin.Scope == References
 	if !hasVariations || f.Result == nil || showsSample {
 		return false
@@ -169,7 +179,7 @@ func (r *run) canShrink(f Finding) bool {
 	return !slices.ContainsFunc(f.Result.Calls, func(c *Call) bool { return c.Took > 2*time.Second })
 }
 
-// shrinker looks for the smallest input with a finding.
+// shrinker looks for the smallest input that still reproduces a finding.
 type shrinker struct {
 	*run
 	finding   Finding
@@ -196,7 +206,8 @@ func (s *shrinker) dropFields() {
 	})
 }
 
-// try makes an input the smallest one if it has the finding, and reports whether it has.
+// try reports whether an input still reproduces the finding. If so, it stores the input in
+// s.smallest.
 func (s *shrinker) try(in Input) bool {
 	if s.triesLeft == 0 || s.err() != nil {
 		return false
@@ -207,13 +218,13 @@ func (s *shrinker) try(in Input) bool {
 		return false
 	}
 	if in.IsEdited() && s.find(Input{Sample: in.Sample}, fast) != nil {
-		return false // the edits are no longer the cause, so this is another fault
+		return false // the edits are no longer the cause, so this is another bug
 	}
 	s.smallest = in
 	return true
 }
 
-// find returns the finding as it occurs for an input, or nil.
+// find runs the check on an input and returns the finding that matches s.finding, or nil.
 func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	f := s.finding
 	for _, other := range s.rerun(f, in, o).findings {
@@ -226,18 +237,20 @@ func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 
 var numbers = regexp.MustCompile(`\d+`)
 
-// isLike reports whether two findings say the same about the same webhook. A smaller
-// input with another message may show another mistake.
+// isLike reports whether two findings have the same webhook and, apart from numbers, the same
+// message. Shrinking requires this, because a smaller input with a different message may show a
+// different bug.
 func (f Finding) isLike(other Finding) bool {
 	return f.Webhook == other.Webhook &&
 		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
 }
 
-// isSameFailure is like isLike, but two crashes must not be at different places.
+// isSameFailure is like isLike, but if both findings are crashes, their source locations must not
+// differ either.
 func (f Finding) isSameFailure(other Finding) bool {
 	if !f.IsCrash() || !other.IsCrash() {
 		return f.isLike(other)
 	}
-	f.Message, other.Message = f.Result.Problem, other.Result.Problem // without the words of their checks
+	f.Message, other.Message = f.Result.Problem, other.Result.Problem // ignore the text that each check adds
 	return f.isLike(other) && (f.hasPlaceOf(other) || other.hasPlaceOf(f))
 }

@@ -22,11 +22,12 @@ import (
 // Operation is an operation in the patch of a webhook.
 type Operation struct {
 	Call *Call
-	// Index is its place in the patch.
+	// Index is the position of the operation in the patch.
 	Index int
-	// Verb and Pointer are its fields op and path.
+	// Verb and Pointer are the JSON patch fields "op" and "path".
 	Verb, Pointer string
-	// Changes are what it has changed. Err says why it does not apply, or is nil.
+	// Changes lists what the operation changed in the object. Err says why it cannot be applied, or
+	// is nil.
 	Changes []edit.Change
 	Err     error
 }
@@ -49,7 +50,7 @@ func (r *Result) applyOperations() (all []Operation) {
 		applied, err := countApplicable(patch, c.Request.Object.Raw)
 		for i, operation := range patch {
 			o := Operation{Call: c, Index: i, Verb: operation.Kind()}
-			o.Pointer, _ = operation.Path() // without one, it does not apply
+			o.Pointer, _ = operation.Path() // an operation without a path fails when it is applied
 			if i == applied {
 				o.Err = err
 				return append(all, o)
@@ -61,8 +62,9 @@ func (r *Result) applyOperations() (all []Operation) {
 	return all
 }
 
-// countApplicable returns the number of operations that apply, and the error of the next one.
-// Single operations would not show that, because the limit for copies is for the whole patch.
+// countApplicable returns how many leading operations of a patch can be applied, and the error of
+// the next one. It applies prefixes of the patch instead of single operations, because the size
+// limit for copy operations covers the whole patch.
 func countApplicable(patch jsonpatch.Patch, object []byte) (int, error) {
 	_, err := applyPatch(patch, object)
 	if err == nil {
@@ -88,7 +90,7 @@ func (c *Call) apply(operation jsonpatch.Operation, object Object) (Object, []ed
 		return object, nil
 	}
 	var after Object
-	_ = utiljson.Unmarshal(encoded, &after) // anything else has no fields
+	_ = utiljson.Unmarshal(encoded, &after) // stays nil if the result is not an object
 	changes := c.changesBetween(before, after)
 	if len(scope) == 0 {
 		return runtime.DeepCopyJSON(after), changes
@@ -102,9 +104,10 @@ func (c *Call) apply(operation jsonpatch.Operation, object Object) (Object, []ed
 	return object, changes
 }
 
-// scopeOf returns a field outside of which an operation neither reads nor writes. Its parents are objects that exist.
+// scopeOf returns the path of a field that contains everything that the operation reads or writes,
+// or nil for the whole object. All parents of that field exist and are JSON objects.
 func scopeOf(operation jsonpatch.Operation, object Object) (scope edit.Path) {
-	pointer, _ := operation.Path() // without one, it does not apply
+	pointer, _ := operation.Path() // an operation without a path fails when it is applied
 	if _, hasSource := operation["from"]; hasSource || !strings.HasPrefix(pointer, "/") {
 		return nil
 	}
@@ -117,10 +120,10 @@ func scopeOf(operation jsonpatch.Operation, object Object) (scope edit.Path) {
 	return scope
 }
 
-// partOf returns an object that has only one field of another one, and its kind.
+// partOf returns a reduced object that contains only the given field, apiVersion and kind.
 func partOf(object Object, field edit.Path) Object {
 	part := Object{}
-	for _, name := range []string{"apiVersion", "kind"} { // the values of a Secret are redacted
+	for _, name := range []string{"apiVersion", "kind"} { // the redactor needs them to recognize a Secret
 		if value, exists := object[name]; exists {
 			part[name] = value
 		}
@@ -137,30 +140,35 @@ func partOf(object Object, field edit.Path) Object {
 	return part
 }
 
-// Replaces reports whether the operation writes a whole list or map, which has thereby lost an entry.
+// Replaces reports whether the operation overwrites a whole list or map, and loses an existing
+// entry by doing so.
 func (o Operation) Replaces() bool {
 	return o.Verb != "remove" && o.Verb != "move" && slices.ContainsFunc(o.Changes, edit.Change.IsRemoval)
 }
 
-// cause returns what is the same for the same operation in other requests.
+// cause identifies the operation across requests, for [Finding.Cause]: by its webhook, its verb,
+// and its path without list indexes.
 func (o Operation) cause() string {
 	return fmt.Sprint(o.Call.Webhook, " ", o.Verb, " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
 }
 
 var indexInPointer = regexp.MustCompile(`/\d+\b`)
 
-// target returns what is the same for the operations of a webhook on one field, also in other items of a list.
+// target identifies the webhook and the field that the operation writes. It ignores list indexes,
+// so /containers/0/image and /containers/1/image have the same target.
 func (o Operation) target() string {
 	return fmt.Sprint(o.Call.Webhook.Title(), " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
 }
 
-// changes reports whether the operation has changed a field, or one inside or around it.
+// changes reports whether the operation changed the field, one of its children or one of its
+// parents.
 func (o Operation) changes(field edit.Path) bool {
 	overlaps := func(c edit.Change) bool { return field.HasPrefix(c.Path) || c.Path.HasPrefix(field) }
 	return slices.ContainsFunc(o.Changes, overlaps)
 }
 
-// Without returns the call as if its patch lacked the operations with some targets.
+// Without returns the call as if its patch did not contain certain operations. Each of the targets
+// names a webhook and a path, in the form that Operation.target returns.
 func (c *Call) Without(targets []string) *Call {
 	if len(targets) == 0 {
 		return c
@@ -171,7 +179,7 @@ func (c *Call) Without(targets []string) *Call {
 		return c
 	}
 	patch = slices.DeleteFunc(patch, func(operation jsonpatch.Operation) bool {
-		pointer, _ := operation.Path() // without one, it does not apply
+		pointer, _ := operation.Path() // an operation without a path fails when it is applied
 		return slices.Contains(targets, Operation{Call: c, Pointer: pointer}.target())
 	})
 	shorter := *c
@@ -181,28 +189,31 @@ func (c *Call) Without(targets []string) *Call {
 	return &shorter
 }
 
-// Blame returns a finding with the operation that has changed a field of its request, if there is one.
+// Blame returns f with Operation and Webhook set to the patch operation that changed the field. It
+// returns f unchanged if it finds no such operation.
 func (f Finding) Blame(field edit.Path) Finding {
 	f = f.blaming(func(o Operation) bool { return o.changes(field) })
 	if f.Operation != nil {
 		return f
 	}
-	return f.blaming(func(o Operation) bool { // the value null is no change
+	return f.blaming(func(o Operation) bool { // an operation that adds null has no Changes
 		return len(f.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
 	})
 }
 
-// blaming returns a finding with the first operation at fault, if there is one.
-func (f Finding) blaming(isAtFault func(Operation) bool) Finding {
+// blaming returns f with Operation and Webhook set to the first patch operation for which isToBlame
+// is true, if there is one.
+func (f Finding) blaming(isToBlame func(Operation) bool) Finding {
 	operations := f.Result.Operations()
-	if i := slices.IndexFunc(operations, isAtFault); i >= 0 {
+	if i := slices.IndexFunc(operations, isToBlame); i >= 0 {
 		f.Operation, f.Webhook = &operations[i], operations[i].Call.Webhook
 	}
 	return f
 }
 
-// BlameRejection returns a finding with the operation for which the API server rejects its request, if it can show
-// one. It repeats the request with more and more of the operations, in a fixed order, until the rejection appears.
+// BlameRejection returns f with Operation set to the patch operation that makes the API server
+// reject the request, if it can identify one. It repeats the request with only the first n
+// operations, in a fixed order, and searches for the smallest n that causes the rejection.
 func (p *Pass) BlameRejection(f Finding) Finding {
 	rejected := f.Result
 	if !rejected.patchesApply() {
@@ -220,13 +231,15 @@ func (p *Pass) BlameRejection(f Finding) Finding {
 	}
 	i := sort.Search(len(targets)-1, func(i int) bool { return reasonsOf(withFirst(i + 1)).HasAny(added...) })
 	isValidated := withFirst(i).Allowed() || len(withFirst(i).Causes) > 0
-	if !isValidated { // so the same reason may be hidden
+	if !isValidated { // the request failed before validation, which may hide the same error
 		return f
 	}
 	alike := slices.DeleteFunc(slices.Clone(rejected.Operations()), func(o Operation) bool {
 		return o.target() != targets[i]
 	})
-	return f.blaming(func(o Operation) bool { // among several items of a list, the error must name it
+	// If the patch writes this field in several list items, blame only an item that the error
+	// names.
+	return f.blaming(func(o Operation) bool {
 		return o.target() == targets[i] && (len(alike) == 1 || slices.ContainsFunc(rejected.InvalidFields(), o.changes))
 	})
 }
@@ -235,8 +248,9 @@ func (r *Result) patchesApply() bool {
 	return !slices.ContainsFunc(r.Operations(), func(o Operation) bool { return o.Err != nil })
 }
 
-// targets returns those of all operations, in the order of the calls. It sorts those of one call, because many
-// webhooks list their operations in a random order.
+// targets returns the distinct targets (see Operation.target) of all patch operations, in the order
+// of the calls. Within a call they are sorted, because many webhooks list their operations in a
+// random order.
 func (r *Result) targets() (all []string) {
 	for _, c := range r.Calls {
 		own := sets.New[string]()
@@ -250,7 +264,9 @@ func (r *Result) targets() (all []string) {
 	return all
 }
 
-// reasonsOf returns why the API server has rejected a request, without values. It is empty for other results.
+// reasonsOf returns the type and the field of each validation error of a rejected request, or else
+// its status code. The set is empty if the API server did not reject the request, or if a patch
+// could not be applied.
 func reasonsOf(r *Result) sets.Set[string] {
 	reasons := sets.New[string]()
 	if !r.Rejected() || !r.patchesApply() {

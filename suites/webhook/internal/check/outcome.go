@@ -9,12 +9,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Outcome is what a check says about an input: its rule has passed, has failed, does not apply, or
-// could not be checked. It is about the webhooks that the requests of the check
-// have reached, unless [Outcome.For] names one.
+// Outcome is what a check concludes for one input: its rule passed, failed, does not apply, or
+// could not be checked. It counts for every webhook that the check's requests reached, unless
+// [Outcome.For] names one.
 type Outcome struct{ parts []part }
 
-// state is in the order of precedence: an input has passed only if no part of its check says more.
+// state is the result of one part of an Outcome. If the parts for a webhook differ, the highest
+// value wins, so an input passes only if no part failed or was not checked.
 type state int
 
 const (
@@ -32,11 +33,13 @@ type part struct {
 	finding Finding
 }
 
-// wholeRule stands for what is tested if the requests of a check have reached no webhook.
+// wholeRule takes the place of a webhook's name in part.tested if the requests of a check reached
+// no webhook.
 const wholeRule = "(the whole rule)"
 
-// Passed means that the results of some requests follow the rule. If none of them has reached a
-// webhook, the rule does not apply. A check that needs no request gives no results.
+// Passed returns the outcome for results that satisfy the rule. If none of their requests reached a
+// webhook, the outcome is NotApplicable instead. A check that has no results to show calls Passed
+// without arguments.
 func Passed(evidence ...*Result) Outcome {
 	if len(evidence) > 0 && !slices.ContainsFunc(evidence, (*Result).HasReached) {
 		return NotApplicable("no webhook gets the request")
@@ -57,11 +60,11 @@ func NotApplicable(reason string) Outcome {
 	return Outcome{[]part{{state: notApplicable, why: reports.Gap{Reason: reason}}}}
 }
 
-// NotChecked means that the rule applies, but that the check cannot evaluate it. Rules
-// with the same key share a gap. The default is a gap for each rule.
+// NotChecked means that the rule applies, but that the check cannot evaluate it. Rules that give
+// the same why.Key are reported as one gap. If the key is empty, each rule gets its own gap.
 func NotChecked(why reports.Gap) Outcome { return Outcome{[]part{{state: notChecked, why: why}}} }
 
-// NotCheckedf is like NotChecked for a reason that has no other remedy than a baseline.
+// NotCheckedf is like NotChecked, for a gap whose only fix is to accept it in a baseline.
 func NotCheckedf(format string, args ...any) Outcome {
 	const fix = "If that is intended, accept the gap in a baseline."
 	return NotChecked(reports.Gap{Reason: fmt.Sprintf(format, args...), Fix: fix})
@@ -75,7 +78,7 @@ func Join(outcomes ...Outcome) (joined Outcome) {
 	return joined
 }
 
-// Each joins the outcomes for some values.
+// Each calls evaluate for each value and joins the outcomes.
 func Each[T any](values []T, evaluate func(T) Outcome) (joined Outcome) {
 	for _, value := range values {
 		joined.parts = append(joined.parts, evaluate(value).parts...)
@@ -83,7 +86,7 @@ func Each[T any](values []T, evaluate func(T) Outcome) (joined Outcome) {
 	return joined
 }
 
-// For returns the same outcome for only one webhook or sample.
+// For returns a copy of the outcome that counts only for the named webhook or sample.
 func (o Outcome) For(name string) Outcome {
 	o.parts = slices.Clone(o.parts)
 	for i := range o.parts {
@@ -102,7 +105,8 @@ func (o Outcome) IsNotChecked() bool {
 	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == notChecked })
 }
 
-// conclude records the outcome of a pass.
+// conclude records the outcome of a check for one input: it reports the findings, and counts the
+// state for each webhook concerned.
 func (p *Pass) conclude(o Outcome) {
 	reached := sets.New[string]()
 	for _, r := range p.used {
@@ -125,7 +129,8 @@ func (p *Pass) conclude(o Outcome) {
 	}
 }
 
-// count adds a part of an outcome to the attempt.
+// count records the state of the rule for one webhook or sample, unless a state with higher
+// precedence is already recorded for this input.
 func (p *Pass) count(added part) {
 	key := ruleFor{p.check, added.tested}
 	if added.state >= p.states[key].state {
@@ -133,13 +138,14 @@ func (p *Pass) count(added part) {
 	}
 }
 
-// ruleFor is a rule for one webhook or sample.
+// ruleFor is a map key that pairs a check with the name of a webhook or a sample.
 type ruleFor struct {
 	check  *Check
 	tested string
 }
 
-// Unanswered means that a rule is not checked, if a request was not made or has no valid answer.
+// Unanswered returns a NotChecked outcome if the request could not be sent or got no valid
+// response. Otherwise, it returns an empty outcome.
 func Unanswered(r *Result) Outcome {
 	switch {
 	case r.HasCrashed():
@@ -150,9 +156,9 @@ func Unanswered(r *Result) Outcome {
 	return Join()
 }
 
-// CorrectFirst is the remedy of a gap that follows from a finding.
+// CorrectFirst is the fix for a gap that is only the consequence of a finding, such as a crash.
 const CorrectFirst = "Correct that first."
 
 func noResponse() reports.Gap {
-	return reports.Gap{Key: "answers", Reason: "a request gets no valid answer", Fix: CorrectFirst}
+	return reports.Gap{Key: "answers", Reason: "a request gets no valid response", Fix: CorrectFirst}
 }

@@ -13,25 +13,29 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file has what differs for findings that do not occur each time.
+// This file handles flaky findings, such as a crash from a data race in the webhook.
 
 const (
-	// maxTries is how often a check runs to find out whether a finding comes by chance.
+	// maxTries is the maximum number of times that a check runs to find out whether a finding is
+	// flaky.
 	maxTries = 25
-	// steadyTries is the number of runs after which a finding that has occurred in each one counts as steady.
+	// steadyTries is the number of consecutive runs in which a finding must occur to count as
+	// reproducible.
 	steadyTries = 12
-	// raceKeyPart replaces the step in the key of a crash that comes by chance.
+	// raceKeyPart replaces the step id in the key of a flaky crash, which can hit a different step
+	// in each run.
 	raceKeyPart = "race"
 )
 
-// tries is what repeated runs of a check have shown for one step.
+// tries is the result of running a check repeatedly to reproduce one finding.
 type tries struct {
 	found      []Finding
 	recurrence Recurrence
 }
 
-// withoutNeedlessEdits returns a finding as the unchanged sample shows it, if it does. A race shows for other
-// variations and steps in each run, so these must not be in its key.
+// withoutNeedlessEdits returns the finding for the unedited sample if the sample fails in the same
+// way as the input of f. Otherwise it returns f. A flaky crash also loses the step id in its key:
+// it hits different variations and steps in each run, and a baseline needs a stable key.
 func (r *run) withoutNeedlessEdits(f Finding) Finding {
 	if !f.Check.IsKeyedByInput || f.Input.Sample == nil || f.Origin.isReplay || f.Result == nil || r.isSeen(f) {
 		return f
@@ -54,7 +58,9 @@ func (r *run) withoutNeedlessEdits(f Finding) Finding {
 	if !isPlainCrash || ofSample.recurrence == Always {
 		return unedited
 	}
-	if f.Input.IsEdited() && r.try(f, f.Input).recurrence == Always { // it only looks like the race
+	// If the edits crash the webhook every time, they show a separate bug that only resembles the
+	// flaky one.
+	if f.Input.IsEdited() && r.try(f, f.Input).recurrence == Always {
 		return f
 	}
 	unedited.KeyPart = raceKeyPart
@@ -62,8 +68,8 @@ func (r *run) withoutNeedlessEdits(f Finding) Finding {
 	return unedited
 }
 
-// replaceCrash gives later checks an answer in place of a crash that came by chance. Otherwise, they would skip the
-// input and its variations.
+// replaceCrash repeats a request that hit a flaky crash until it gets a valid response, and caches
+// that result instead. Otherwise, later checks would skip the input and its variations.
 func (p *Pass) replaceCrash(crashed *Result) {
 	answered := crashed
 	for i := 0; i < maxTries && answered.Broken != nil; i++ {
@@ -77,7 +83,8 @@ func (p *Pass) replaceCrash(crashed *Result) {
 	}
 }
 
-// try runs the check of a finding for an input, until it knows whether that occurs always, by chance or never.
+// try repeats the check of f on an input until it knows whether the finding occurs always,
+// sometimes or never.
 func (r *run) try(f Finding, in Input) (t tries) {
 	repeated := f
 	if f.Check.Observe != nil && f.Result.Verb == Patch && !in.IsEdited() {
@@ -105,7 +112,7 @@ func (r *run) try(f Finding, in Input) (t tries) {
 	return t
 }
 
-// isKnownRace reports whether a crash that did not occur again is the same as one that comes by chance.
+// isKnownRace reports whether f is the same crash as one that is already reported as flaky.
 func (r *run) isKnownRace(f Finding) bool {
 	isSame := func(race Finding) bool { return race.KeyPart == raceKeyPart && f.IsCrash() && f.isSameFailure(race) }
 	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
@@ -113,8 +120,9 @@ func (r *run) isKnownRace(f Finding) bool {
 	})
 }
 
-// isChangedByController reports whether a controller explains why a finding has not occurred again: the two
-// reviews of its step differ in a field that the webhook's process has written. second is the repetition, or nil.
+// isChangedByController reports whether a controller explains why f was not reproducible: the
+// original review and the repeated one differ in a field that the webhook's process wrote. second
+// is the result of the repeated request, or nil.
 func (r *run) isChangedByController(f Finding, second *Result) bool {
 	if f.IsCrash() || second == nil {
 		return false
@@ -137,7 +145,8 @@ func differInFieldsOf(managers sets.Set[string], first, second runtime.RawExtens
 	return slices.ContainsFunc(slices.Concat(fieldsOf(managers, a), fieldsOf(managers, b)), differs)
 }
 
-// fieldsOf returns the fields of an object that belong to some field managers. A list stands for its items.
+// fieldsOf returns the fields of an object that the given field managers own. For a field inside a
+// list, it returns the path of the whole list.
 func fieldsOf(managers sets.Set[string], object Object) (paths []edit.Path) {
 	for _, entry := range (&unstructured.Unstructured{Object: object}).GetManagedFields() {
 		var fields fieldpath.Set

@@ -11,29 +11,32 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// This file accounts for each request that may have a wrong answer, whoever has made it: a check, a control, the
-// search for a setup, or the shrinking of a finding. It ends as a finding, or is counted with its excuse.
+// This file makes sure that no failed call goes unreported, even if no check evaluated its request,
+// as with control requests, the search for a sample's setup, or shrinking. Each wrong response in
+// the recorded calls either leads to a finding or is counted in a note that says why it is waived.
 
-// CallsRule returns the rule for the wrong answers that no check reports.
+// CallsRule returns the rule for the wrong responses that no check reports.
 func CallsRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "Each call of a webhook gets a valid answer, also for an invalid request. The finding is a " +
+		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
+		Statement: "Each call of a webhook gets a valid response, even for an invalid request. The finding is a " +
 			"warning if Gatehouse knows no harmless reason for a failed call, and no selected rule reports it.",
 		Fix: "Check the object before you use its fields, and deny it with a message if it is invalid.",
 	}
 }
 
-// failure is a way in which a webhook has failed.
+// failure classifies how a webhook failed. It is comparable, so that results with the same failure
+// can be grouped.
 type failure struct {
 	webhook *manifests.Webhook
 	// isCrash is false for a patch or a conversion that the API server has rejected.
 	isCrash bool
 	defect  Defect
 	code    int
-	// ownStep is the id of the step if the webhook's process has made the request.
+	// ownStep is the step id if the webhook's own process sent the request, and "" otherwise.
 	ownStep string
-	// lacksSpec is true for the patch of an object without a spec, whose finding may be only a note.
+	// lacksSpec is true if the rejected patch was for an object without a spec. That finding may be
+	// only a note, so it must not stand in for other rejected patches.
 	lacksSpec bool
 }
 
@@ -49,7 +52,8 @@ func failureOf(r *Result) failure {
 	return failure{webhook: r.Patcher().Webhook, lacksSpec: r.Patcher().object()["spec"] == nil}
 }
 
-// showsFailureOf reports whether two results have the same failure, and other has no other place.
+// showsFailureOf reports whether r failed in the same way as other. If the source location of
+// other's crash is known, r must have crashed there too.
 func (r *Result) showsFailureOf(other *Result) bool {
 	return r.MayBeWrong() && failureOf(r) == failureOf(other) &&
 		slices.Contains([]string{"", r.failedStackTraces().Place()}, other.failedStackTraces().Place())
@@ -59,14 +63,16 @@ func (r *Result) failedStackTraces() stacktrace.List {
 	return cmp.Or(r.FailedCall(), &Call{}).StackTraces
 }
 
-// callLog has what is needed of the record at the end of a run.
+// callLog collects the failed calls of a run, for reportUnexplained.
 type callLog struct {
-	// wrong has the first results with each failure, and excused the calls with each excuse.
+	// wrong holds the first maxWrong results for each distinct failure. waived counts the waived
+	// calls by webhook and reason.
 	wrong  []*Result
 	waived []*waivedCalls
 }
 
-// waivedCalls are the calls of a webhook that have the same excuse as the first one.
+// waivedCalls counts the failed calls of one webhook that are waived for the same reason, and keeps
+// the first as an example.
 type waivedCalls struct {
 	first *Result
 	count int
@@ -94,10 +100,15 @@ func (a *callLog) add(r *Result) {
 	}
 }
 
-// readRecord assesses the new results in the record, and then those of its own control requests.
-func (r *run) readRecord() {
+// readRecordedCalls assesses the newly recorded results and adds them to r.callLog. It loops because an
+// assessment can send control requests, which are recorded too.
+func (r *run) readRecordedCalls() {
 	p := r.newPass(nil, Input{}, r.newAttempt())
-	for results := r.tested.TakeRecord(); len(results) > 0 && r.err() == nil; results = r.tested.TakeRecord() {
+	for {
+		results := r.tested.TakeRecordedCalls()
+		if len(results) == 0 || r.err() != nil {
+			break
+		}
 		for _, result := range results {
 			if result.Input.Sample == nil {
 				result.Input = p.inputOf(result.Step)
@@ -108,19 +119,20 @@ func (r *run) readRecord() {
 	}
 }
 
-// readLateStackTraces shows the steps with late stack traces to the checks that observe all requests.
+// readLateStackTraces handles the stack traces that the webhook printed only after a step had
+// returned. It shows the updated results to the checks that observe all requests.
 func (r *run) readLateStackTraces() {
 	p := r.newPass(nil, Input{}, r.newAttempt())
 	var crashes []*Result
 	for _, late := range r.tested.LateStackTraces(r.ctx) {
-		late.assessment = "" // it was made without the stack trace
+		late.assessment = "" // assess it again, now with the stack trace
 		if late.Input.Sample == nil {
 			late.Input = p.inputOf(late.Step)
 		}
 		switch {
 		case late.Broken == nil:
 			r.replay(late)
-		case late.Input.Sample == nil: // closeAccount reports it, unless a step with an input shows it too
+		case late.Input.Sample == nil: // reportUnexplained reports it, unless a step with an input shows it too
 		case p.Assess(late) == Wrong && !slices.ContainsFunc(crashes, late.repeatsCrash):
 			crashes = append(crashes, late)
 			r.replay(late)
@@ -129,13 +141,15 @@ func (r *run) readLateStackTraces() {
 	}
 }
 
-// repeatsCrash reports whether two requests for one variation have crashed at the same place.
+// repeatsCrash reports whether two requests for the same variation crashed at the same source
+// location.
 func (r *Result) repeatsCrash(first *Result) bool {
 	return r.Input.IsEdited() && reflect.DeepEqual(r.Input, first.Input) && r.showsFailureOf(first)
 }
 
-// dropLaterSteps drops the findings for the steps that would not have followed a crash if its stack
-// trace had come in time. Otherwise, the keys would depend on the speed of a logger.
+// dropLaterSteps removes the findings for the same crash in other steps of a variation. Those steps
+// would have been skipped if the stack trace had arrived in time to reveal the first crash. Keeping
+// the findings would make the reported keys depend on the speed of the webhook's logger.
 func (r *run) dropLaterSteps(crash *Result) {
 	isOfStep := func(f Finding) bool { return f.IsCrash() && f.Result.ID == crash.ID && f.Result.showsFailureOf(crash) }
 	isLater := func(f Finding) bool { return f.IsCrash() && f.Result.ID != crash.ID && f.Result.repeatsCrash(crash) }
@@ -146,14 +160,16 @@ func (r *run) dropLaterSteps(crash *Result) {
 	}
 }
 
-// maxReplays ends closeAccount even if each stack trace of a program names a new place.
+// maxReplays limits the requests that reportUnexplained repeats, so that it ends even if every
+// stack trace names a new source location.
 const maxReplays = 200
 
-// reportUnexplained gives the wrong answers that no finding explains to the checks that observe all requests. It
-// returns findings of CallsRule for the rest.
+// reportUnexplained shows each wrong response that has no finding yet to the checks that observe
+// all requests. It returns the summary for CallsRule, with warnings for the responses that still
+// have no finding, and notes for the waived calls.
 func (r *run) reportUnexplained() Summary {
 	rest := Summary{Check: &Check{Rule: CallsRule(), Only: Process}, whole: tally{checked: 1}}
-	r.readRecord()
+	r.readRecordedCalls()
 	replaysLeft := maxReplays
 	for i := 0; i < len(r.callLog.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
 		wrong := r.callLog.wrong[i]
@@ -161,7 +177,7 @@ func (r *run) reportUnexplained() Summary {
 		if wrong.Assessment() == Wrong && replaysLeft > 0 && !r.hasFinding(wrong, confirmed) {
 			replaysLeft--
 			r.replay(wrong)
-			r.readRecord()
+			r.readRecordedCalls()
 		}
 	}
 	for _, wrong := range r.callLog.wrong {
@@ -180,9 +196,11 @@ func (r *run) reportUnexplained() Summary {
 	return rest
 }
 
-// hasFinding reports whether some findings of the checks show the failure of a result.
+// hasFinding reports whether any check has a finding for the same failure as wrong. findingsOf
+// selects the findings to search in each summary.
 func (r *run) hasFinding(wrong *Result, findingsOf func(*Summary) []Finding) bool {
-	shows := func(f Finding) bool { // the finding for a varied reference is only a warning
+	// A VariedReference finding is only a warning, so it must not stand in for a failure.
+	shows := func(f Finding) bool {
 		return f.Result != nil && f.Result.Assessment() != VariedReference && f.Result.showsFailureOf(wrong)
 	}
 	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
@@ -190,10 +208,12 @@ func (r *run) hasFinding(wrong *Result, findingsOf func(*Summary) []Finding) boo
 	})
 }
 
-// replay shows a result to the checks that observe all requests. To confirm their findings, it makes the step again.
+// replay shows a recorded result to the checks that observe all requests, and sends its step again
+// to confirm their findings.
 func (r *run) replay(wrong *Result) {
 	origin := &Check{isReplay: true, Run: func(p *Pass) Outcome {
-		if wrong.Input.IsBatch && wrong.Verb == Create && !wrong.IsForReader() { // so that it can be narrowed
+		// Build the request for a batch from p.Input, so that narrow can try it with fewer edits.
+		if wrong.Input.IsBatch && wrong.Verb == Create && !wrong.IsForReader() {
 			p.Created()
 		} else {
 			p.Repeat(wrong.Step)
@@ -210,7 +230,7 @@ func (r *run) replay(wrong *Result) {
 	r.keepFindings(wrong.Input, p.attempt)
 }
 
-// callWarning returns the finding for a wrong answer that no check reports.
+// callWarning returns the finding for a wrong response that no check reports.
 func callWarning(c *Check, wrong *Result) Finding {
 	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
 	f.Level, f.Fix = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
@@ -229,5 +249,6 @@ func callFinding(c *Check, r *Result, message string) Finding {
 	}
 }
 
-// Failure returns what is wrong with the answer, if MayBeWrong is true.
+// Failure describes why the request failed: the problem of the broken call, or else the message of
+// the denial or rejection.
 func (r *Result) Failure() string { return cmp.Or(r.Problem, r.Reason()) }

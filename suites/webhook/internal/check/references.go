@@ -17,28 +17,32 @@ import (
 // This file varies the objects that a webhook reads, such as the custom resource from which an
 // injector builds the patch for a pod.
 
-// Reader is a sample that gets another result if its setup lacks a certain object.
+// Reader is a sample for which the webhook reads another object, the referenced object. An example
+// is a pod whose sidecar is configured by a custom resource. A sample counts as a reader if its
+// result changes when that object is removed from its setup.
 type Reader struct {
 	*Sample
-	// index is the place of the object in the setup.
+	// index is the position of the referenced object in the sample's Setup.
 	index int
-	// without is the result without the object.
+	// without is the result of creating the sample while the referenced object is absent.
 	without *Result
-	// varying are the fields that differ for equal requests.
+	// varying lists the fields of the mutated sample that differ even between equal requests, such
+	// as a timestamp.
 	varying []edit.Change
 	// timing is Early if the webhook sees a new object at once.
 	timing Timing
-	// rejections has the first result with each error of the API server.
+	// rejections maps each error of the API server to the first result that had it; see MayBeStale.
 	rejections map[string]*Result
 }
 
 const readerID = "create-reader"
 
-// IsForReader reports whether the step creates a Reader while a variation of its object exists.
+// IsForReader reports whether the step comes from [Pass.CreateReader]: it creates a sample while an
+// object that the webhook reads is replaced by a variation.
 func (s Step) IsForReader() bool { return s.ID == readerID }
 
-// CreateReader creates a reader while a variation of its object exists. As for Try, other checks
-// do not see the result.
+// CreateReader creates the reader's sample while variation replaces the object that the webhook
+// reads for it. As with [Pass.Try], other checks do not observe the result.
 func (p *Pass) CreateReader(reader Reader, variation Object) *Result {
 	step := reader.CreationWith(reader.index, variation)
 	step.Timing = reader.timing
@@ -57,15 +61,16 @@ func errorOf(r *Result) string {
 	return r.Reason()
 }
 
-// MayBeStale reports whether an earlier variation had the error of a result. The cache of the
-// webhook may still have had that variation.
+// MayBeStale reports whether r has the same error as an earlier request with a different variation
+// of the referenced object. If so, the webhook may have read that earlier variation from its cache.
 func (reader Reader) MayBeStale(r *Result) bool {
 	first := reader.rejections[errorOf(r)]
 	return first != nil && !reflect.DeepEqual(first.Setup, r.Setup)
 }
 
-// IsUnaffected reports whether a result is the one that the sample gets without the object. For
-// example, a variation may no longer select the sample.
+// IsUnaffected reports whether r equals the result that the sample gets when the referenced object
+// is absent. That happens, for example, if a variation changes the object's selector so that it no
+// longer matches the sample.
 func (reader Reader) IsUnaffected(r *Result) bool {
 	if r.Allowed() && reader.without.Allowed() {
 		return len(edit.Except(edit.Diff(nil, reader.without.Mutated, r.Mutated), reader.varying)) == 0
@@ -75,7 +80,8 @@ func (reader Reader) IsUnaffected(r *Result) bool {
 
 func (reader Reader) crashesWithout() bool { return reader.without.Broken != nil }
 
-// runReferences gives the objects that samples need to the checks, each with its variations.
+// runReferences finds the setup objects that the webhook reads, and runs the checks on each of them
+// and on its variations.
 func (r *run) runReferences() {
 	checks := r.referenceChecks()
 	if len(checks) == 0 || r.Inputs == 0 {
@@ -91,7 +97,9 @@ func (r *run) runReferences() {
 			r.evaluate(c, Input{Sample: s}, ofSample)
 		}
 		inputs := r.newPass(nil, Input{Sample: s}, ofSample).Variations(r.Inputs)
-		if slices.ContainsFunc(s.Readers, Reader.crashesWithout) { // a move would only show that crash again
+		// If the webhook crashes when the object is absent, another name or namespace would only
+		// show that crash again.
+		if slices.ContainsFunc(s.Readers, Reader.crashesWithout) {
 			inputs = slices.DeleteFunc(inputs, Input.IsMoved)
 		}
 		for i, in := range inputs {
@@ -112,8 +120,9 @@ func (r *run) runReferences() {
 	r.noteUnvaried(p.onlyInManifests(referenced), " of the manifests (if the webhook reads it, move it to the samples)")
 }
 
-// referenceChecks returns the checks that get the objects that samples need. If a selection has no
-// check for them, one of those that observe all requests makes the same requests.
+// referenceChecks returns the checks to run on the objects that the webhook reads. If the user
+// selected no check with the scope References, it returns one check with an Observe function. That
+// check sends the same requests, so crashes are still found.
 func (r *run) referenceChecks() []*Check {
 	if checks := r.runnable(References); len(checks) > 0 {
 		return checks
@@ -122,7 +131,7 @@ func (r *run) referenceChecks() []*Check {
 	return observers[:min(len(observers), 1)]
 }
 
-// noteUnvaried adds the names of some objects to the statistics, followed by a reason.
+// noteUnvaried adds a line to the statistics that says which objects were not varied, and why.
 func (r *run) noteUnvaried(names []string, reason string) {
 	const maxNames = 2
 	if len(names) > 0 {
@@ -147,8 +156,8 @@ func (p *Pass) onlyInManifests(varied []*Sample) (names []string) {
 	return names
 }
 
-// referenced returns a sample for each object in a setup that has readers, and the names of the
-// objects that have none.
+// referenced returns a sample for each setup object that affects the result of another sample (see
+// [Reader]). unneeded lists the names of the setup objects that were tried and affect no sample.
 func (p *Pass) referenced() (all []*Sample, unneeded []string) {
 	names := sets.New[string]()
 	for _, group := range GroupBySetup(p.Samples, (*Sample).IsVaried) {
@@ -173,8 +182,9 @@ func (p *Pass) referenced() (all []*Sample, unneeded []string) {
 	return all, sets.List(names)
 }
 
-// newReferenced returns the sample for an object with readers. If the object is a sample itself, it
-// may need a user and a setup that its readers do not.
+// newReferenced returns the sample for a setup object that the webhook reads. If the object is also
+// a sample itself, the result takes the user and the setup from that sample, because creating the
+// object may require them.
 func (p *Pass) newReferenced(object Object, readers []Reader) *Sample {
 	s := &Sample{Object: AsWritten(object), Source: Referenced, Setup: readers[0].without.Setup, Readers: readers}
 	for _, own := range p.Samples {
@@ -185,8 +195,9 @@ func (p *Pass) newReferenced(object Object, readers []Reader) *Sample {
 	return s
 }
 
-// isWorthVarying reports whether the project decides which forms of a setup object are allowed, by a
-// CRD or a webhook. It is false for workloads, because their pods would have to change with them.
+// isWorthVarying reports whether the project under test validates a setup object, with a CRD or a
+// webhook, and so is responsible for the variations that it allows. It is false for workloads,
+// because their pods would have to change with them.
 func (p *Pass) isWorthVarying(object Object) bool {
 	r := p.ResourceOf(object)
 	if r == nil || workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) {
@@ -195,7 +206,8 @@ func (p *Pass) isWorthVarying(object Object) bool {
 	return r.CRD != nil || p.Matches(r, "", "CREATE")
 }
 
-// readersAmong returns the allowed samples that need the object with an index in their common setup.
+// readersAmong returns the allowed samples in group whose results change when Setup[index] is
+// absent. All samples in group have the same setup.
 func (p *Pass) readersAmong(group []*Sample, index int) []Reader {
 	object := group[0].Setup[index]
 	create := func(s *Sample, replacement Object, timing Timing) *Result {
@@ -238,9 +250,10 @@ func (p *Pass) readersAmong(group []*Sample, index int) []Reader {
 	return readers
 }
 
-// probeReaders creates the readers of an allowed input. It returns the first result that is not
-// allowed, or else that of the input. The result is empty if the input does not affect a reader, so
-// that a batch leaves out a field such as "disabled", which would hide all others.
+// probeReaders creates the samples that depend on an allowed variation (see [Reader]). It returns
+// the first result that is not allowed, or else created. If the webhook ignores the variation for a
+// sample, it returns an empty result, which counts as not allowed. That keeps a field such as
+// "disabled" out of a batch, where it would hide the effects of all other fields.
 func (p *Pass) probeReaders(created *Result) *Result {
 	for _, reader := range p.Sample.Readers {
 		switch r := p.CreateReader(reader, created.Stored()); {

@@ -9,12 +9,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file has the ways in which a check makes requests.
+// This file contains the methods with which a check sends requests.
 
-// Do makes a step, or returns its result if this input has needed it before.
+// Do sends a step and shows the result to the checks that observe all requests. If the same step
+// was already sent for this input or its sample, Do returns the cached result.
 func (p *Pass) Do(step Step) *Result { return p.use(p.remember(step, p.sendObserved)) }
 
-// Repeat makes a step, also if it was made before.
+// Repeat is like Do, but never uses a cached result.
 func (p *Pass) Repeat(step Step) *Result { return p.use(p.sendObserved(step)) }
 
 // use records that the outcome of the check depends on a result.
@@ -23,7 +24,7 @@ func (p *Pass) use(r *Result) *Result {
 	return r
 }
 
-// send makes a step as the user of the sample.
+// send sends a step, by default with the user and the setup of the sample.
 func (p *Pass) send(step Step) *Result {
 	if p.Sample != nil {
 		step = p.Sample.Complete(step)
@@ -34,7 +35,8 @@ func (p *Pass) send(step Step) *Result {
 	return r
 }
 
-// inputOf returns what a step is made of.
+// inputOf returns the input from which a step was built: an unedited sample if the step creates
+// exactly that object, or else p.Input.
 func (p *Pass) inputOf(step Step) Input {
 	candidates := p.Samples
 	if p.Sample != nil {
@@ -48,7 +50,7 @@ func (p *Pass) inputOf(step Step) Input {
 	return p.Input
 }
 
-// sendObserved makes a step, and shows its result to the checks that observe all requests.
+// sendObserved sends a step, and shows its result to the checks that observe all requests.
 func (p *Pass) sendObserved(step Step) *Result {
 	if p.omits(step) {
 		return &Result{Step: step, Gap: noResponse()}
@@ -62,7 +64,7 @@ func (p *Pass) sendObserved(step Step) *Result {
 	if r.Broken != nil {
 		p.broken.Insert(step.ID)
 	}
-	if r.Defect == Hangs { // so that a run does not wait for each step
+	if r.Defect == Hangs { // skip later steps with this verb, instead of waiting for each timeout
 		p.hanging.Insert(step.Verb)
 	}
 	p.observe(r)
@@ -79,7 +81,8 @@ func (p *Pass) observe(r *Result) {
 	}
 }
 
-// remember returns the earlier result of a step, or makes it.
+// remember returns the cached result of a step. If there is none, it calls send and caches the
+// result.
 func (a *attempt) remember(step Step, send func(Step) *Result) *Result {
 	key, _ := json.Marshal(step) // no error for plain data
 	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
@@ -90,7 +93,8 @@ func (a *attempt) remember(step Step, send func(Step) *Result) *Result {
 	return r
 }
 
-// DoUnobserved makes a step whose result no other check sees, unless it has a wrong answer.
+// DoUnobserved sends a step as it is, without caching or counting it. Other checks see the result
+// only if a webhook's response is wrong; see record.go.
 func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
 
 // Try is like Repeat, but no other check sees the result unless it has a wrong response.
@@ -106,8 +110,9 @@ func (p *Pass) Convert(object Object, version string) *Result {
 	return p.convert(reading(object, version))
 }
 
-// ConvertDirectly is like Convert for an object that the API server rejects. The result lacks the defaults of the
-// schema, and may have unknown fields. Its Code is 0 if the conversion fails.
+// ConvertDirectly is like Convert, but calls the conversion webhook directly, for an object that
+// the API server would not store. The result lacks the defaults of the schema, and may have unknown
+// fields. Its Code is 0 if the conversion fails.
 func (p *Pass) ConvertDirectly(object Object, version string) *Result {
 	step := reading(object, version)
 	step.IsDirect = true
@@ -126,7 +131,8 @@ func (p *Pass) convert(step Step) *Result {
 	}))
 }
 
-// Control makes a step without some webhooks, to find out whether they are the reason for its result.
+// Control sends a control request: the step as a dry run, with the given webhooks skipped.
+// Comparing its result with the original shows whether those webhooks caused a failure.
 func (p *Pass) Control(step Step, without Webhooks) *Result {
 	step.Without, step.Mode = without, DryRun
 	return p.remember(step, p.send)
@@ -138,10 +144,13 @@ func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
 // Base returns the result of creating the sample of the input.
 func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
 
-// RepeatsDenial reports whether the input needs no request after its creation: it is a variation of
-// a generated sample, and gets the same denial as that sample. An update of the sample must get
-// that denial too, or else updates reach other code. Variations of the status and those that remove
-// a field always need all requests, because these find crashes.
+// RepeatsDenial reports whether the input is a variation of a generated sample that is denied in
+// the same way as the sample itself. Updating or deleting it would show nothing new, so checks skip
+// those requests.
+//
+// It is false if an update of the sample does not get that denial too, because updates then reach
+// other code. It is also false for variations that edit the status or remove a field, because they
+// often find crashes.
 func (p *Pass) RepeatsDenial() bool {
 	if !p.IsEdited() || !p.Sample.IsGenerated() || p.IsFromDenied || p.Edits.Touch("status") {
 		return false
@@ -164,8 +173,10 @@ func (r *Result) hasDenialOf(other *Result) bool {
 		r.Denial.Status().Code == other.Denial.Status().Code && r.Reason() == other.Reason()
 }
 
-// ApplyTo returns the stored form of the sample with the edits of the input. The denied case of a pod replaces whole
-// lists, but an update must keep what admission has added to their items.
+// ApplyTo applies the edits of the input to stored, the sample as it was stored after admission.
+// Edits that come from a denied pod replace whole lists, such as the containers. ApplyTo reduces
+// them to the fields that differ, because an update must keep what admission added to the list
+// items.
 func (in Input) ApplyTo(stored Object) Object {
 	if in.IsFromDenied && stored["kind"] == "Pod" {
 		return edit.Between(in.Sample.Object, in.Object()).Apply(stored)
@@ -175,7 +186,7 @@ func (in Input) ApplyTo(stored Object) Object {
 
 const editingID = "update"
 
-// Editing returns the update that makes the edits of the input in its stored sample.
+// Editing returns the UPDATE that applies the edits of the input to the stored sample.
 func (p *Pass) Editing() Step {
 	old := p.Base().Stored()
 	if old == nil || p.IsMoved() {
@@ -189,7 +200,8 @@ func (p *Pass) Editing() Step {
 	return step
 }
 
-// write returns the request that gives an object the edits of the input. A new object has no status.
+// write returns the step that sends the input: a CREATE, or an UPDATE if the input edits the
+// status, which a CREATE cannot set.
 func (p *Pass) write() Step {
 	if p.Edits.Touch("status") {
 		return p.Editing()

@@ -11,7 +11,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// Served lets Resource embed client.Resource without hiding its field Resource.
+// Served is an alias under which Resource embeds client.Resource. Under its own name, the embedded
+// struct would hide its field Resource.
 type Served = client.Resource
 
 // Resource is a resource that the API server serves.
@@ -32,7 +33,8 @@ func (r *Resource) Versions() []string {
 	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
 }
 
-// DefinedVersion returns the version of a custom resource as its CRD has it, or the zero value.
+// DefinedVersion returns the entry for r.Version in the CRD's spec.versions, or the zero value for
+// a built-in resource.
 func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
 	if r.CRD != nil {
 		for _, version := range r.CRD.Spec.Versions {

@@ -18,46 +18,52 @@ import (
 type Options struct {
 	Checks  []*Check
 	Samples []*Sample
-	// Inputs is about the number of variations of a sample. If there are several generated
-	// samples, each of them gets half as many.
+	// Inputs is the approximate number of variations per sample. If there are several generated
+	// samples, only the Admitted samples get this number, and the others get half as many.
 	Inputs int
-	// ExtraInputs are variations of the samples that run in addition, and first.
+	// ExtraInputs are additional variations of the samples. They run before the generated
+	// variations.
 	ExtraInputs []Input
-	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
+	// IsKnown, if not nil, reports whether the baseline accepts a finding or is about to. Run saves
+	// the time of shrinking the input of such a finding.
 	IsKnown func(Finding) bool
-	// OnConfirmed, if not nil, gets each finding as soon as it is confirmed. Run may still replace
-	// it by another one with the same Mistake.
+	// OnConfirmed, if not nil, is called with each finding as soon as it is confirmed. Run may
+	// later replace the finding with another that has the same Cause.
 	OnConfirmed func(Finding)
-	// OmitsStatistics saves the requests that only the statistics need.
+	// OmitsStatistics skips the requests that only the statistics need.
 	OmitsStatistics bool
 	// Progress, if not nil, gets the status of the run.
 	Progress func(string)
-	// Redactor knows the values of Secrets.
+	// Redactor removes the values of Secrets from findings.
 	Redactor secrets.Redactor
 }
 
-// attempt holds what the checks find for one input.
+// attempt is the state that the checks share while they run on one input: their findings and the
+// cached results of their requests.
 type attempt struct {
 	findings []Finding
-	// causes are the edits of a batch to which findings were narrowed.
-	causes edit.Edits
-	states map[ruleFor]part
-	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
+	// blamedEdits are the edits of a batch that turned out to trigger findings; see run.narrow.
+	blamedEdits edit.Edits
+	states      map[ruleFor]part
+	// results caches the results of this attempt by their JSON-encoded steps. ofSample is the same
+	// cache for the unedited sample.
 	results, ofSample map[string]*Result
-	// latest has the last observed result for each id of a step.
+	// latest maps a step id to the last result that sendObserved got for it.
 	latest map[string]*Result
-	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
-	// so for the unedited sample.
+	// broken holds the ids of the steps that crashed the webhook. brokenForSample holds the ids of
+	// the steps that already crashed it for the unedited sample.
 	broken, brokenForSample sets.Set[string]
-	// hanging has the verbs of the steps that got no answer in time.
+	// hanging holds the verbs of the steps for which the webhook timed out.
 	hanging   sets.Set[Verb]
 	observers []*Check
-	// onlyStep, if not "", is the id of the only step to make besides creations.
+	// onlyStep, if not "", is the id of the only step to send besides the plain creation. Other
+	// steps are skipped.
 	onlyStep        string
 	awaitsInformers bool
 }
 
-// omits reports whether a step is of no use.
+// omits reports whether a step should be skipped: it already crashes the webhook for the unedited
+// sample, it would probably time out, or onlyStep excludes it.
 func (a *attempt) omits(step Step) bool {
 	return a.brokenForSample.Has(step.ID) || a.hanging.HasAny(step.Verb, Create) ||
 		(a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID)
@@ -69,8 +75,10 @@ type run struct {
 	ctx       context.Context
 	tested    UnderTest
 	summaries map[*Check]*Summary
-	seen      map[string][]Finding // the confirmed findings, by their ids and keys
-	// ofSamples has what the unchanged samples have shown in repeated tries, by the id and the key without edits.
+	seen      map[string][]Finding // the confirmed findings, by check id and key
+	// ofSamples caches the results of repeating a check on an unedited sample; see
+	// withoutNeedlessEdits. The map key is the check id and the key that the finding has without
+	// edits.
 	ofSamples  map[string]tries
 	callLog    callLog
 	statistics []string
@@ -110,7 +118,8 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, func(f Finding) bool {
 			return r.isSeen(f) || r.isKnownRace(f)
 		})
-		if skipReason := tested.SkipReason(c.Needs); skipReason.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
+		skipReason := tested.SkipReason(c.Needs)
+		if skipReason.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
 			summary.SkipReason = skipReason
 		}
 		summaries = append(summaries, *summary)
@@ -146,14 +155,14 @@ func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 	}
 }
 
-// runnable returns the checks with some scopes that have what they need.
+// runnable returns the checks that have one of the scopes and whose prerequisites are met.
 func (r *run) runnable(scopes ...Scope) []*Check {
 	return slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
 		return !slices.Contains(scopes, c.Scope) || r.tested.SkipReason(c.Needs).Reason != ""
 	})
 }
 
-// runInputs gives each sample to the checks, and then each of their variations.
+// runInputs runs the checks on each sample, and then on the variations of each sample.
 func (r *run) runInputs() {
 	checks := r.runnable(Samples, Inputs)
 	ofSample := map[*Sample]*attempt{}
@@ -178,7 +187,7 @@ func (r *run) runInputs() {
 			limit = (limit + 1) / 2
 		}
 		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).variations(limit, added)...)
-		r.readRecord()
+		r.readRecordedCalls()
 	}
 	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
 	for i, in := range inputs {
@@ -193,11 +202,13 @@ func (r *run) runInputs() {
 	r.statistics = tried.statistics(r.tested)
 }
 
-// maxFindingsInBatch is how often a batch runs again without the edits of its findings.
+// maxFindingsInBatch limits how often a batch is run again after the edits that triggered findings
+// were removed from it.
 const maxFindingsInBatch = 5
 
-// runVariation gives an edited input to the checks, and returns the last pass. A crash hides what the other fields of
-// a batch would show, so these run again.
+// runVariation runs the checks on an edited input, and returns a Pass with the results of the last
+// round. In a batch, a field that crashes the webhook hides the bugs that the other fields would
+// show. So after a finding, the batch runs again without the edits that triggered it.
 func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
 	for bugs := 0; ; bugs++ {
 		a, rest := r.newAttempt(), slices.Clone(in.Edits)
@@ -207,10 +218,10 @@ func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
 				r.evaluate(c, in, a)
 			}
 		}
-		for _, cause := range a.causes {
-			rest = slices.DeleteFunc(rest, func(e edit.Edit) bool { return e.Path.HasPrefix(cause.Path) })
+		for _, blamed := range a.blamedEdits {
+			rest = slices.DeleteFunc(rest, func(e edit.Edit) bool { return e.Path.HasPrefix(blamed.Path) })
 		}
-		if len(a.causes) == 0 || len(rest) == 0 || bugs == maxFindingsInBatch {
+		if len(a.blamedEdits) == 0 || len(rest) == 0 || bugs == maxFindingsInBatch {
 			return r.newPass(nil, in, a)
 		}
 		in.Edits = rest
@@ -230,15 +241,16 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 		r.summaries[rule.check].add(part)
 	}
 	r.keepFindings(in, a)
-	r.readRecord()
+	r.readRecordedCalls()
 }
 
-// keepFindings narrows the findings of an attempt to their edits, and confirms them.
+// keepFindings reduces each finding of an attempt to the edits that trigger it, and then tries to
+// confirm it.
 func (r *run) keepFindings(in Input, a *attempt) {
 	for i, f := range a.findings {
 		if in.IsBatch && f.Check.IsKeyedByInput && !r.isSeen(f) {
 			a.findings[i] = r.narrow(f)
-			a.causes = append(a.causes, a.findings[i].Input.Edits...)
+			a.blamedEdits = append(a.blamedEdits, a.findings[i].Input.Edits...)
 		}
 		a.findings[i] = r.withoutNeedlessEdits(a.findings[i])
 		if a.findings[i].KeyPart == raceKeyPart {
@@ -248,7 +260,8 @@ func (r *run) keepFindings(in Input, a *attempt) {
 	r.confirm(a.findings)
 }
 
-// isSeen reports whether a finding is confirmed. An edit is not the cause if the sample has the fault too.
+// isSeen reports whether f duplicates a finding that is already confirmed. That includes the same
+// finding for the unedited sample, because then the edits of f are not what triggers the bug.
 func (r *run) isSeen(f Finding) bool {
 	repeatsSample := f.Input.Sample == nil && f.KeyPart == creationID // in a check that runs once
 	hasPlace := func(other Finding) bool { return other.hasPlaceOf(f) }
@@ -261,10 +274,11 @@ func (r *run) isSeen(f Finding) bool {
 		(!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
 }
 
-// confirm runs the checks of new findings again.
+// confirm tries to reproduce each new finding by running its check again. Depending on the result,
+// it adds the finding to the Findings, Races or Unconfirmed of the check's summary.
 func (r *run) confirm(findings []Finding) {
 	var repeated []Finding // the findings of further runs of the check
-	var last *attempt      // of these runs
+	var last *attempt      // the last of those runs
 	for _, f := range findings {
 		if r.isSeen(f) {
 			continue
@@ -291,7 +305,7 @@ func (r *run) confirm(findings []Finding) {
 		}
 		switch {
 		case recurrence != Never:
-		case f.IsCrash() && r.tested.SkipReason(NeedWebhook).Reason != "": // it has not recovered
+		case f.IsCrash() && r.tested.SkipReason(NeedWebhook).Reason != "": // the webhook is still down
 			repeated, recurrence = append(repeated, f), Always
 		case f.Result != nil:
 			seen = Repetitions{Runs: effort.Never, HasOtherCause: r.isChangedByController(f, last.latest[f.Result.ID])}
@@ -308,7 +322,8 @@ func (r *run) confirm(findings []Finding) {
 	}
 }
 
-// addConfirmed adds the first of some findings with one key, and those at other places.
+// addConfirmed adds confirmed findings to the summary of their check. Among findings with the same
+// key, it keeps the first, and any crash at a new source location.
 func (r *run) addConfirmed(findings []Finding) {
 	for _, f := range findings {
 		key := f.Check.ID + " " + f.Key
@@ -324,16 +339,18 @@ func (r *run) addConfirmed(findings []Finding) {
 	}
 }
 
-// maxConfirmations is how often a check runs again for a finding. Races do not show each time.
+// maxConfirmations is the maximum number of times that a check runs again to reproduce a finding.
+// Once is not enough, because a race does not show each time.
 const maxConfirmations = 3
 
 type rerunOptions struct {
 	awaitsInformers bool
-	// isShort omits the other steps if a finding is about one request, although that may depend on them.
+	// isShort speeds up the rerun for a finding of [Check.Observe]: only the creation and the step
+	// that showed the finding are sent. This misses a bug that depends on the skipped steps.
 	isShort bool
 }
 
-// rerun runs the check that has led to a finding again, with an input.
+// rerun runs the check whose request led to f again, on the given input.
 func (r *run) rerun(f Finding, in Input, o rerunOptions) *attempt {
 	a := r.newAttempt()
 	a.awaitsInformers = o.awaitsInformers
@@ -347,7 +364,8 @@ func (r *run) rerun(f Finding, in Input, o rerunOptions) *attempt {
 // coverage counts what the variations have tried.
 type coverage struct {
 	valid, crashed int
-	// onlyCreated counts the valid ones for which Pass.RepeatsDenial is true.
+	// onlyCreated counts the valid variations that were not updated or deleted; see
+	// [Pass.RepeatsDenial].
 	onlyCreated int
 	fields      map[*Resource]sets.Set[string]
 }
@@ -380,7 +398,7 @@ func (c *coverage) statistics(tested UnderTest) []string {
 			" with the same denial as the generated object")
 	}
 	if c.crashed > 0 {
-		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid answer")
+		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid response")
 	}
 	return statistics
 }

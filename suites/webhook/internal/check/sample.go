@@ -12,29 +12,34 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// Namespace is the namespace of the samples that have none. It matches the selectors of what is under test.
+// Namespace is the namespace for samples that do not specify one. It matches the namespace
+// selectors of the webhooks under test.
 const Namespace = "gatehouse-check"
 
 // Sample is an object from which inputs are made.
 type Sample struct {
 	Object Object
-	// Name, if not "", replaces the name of the object in keys. That of a pod has a hash.
+	// Name, if not "", replaces the object's name in the keys of findings. The name of a workload's
+	// pod contains a hash, which would make the key change.
 	Name   string
 	Source Source
 	// Position is where the author has written the object. It is zero for a generated one.
 	Position tree.Position
-	// IsFromCase means that a case sends the object, and checks the answer.
+	// IsFromCase means that one of the user's cases sends the object and checks the response.
 	IsFromCase bool
-	// User creates the object. The default is that of Surroundings.
+	// User creates the object. The default is [Environment.User].
 	User *User
 	// Setup are the objects that exist during the steps for the sample; see Step.
 	Setup []Object
-	// Workload is the sample whose controller creates a WorkloadPod.
+	// Workload is set if Source is WorkloadPod. It is the sample, such as a Deployment, that the
+	// pod belongs to.
 	Workload *Sample
-	// Readers are the samples that need a Referenced object.
+	// Readers is set if Source is Referenced. It lists the samples whose results depend on this
+	// object.
 	Readers []Reader
 
-	// isShrunk means that the object lacks fields that its source has.
+	// isShrunk means that fields were removed from the object to find a smaller input for a
+	// finding.
 	isShrunk bool
 }
 
@@ -63,15 +68,15 @@ func (s *Sample) String() string {
 // Creation returns the step that creates the sample, for checks that have no input.
 func (s *Sample) Creation() Step { return s.Complete(Creation(s.Object)) }
 
-// CreationWith returns the step that creates the sample while another object replaces the one with
-// an index in its setup. If that object is nil, the setup only lacks the old one.
+// CreationWith is like Creation, but replaces s.Setup[index] with replacement in the step's setup.
+// If replacement is nil, it removes that object from the setup.
 func (s *Sample) CreationWith(index int, replacement Object) Step {
 	step := s.Creation()
 	step.Setup, step.Timing = slices.Clone(s.Setup), Early
 	switch uid := edit.UIDOf(s.Setup[index]); {
 	case replacement == nil:
 		step.Setup = slices.Delete(step.Setup, index, index+1)
-	case uid != "": // the objects that it owns refer to it
+	case uid != "": // keep the uid, because owner references contain it
 		step.Setup[index] = edit.With(replacement, uid, "metadata", "uid")
 	default:
 		step.Setup[index] = replacement
@@ -79,7 +84,8 @@ func (s *Sample) CreationWith(index int, replacement Object) Step {
 	return step
 }
 
-// Complete returns a step with the user and the setup of the sample, unless it has its own.
+// Complete fills in the user and the setup of a step from the sample, unless the step sets them
+// itself.
 func (s *Sample) Complete(step Step) Step {
 	step.User = cmp.Or(step.User, s.User)
 	if step.Setup == nil {
@@ -93,10 +99,12 @@ func (s *Sample) IsVaried() bool {
 	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema, Referenced}, s.Source)
 }
 
-// IsGenerated reports whether Gatehouse has made up the sample.
+// IsGenerated reports whether Gatehouse generated the sample instead of taking it from the user's
+// files.
 func (s *Sample) IsGenerated() bool { return s.Source == Builtin || s.Source == FromSchema }
 
-// mayBeInvalid reports whether nobody has said that API servers accept the sample.
+// mayBeInvalid reports whether an API server might reject the sample even without webhooks, for
+// example because it was generated from a schema or has been shrunk.
 func (s *Sample) mayBeInvalid() bool {
 	return s.isShrunk || slices.Contains([]Source{Denied, FromSchema, Similar}, s.Source)
 }
@@ -117,18 +125,19 @@ func GroupBySetup(samples []*Sample, isSelected func(*Sample) bool) (groups [][]
 	return groups
 }
 
-// Item returns the item for a sample.
+// Item returns the entry that represents the sample in a report.
 func (s *Sample) Item() reports.Item {
 	return reports.Item{Kind: reports.KindSample, Name: s.String(), Position: s.Position}
 }
 
-// Steps may impersonate this user, and members of this group.
+// PlainUser is a user with few permissions, and ControllerGroup is the group that gives service
+// accounts access to the resources of the samples. Steps can impersonate both.
 const (
 	PlainUser       = "jane@example.com"
 	ControllerGroup = "gatehouse:controllers"
 )
 
-// Administrator returns a member of system:masters, which many webhooks exempt from their rules.
+// Administrator returns a member of system:masters, which many webhooks exempt from validation.
 func Administrator() *User { return &User{Username: "admin", Groups: []string{"system:masters"}} }
 
 // ServiceAccount returns the user of a service account, with access to the resources of the samples.

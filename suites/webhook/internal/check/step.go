@@ -20,37 +20,43 @@ import (
 type Step struct {
 	// ID names the request in keys, such as update-annotation. It is the same for all inputs.
 	ID string
-	// Title names it for people, such as "UPDATE that adds an annotation".
+	// Title describes the request in reports, such as "UPDATE that adds an annotation".
 	Title string
 	Verb  Verb
 	// Subresource may have a query, such as exec?command=date.
 	Subresource string
 	// Body is the object, or the JSON merge patch.
 	Body Object
-	// Old is the object that the request is about. It is stored first, with its status, and without
-	// webhooks. If IsDeleting is true, it is also deleted, so it needs a finalizer.
+	// Old is the existing object that the request acts on. It is stored before the request, with
+	// its status and without calling the webhooks. If IsDeleting is true, it is then deleted, so it
+	// needs a finalizer to keep existing.
 	Old        Object
 	IsDeleting bool
-	// Setup are the other objects that exist. If it is nil, they are those of the sample.
+	// Setup lists the other objects that exist during the request. If it is nil, the sample's setup
+	// is used.
 	Setup []Object
-	// Timing says how much time the caches of a webhook get to see the setup.
+	// Timing says how long a step waits for the webhook's caches to see the setup objects.
 	Timing Timing
-	// User makes the request. The default is that of the sample.
+	// User makes the request. The default is the sample's user.
 	User *User
-	// Version is the one in which Get reads Old.
+	// Version is the API version in which a Get step reads Old.
 	Version string
-	// IsDirect means that Get sends Old to the conversion webhook, because no API server stores it.
+	// IsDirect means that a Get step sends Old directly to the conversion webhook, because the
+	// object is invalid and the API server would not store it.
 	IsDirect bool
 	// Mode says whether the request is a dry run.
 	Mode Mode
 	// Before and After are the changes of other mutating webhooks, which API servers call before and
 	// after those under test.
 	Before, After edit.Edits
-	// Without names webhooks that allow the request without being asked.
+	// Without selects the webhooks to skip. Gatehouse allows the request on their behalf, without
+	// calling them.
 	Without Webhooks
-	// WithoutOperations are removed from the patches; see [Call.Without].
+	// WithoutOperations lists the operations to remove from the webhooks' patches before the API
+	// server applies them; see [Call.Without].
 	WithoutOperations []string
-	// AwaitsInformers lets the informers of a webhook and its output catch up.
+	// AwaitsInformers adds waits, so that the webhook's informers see the stored objects before the
+	// request, and its log output arrives before the result is returned.
 	AwaitsInformers bool `json:"-"`
 }
 
@@ -81,7 +87,8 @@ const (
 	Real
 )
 
-// Timing says when the request of a step is made.
+// Timing says when the request of a step is sent, relative to the storing of its setup objects. It
+// matters because a webhook's caches see new objects with a delay.
 type Timing int
 
 const (
@@ -89,14 +96,15 @@ const (
 	UntilAllowed Timing = iota
 	// Early makes the request once, shortly after the setup was stored.
 	Early
-	// AfterCaches makes it once, after the full wait for caches.
+	// AfterCaches makes the request once, after waiting the full time that caches get to see the
+	// setup.
 	AfterCaches
 )
 
 // Webhooks is a selection of the webhooks under test.
 type Webhooks int
 
-// The selections.
+// The selections of webhooks that a step can skip. The zero value skips none.
 const (
 	MutatingWebhooks Webhooks = iota + 1
 	ValidatingWebhooks
@@ -126,20 +134,22 @@ func Annotating(old Object) Step {
 		Body: edit.With(Object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
 }
 
-// Result is what happened to a step. If the step could not be made, Code is 0, and the request is
-// neither allowed nor denied. Its texts have no values of Secrets, but its objects do.
+// Result is what happened to a step. If its request could not be sent, Code is 0, and the request
+// is neither allowed nor denied. The values of Secrets are redacted in its messages, but not in its
+// objects.
 type Result struct {
 	Step
-	// Input is what the step is made of. It has no sample if that is not known.
+	// Input is the input from which the step was built. Its Sample is nil if the input is not
+	// known.
 	Input Input
-	// Request is the request line.
+	// Request is the HTTP method and the path of the request.
 	Request string
 	// Code is the status code of the API server. Object is its response, or Message its error.
 	Code    int
 	Object  Object
 	Message string
 	Causes  []metav1.StatusCause
-	// Warnings are those of the response.
+	// Warnings are the warnings in the API server's response.
 	Warnings []string
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
 	// the API server. They are nil if the request did not get that far.
@@ -148,7 +158,8 @@ type Result struct {
 	Calls []*Call
 	// Denial is the call that denied the request on purpose, or nil.
 	Denial *Call
-	// Broken is the call that crashed or whose answer the API server rejected, or nil. Problem says why.
+	// Broken is the call that crashed or whose response the API server rejected, or nil. Problem
+	// describes the failure.
 	Broken  *Call
 	Problem string
 	Defect  Defect
@@ -164,14 +175,15 @@ type Result struct {
 
 	// IsConflict means that the object exists already, which the API server finds after admission.
 	IsConflict bool
-	// Gap says why the step could not be made, if the user must know.
+	// Gap says why the request could not be sent. It is empty if there is nothing to report to the
+	// user.
 	Gap reports.Gap
 	// RawMessage is Message with the values of Secrets. Do not show it.
 	RawMessage string
 }
 
-// Circumstance is what the sender of a request knows beyond its calls. [Result.Assessment] says
-// what follows from it.
+// Circumstance describes who sent a request and in what situation, which the calls alone do not
+// show. [Result.Assessment] uses it to decide whether a failed call counts as a bug.
 type Circumstance int
 
 const (
@@ -179,18 +191,22 @@ const (
 	Ordinary Circumstance = iota
 	// FromProgram means that the webhook's process made the request.
 	FromProgram
-	// FromDisturbedProgram means that it did so while a check or a restart disturbed the webhook.
+	// FromDisturbedProgram means that the webhook's process made the request while it was
+	// restarting or a check was disturbing it on purpose, for example with load.
 	FromDisturbedProgram
-	// FromOtherClient means that neither a step nor that process made the request.
+	// FromOtherClient means that neither a step nor the webhook's process made the request.
 	FromOtherClient
-	// InPassingCase means that a call has failed for a request of a case that has passed.
+	// InPassingCase means that a call failed during a case that still passed, so the case expects
+	// the failure.
 	InPassingCase
-	// BeforeNewIssuer means that the same step trusted the certificate after the caBundle was read
-	// again.
+	// BeforeNewIssuer means that the webhook's certificate was rejected only because the process
+	// had just replaced its CA. The certificate was trusted when the step was repeated with the new
+	// caBundle.
 	BeforeNewIssuer
 )
 
-// Defect is a special reason for which a call has no valid answer. It is zero for other reasons.
+// Defect classifies the reasons for a failed call that need special handling. It is zero for all
+// other failures, such as an ordinary panic.
 type Defect int
 
 const (
@@ -198,9 +214,9 @@ const (
 	Untrusted Defect = iota + 1
 	// NotServed means that the server has never served the path of the webhook.
 	NotServed
-	// Hangs means that the call has not ended within the webhook's timeout.
+	// Hangs means that the call did not end within the webhook's timeout.
 	Hangs
-	// EndsProcess means that the call has ended the webhook's process.
+	// EndsProcess means that the call ended the webhook's process.
 	EndsProcess
 )
 
@@ -232,7 +248,7 @@ func (r *Result) FailsInConversion() bool {
 	return r.Rejected() && r.Code >= 500 && len(r.Calls) > 0 && r.Calls[len(r.Calls)-1].Webhook.IsConversion
 }
 
-// FailedCall returns the call without a valid response, or the conversion that has failed, or nil.
+// FailedCall returns the call without a valid response, or the conversion that failed, or nil.
 func (r *Result) FailedCall() *Call {
 	if r.FailsInConversion() {
 		return r.Calls[len(r.Calls)-1]
@@ -240,8 +256,9 @@ func (r *Result) FailedCall() *Call {
 	return r.Broken
 }
 
-// otherCrashes returns a result for each call beside Broken that has crashed with a stack trace. API
-// servers call all validating webhooks, even if one fails.
+// otherCrashes returns a copy of the result for each call other than r.Broken that crashed with a
+// stack trace. One request can crash several webhooks, because API servers call all validating
+// webhooks even if one fails.
 func (r *Result) otherCrashes() (others []*Result) {
 	if r.Broken == nil || r.Defect == EndsProcess { // then the other calls fail because of Broken
 		return nil
@@ -301,15 +318,16 @@ func (r *Result) Deciding() *Call {
 	return nil
 }
 
-// IsConvertedForPatch reports whether a mutating webhook has changed the object in another version than that of the
-// request. Then the object also has the changes of two conversions.
+// IsConvertedForPatch reports whether a mutating webhook patched the object in a different API
+// version than the request used. The object was then converted there and back, which may have
+// changed it too.
 func (r *Result) IsConvertedForPatch() bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool {
 		return c.Response.Patch != nil && c.Request.RequestKind != nil && *c.Request.RequestKind != c.Request.Kind
 	})
 }
 
-// HasReached reports whether a webhook has got the request.
+// HasReached reports whether a webhook received the request.
 func (r *Result) HasReached() bool { return len(r.Calls) > 0 }
 
 // HasStackTraces reports whether the program has printed a stack trace for the request.
@@ -317,7 +335,7 @@ func (r *Result) HasStackTraces() bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return len(c.StackTraces) > 0 })
 }
 
-// reached returns the names of the webhooks that have got the request.
+// reached returns the names of the webhooks that received the request.
 func (r *Result) reached() (names []string) {
 	for _, c := range r.Calls {
 		names = append(names, c.Webhook.Title())
@@ -336,8 +354,9 @@ func (r *Result) callOf(h *manifests.Webhook) *Call {
 	return nil
 }
 
-// Stored returns the object that a CREATE stores. If a webhook denies it, Stored returns the
-// object as it is if it is older than that webhook. It returns nil for other results.
+// Stored returns the object that a CREATE stores. If a webhook denied the request, Stored returns
+// the object as it would have been stored before that webhook was installed. It returns nil if the
+// request failed in any other way.
 func (r *Result) Stored() Object {
 	object := r.Body
 	if r.Allowed() || (r.Denied() && !r.Denial.Webhook.Mutating && r.Mutated != nil) {

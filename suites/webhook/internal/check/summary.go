@@ -11,23 +11,25 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// Summary has the outcomes of a check for all inputs.
+// Summary holds the outcomes of a check for all inputs.
 type Summary struct {
 	Check *Check
-	// Findings are confirmed, and Unconfirmed did not occur again. Races did not either, but a controller in the
-	// webhook's process has changed their objects.
+	// Findings holds the confirmed findings, and Unconfirmed those that were not reproducible.
+	// Races holds the findings that were not reproducible because a controller in the webhook's
+	// process changed the object.
 	Findings, Unconfirmed, Races []Finding
-	// SkipReason says why the check could not run to its end. It has no reason if it could.
+	// SkipReason says why the check was skipped or could not finish. Its Reason is empty if the
+	// check ran completely.
 	SkipReason reports.Gap
 
 	tallies map[string]tally // by the names of the webhooks or samples
-	whole   tally            // of the inputs that belong to none of these
+	whole   tally            // for outcomes that name no webhook or sample
 }
 
-// tally counts inputs.
+// tally counts the inputs for which a rule was and was not checked.
 type tally struct {
 	checked, notChecked int
-	why                 reports.Gap // for the first one that was not checked
+	why                 reports.Gap // the reason for the first input that was not checked
 }
 
 func (t tally) with(p part) tally {
@@ -42,13 +44,14 @@ func (t tally) with(p part) tally {
 	return t
 }
 
-// note says how many inputs were not checked. subject follows in the message.
-func (t tally) note(item reports.Item, key, subject string) reports.Finding {
+// note returns a note that says how many inputs were not checked, and why. suffix, such as " for
+// NAME", follows the count in the message.
+func (t tally) note(item reports.Item, key, suffix string) reports.Finding {
 	count := fmt.Sprintf("%d of %d inputs were not checked", t.notChecked, t.notChecked+t.checked)
 	if t.notChecked > 1 { // the others may have other reasons
-		subject += "; the first one"
+		suffix += "; the first one"
 	}
-	return reports.Finding{Key: key, Item: item, Message: count + subject + ": " + t.why.Reason, Fix: t.why.Fix}
+	return reports.Finding{Key: key, Item: item, Message: count + suffix + ": " + t.why.Reason, Fix: t.why.Fix}
 }
 
 func (s *Summary) add(p part) {
@@ -68,15 +71,15 @@ func (s Summary) IsChecked() bool {
 	return s.whole.checked > 0 || len(s.testedWith(func(t tally) bool { return t.checked > 0 })) > 0
 }
 
-// testedWith returns the sorted names of some tallies.
+// testedWith returns the sorted names of the webhooks and samples whose tallies match.
 func (s Summary) testedWith(matches func(tally) bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.tallies)), func(name string) bool {
 		return !matches(s.tallies[name])
 	})
 }
 
-// Gap returns why the rule is not checked: it applies to a webhook, but no input could be
-// checked. Otherwise, Gap returns the zero value.
+// Gap returns why the rule counts as not checked: the check was skipped, no input could be checked
+// for some webhook, or a finding was not reproducible. Otherwise, it returns the zero value.
 func (s Summary) Gap() reports.Gap {
 	const maxNames = 2
 	if s.SkipReason.Reason != "" {
@@ -95,11 +98,11 @@ func (s Summary) Gap() reports.Gap {
 		gap.Key = cmp.Or(gap.Key, RuleItem(s.Check.ID).String())
 		return gap
 	}
-	isInconclusive := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
+	isInconclusive := func(f Finding) bool { return !f.IsCrash() } // an unconfirmed crash is a warning instead
 	if i := slices.IndexFunc(s.Unconfirmed, isInconclusive); i >= 0 {
 		return reports.Gap{
 			Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message,
-			Fix:    "Run the check again. If the gap stays, find out why equal requests get different answers.",
+			Fix:    "Run the check again. If the gap stays, find out why equal requests get different responses.",
 		}
 	}
 	return reports.Gap{}
@@ -124,7 +127,9 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 	}
 }
 
-// Tests returns the tests of the rule. Only their states depend on answers.
+// Tests returns the JUnit tests for the rule: one for each webhook to which it applies, or a single
+// one for the process. The responses affect only the states of the tests, so each run lists the
+// same tests.
 func (s Summary) Tests(all []*manifests.Webhook) (tests []reports.Test) {
 	if s.Check.Only == Process {
 		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule()}}
@@ -166,7 +171,7 @@ func (s Summary) stateFor(tested string) reports.TestState {
 		return reports.TestNotChecked
 	case isCounted:
 		return ""
-	case len(s.tallies) == 0: // the check has one outcome for all
+	case len(s.tallies) == 0: // the check has one outcome for all webhooks
 		return s.stateOfRule()
 	}
 	return reports.TestNotApplicable
@@ -175,16 +180,16 @@ func (s Summary) stateFor(tested string) reports.TestState {
 // InputsRule returns the rule of the notes that List adds.
 func InputsRule() reports.Rule {
 	return reports.Rule{
-		ID: "rule.inputs", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		ID: "rule.inputs", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
 		Statement: "A rule is checked for each sample and each generated request to which it applies.",
 		Fix:       "Remove the cause that the note names.",
 	}
 }
 
-// RuleItem returns the item for a rule.
+// RuleItem returns the entry that represents a rule in a report.
 func RuleItem(id string) reports.Item { return reports.Item{Kind: reports.KindRule, Name: id} }
 
-// WebhookItem returns the item for a webhook.
+// WebhookItem returns the entry that represents a webhook in a report.
 func WebhookItem(h *manifests.Webhook) reports.Item {
 	return reports.Item{Kind: reports.KindWebhook, Name: h.Title(), Position: h.Position}
 }

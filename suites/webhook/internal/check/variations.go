@@ -13,11 +13,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// Variations returns about limit inputs for the sample of the pass: first those that change what it has, and then
-// those with fields that it lacks. The inputs of alone.go come in addition, and limit bounds them too.
+// Variations returns about limit variations of p.Sample: first those that change its existing
+// fields, then those that add absent fields. The extra inputs of alone.go follow; their number also
+// depends on limit.
 func (p *Pass) Variations(limit int) []Input { return p.variations(limit, sets.New[string]()) }
 
-// variations omits the additions that other samples have tried, and adds its own to them.
+// variations implements Variations. tried holds the field values that were already added to other
+// samples. variations skips them, and records the values that it adds.
 func (p *Pass) variations(limit int, tried sets.Set[string]) []Input {
 	if !p.Sample.IsVaried() || limit <= 0 {
 		return nil
@@ -30,7 +32,7 @@ func (p *Pass) variations(limit int, tried sets.Set[string]) []Input {
 			}
 		}
 	}
-	total := limit + min(len(fromDenied), limit) // they should not displace the others
+	total := limit + min(len(fromDenied), limit) // values from denied cases get a separate budget
 	changed := p.distinct(append(fromDenied, p.changes()...), total)
 	b := p.newBatcher(limit, tried)
 	added := b.inputs(max(limit/3, total-len(changed)))
@@ -38,14 +40,16 @@ func (p *Pass) variations(limit int, tried sets.Set[string]) []Input {
 	return slices.Concat(changed[:min(len(changed), total-len(added))], b.failed, added, further)
 }
 
-// changes returns the inputs with values where admission adds something, and those of generate.Variations.
+// changes returns the variations from generate.InMutatedFields and generate.Variations, and one
+// that moves a namespaced sample to the namespace "default".
 func (p *Pass) changes() (inputs []Input) {
 	var all []edit.Edits
 	schema := p.SchemaOf(p.Sample.Object)
 	if base := p.Base(); base.Allowed() && base.IsChanged() {
 		all = generate.InMutatedFields(schema, base.Sent, base.Mutated)
 	}
-	if p.ResourceOf(p.Sample.Object).IsNamespaced && p.Sample.Workload == nil { // its owners would stay behind
+	// The pod of a workload is not moved, because its owners would stay in the old namespace.
+	if p.ResourceOf(p.Sample.Object).IsNamespaced && p.Sample.Workload == nil {
 		all = append(all, edit.Edits{{Op: edit.Set, Path: edit.Path{"metadata", "namespace"}, Value: "default"}})
 	}
 	for _, edits := range append(all, generate.Variations(p.Sample.Object, schema)...) {
@@ -54,7 +58,8 @@ func (p *Pass) changes() (inputs []Input) {
 	return inputs
 }
 
-// distinct returns the first inputs that differ for the webhooks.
+// distinct returns up to limit inputs whose objects differ from each other and from the sample. It
+// drops edits of the status if no webhook would see them.
 func (p *Pass) distinct(inputs []Input, limit int) []Input {
 	seen := sets.New(fmt.Sprint(p.Sample.Object))
 	return slices.DeleteFunc(inputs, func(in Input) bool {
@@ -69,7 +74,7 @@ func (p *Pass) distinct(inputs []Input, limit int) []Input {
 
 // seesStatus reports whether a webhook can get the status of the sample.
 func (p *Pass) seesStatus() bool {
-	if p.Sample.Source == Referenced { // its variations are only created
+	if p.Sample.Source == Referenced { // such objects are only created, and a new object has no status
 		return false
 	}
 	r := p.ResourceOf(p.Sample.Object)
@@ -79,21 +84,25 @@ func (p *Pass) seesStatus() bool {
 // batcher finds inputs that set many absent fields of a sample at once.
 type batcher struct {
 	*Pass
-	// tried has the keys of the additions of all samples, each after the kind of its batcher.
+	// tried is shared by all samples, and holds kind+Key for each addition that was already tried.
+	// kind is equal for samples of one resource that the webhooks treat alike.
 	tried sets.Set[string]
 	kind  string
 	// probesLeft limits the requests that only find out which fields are allowed together.
 	probesLeft int
-	// failed are the inputs for which a probe may have shown a bug. They count whatever the limit is.
+	// failed holds the inputs that may have shown a bug while the batches were put together. The
+	// checks get them regardless of the limit of variations.
 	failed []Input
-	// rejected are the additions that no batch can have. For the undecided ones, no probe was left.
+	// rejected, undecided and accepted sort the additions by whether they are allowed in a batch.
+	// An addition stays undecided if the probes run out or the sample itself is not allowed.
 	rejected, undecided, accepted []generate.Addition
-	// batched are all additions that were sent in a batch, also the invalid ones.
+	// batched holds all additions that were sent in a batch, including the invalid ones.
 	batched []generate.Addition
 }
 
 func (p *Pass) newBatcher(probes int, tried sets.Set[string]) *batcher {
-	// What a webhook ignores in one sample, it may still get wrong in a sample that it changes.
+	// Samples share their tried additions only if the webhooks treat them alike. A webhook that
+	// ignores a field in one sample may still mishandle it in a sample that it patches.
 	base := p.Base()
 	kind := fmt.Sprint(p.ResourceOf(p.Sample.Object).Empty(), sets.New(base.reached()...), base.Code, base.IsChanged())
 	return &batcher{Pass: p, tried: tried, kind: kind, probesLeft: probes}
@@ -101,7 +110,8 @@ func (p *Pass) newBatcher(probes int, tried sets.Set[string]) *batcher {
 
 func (b *batcher) isTried(added generate.Addition) bool { return b.tried.Has(b.kind + added.Key) }
 
-// inputs returns the allowed batches, and then single fields, because one field can hide the fault of another.
+// inputs returns up to limit inputs that add absent fields: first the allowed batches, then single
+// fields, because in a batch one field can hide the bug that another would trigger.
 func (b *batcher) inputs(limit int) (inputs []Input) {
 	base := b.Base()
 	for _, batch := range generate.Additions(b.Sample.Object, b.SchemaOf(b.Sample.Object)) {
@@ -119,7 +129,9 @@ func (b *batcher) inputs(limit int) (inputs []Input) {
 			}
 		}
 	}
-	var structs, values []generate.Addition // code for one struct often expects another, which a batch has too
+	// Try structs alone before scalar values. Code that handles one struct often assumes that
+	// another is set too, and a batch hides that bug by setting both.
+	var structs, values []generate.Addition
 	for _, added := range b.accepted {
 		if added.IsObject {
 			structs = append(structs, added)
@@ -146,12 +158,13 @@ func (b *batcher) input(additions ...generate.Addition) Input {
 	return in
 }
 
-// allowedPart returns additions of a batch that are allowed together. It divides rejected parts, and leaves most
-// of the probes for later batches.
+// allowedPart returns a subset of the batch whose additions are allowed together. It splits each
+// rejected part and tries the pieces. It uses about a third of the remaining probes, and leaves the
+// rest for later batches.
 func (b *batcher) allowedPart(batch []generate.Addition) (allowed []generate.Addition) {
 	const minProbes = 3
 	parts := [][]generate.Addition{batch}
-	var unresolved []Input // has the last part for which a reader has failed
+	var unresolved []Input // the last input with which a Reader could not be created
 	for range max(b.probesLeft/3, minProbes) {
 		slices.SortStableFunc(parts, func(a, b []generate.Addition) int { return len(b) - len(a) })
 		if len(parts) == 0 || len(parts[0]) == 0 {
@@ -162,9 +175,11 @@ func (b *batcher) allowedPart(batch []generate.Addition) (allowed []generate.Add
 		b.probesLeft--
 		in := b.input(slices.Concat(allowed, part)...)
 		switch r := b.probe(in); {
-		case r.Allowed(), r.Assessment() == VariedReference && len(r.InvalidFields()) > 0: // none hides another
+		case r.Allowed(), r.Assessment() == VariedReference && len(r.InvalidFields()) > 0:
+			// Validation errors for a Reader need no split either: the API server lists all invalid
+			// fields, so one cannot hide another.
 			allowed = append(allowed, part...)
-		case r.Broken != nil, r.FailsInConversion(): // the finding divides it
+		case r.Broken != nil, r.FailsInConversion(): // run.narrow finds the responsible edit later
 			b.failed = append(b.failed, in)
 		case len(part) == 1:
 			b.rejected = append(b.rejected, part...)
@@ -182,8 +197,10 @@ func (b *batcher) allowedPart(batch []generate.Addition) (allowed []generate.Add
 	return allowed
 }
 
-// probe writes an input. If a webhook fails for an invalid object, it returns the control, which
-// says what is invalid. For an allowed object that samples read, see probeReaders.
+// probe sends an input to find out whether it is allowed, without running the checks on it. If a
+// webhook crashes for an object that is invalid anyway, probe returns the result of the control
+// request, whose error names the invalid fields. If the input is allowed, it returns the result of
+// probeReaders.
 func (p *Pass) probe(in Input) *Result {
 	own := *p
 	own.Input = in
@@ -197,11 +214,13 @@ func (p *Pass) probe(in Input) *Result {
 	}
 }
 
-// divide returns the parts in which to try additions that are not allowed together. It drops the values that the API
-// server calls invalid. The fields that the message names are only a guess that saves requests.
+// divide splits additions that were not allowed together in r into the parts to try next. If the
+// API server named some of them as invalid, it just drops those. Otherwise it separates the fields
+// that the error message mentions from the rest, a guess that saves requests, or else it splits the
+// list in half.
 func divide(all []generate.Addition, r *Result) [][]generate.Addition {
 	invalid := slices.DeleteFunc(r.InvalidFields(), func(field edit.Path) bool {
-		return !r.Rejected() || !reflect.DeepEqual(field.Get(r.Sent), field.Get(r.Mutated)) // a patch is at fault
+		return !r.Rejected() || !reflect.DeepEqual(field.Get(r.Sent), field.Get(r.Mutated)) // a patch set the value
 	})
 	valid := slices.DeleteFunc(slices.Clone(all), func(added generate.Addition) bool {
 		return slices.ContainsFunc(invalid, func(field edit.Path) bool { return field.HasPrefix(added.Field) })

@@ -1,5 +1,9 @@
-// Package checktest tests the rules for webhooks, as analysistest does for analyzers. A [Fault] is a webhook with one
-// fault, its correction, and the edit of its sample that shows the fault. [Run] checks such webhooks behind fakeapi.
+// Package checktest tests the rules for webhooks, as analysistest does for analyzers. A [Bug]
+// describes a webhook with one bug, its fixed version, and the edit of a sample that triggers the
+// bug. [Run] checks such webhooks behind fakeapi.
+//
+// A whole run uses generated variations, as a real run does, instead of only that edit. A widget is
+// an object of the custom resource Widget, which most of the test webhooks handle.
 package checktest
 
 import (
@@ -31,35 +35,43 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// Bug is a webhook with one fault. It is correct if the review or the server says that it is fixed.
+// Bug describes a test webhook with one bug. Its functions must behave correctly if
+// [Server.IsFixed] is true, so that tests can run both the faulty and the fixed version.
 type Bug struct {
-	// Rule is the id of the rule without "contract.".
+	// Rule is the id of the rule that must find the bug, without the prefix "contract.". Name
+	// describes the bug.
 	Rule, Name string
-	// Edit is the variation of the last admitted sample that shows the fault, as FIELD: JSON or as -FIELD. It is ""
-	// if the sample itself does, or the values of Denied.
+	// Edit is the change to the last admitted sample that triggers the bug: "spec.size: 0" sets a
+	// field to a JSON value, and "-spec.size" removes it. Edit is "" if the unedited sample or the
+	// values of Denied trigger the bug.
 	Edit string
-	// Key is that of a finding, and Want is a part of its message.
+	// Key is the key of the expected finding, and Want is a substring of its message.
 	Key, Want string
-	// Level is that of the finding if it is not that of its rule.
+	// Level is the expected level of the finding, if the finding overrides the level of its rule.
 	Level reports.Level
 	// Mutate and Validate answer reviews. A webhook is registered for each that is not nil.
 	Mutate, Validate func(*Review)
 	// Convert converts a widget, whose apiVersion is already the desired one.
 	Convert func(r *Review, widget object) object
-	// Serve makes the webhook a process, and runs before its server starts.
+	// Serve, if not nil, makes the webhook run as a separate process. It is called in that process
+	// before the server starts.
 	Serve func(*Server)
-	// Replace are pairs of old and new texts in the manifests; Fix are further ones for the fixed webhook.
+	// Replace lists pairs of old and new strings to replace in the manifests. Fix lists further
+	// pairs that apply only to the fixed webhook.
 	Replace, Fix []string
 	// The samples, as YAML. The default of Admitted is a widget.
 	Admitted, Denied, Setup string
-	// Cases replace the one for Denied.
+	// Cases, if not "", lists cases as YAML. They replace the default case, which expects the
+	// denial of Denied.
 	Cases string
-	// Inputs is the number of variations in a whole run, if 40 are not right.
+	// Inputs is the number of variations to generate if Options.IsWhole is set. The default is 40.
 	Inputs int
-	// IsIdleIfFixed means that the fixed webhook allows all, and changes nothing. One whole run of the project without
-	// a fault stands for all of these.
+	// IsIdleIfFixed means that the fixed webhook allows everything and changes nothing. Run then
+	// does not test it with generated variations, because TestProjectWithoutABug in package
+	// contract covers all such webhooks.
 	IsIdleIfFixed bool
-	// Bare, if not "", says why the fault cannot be in the project of project.go.
+	// Bare, if not "", runs the webhook without the other webhooks and the controller of
+	// project.go. The value says why that is necessary.
 	Bare string
 }
 
@@ -78,11 +90,11 @@ const (
 	Widget = `{apiVersion: example.com/v1, kind: Widget, metadata: {name: small}, spec: {size: 3, color: green}}`
 	Pod    = `{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: "web:v1"}]}}`
 
-	// Widgets is the rule of the webhooks, and Pods can replace it.
+	// Widgets is the default webhook rule of the test webhooks. [ForPods] replaces it with Pods.
 	Widgets = `{operations: [CREATE, UPDATE, DELETE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets]}`
 	Pods    = `{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}`
 
-	// OnlySpec can replace the schema of the second version.
+	// OnlySpec is a schema without a status, which a test can use for version v2 of the Widget CRD.
 	OnlySpec = "{openAPIV3Schema: {type: object, properties: " +
 		"{spec: {type: object, x-kubernetes-preserve-unknown-fields: true}}}}"
 
@@ -137,31 +149,33 @@ webhooks:
 `
 )
 
-// Replacements in the manifests.
+// Values for [Bug.Replace]. ForPods registers the webhooks for pods instead of widgets, and
+// TwoVersions also serves version v2 of widgets.
 var (
 	ForPods     = []string{Widgets, Pods}
 	TwoVersions = []string{"served: false", "served: true"}
 )
 
-// Options says how a fault is run. The zero value runs the check of its rule on the faulty webhook, with its edit.
+// Options says how a Bug is tested. The zero value runs only the check for Bug.Rule, on the faulty
+// webhook, with Bug.Edit as the variation.
 type Options struct {
 	IsFixed bool
-	// IsWhole replaces the edit by generated inputs.
+	// IsWhole uses generated variations, as a real run does, instead of Bug.Edit.
 	IsWhole bool
 	// Checks, if not nil, selects the checks.
 	Checks func(id string) bool
 }
 
-// AllChecks is a value of Options.Checks.
+// AllChecks is the value of Options.Checks that selects every check.
 func AllChecks(string) bool { return true }
 
-// Run runs the check of a fault.
+// Run runs the check for the bug's rule and returns its summary.
 func (f Bug) Run(t *testing.T, o Options) check.Summary {
 	t.Helper()
 	return f.RunChecks(t, o)[0]
 }
 
-// samples returns the samples of a fault, and the one that its edit is for.
+// samples returns all samples for the bug, and the sample to which Edit applies.
 func (f Bug) samples(t testing.TB) (all []*check.Sample, edited *check.Sample) {
 	objects := slices.Concat(parse(t, f.Setup), parse(t, cmp.Or(f.Admitted, Widget)))
 	last := objects[len(objects)-1]
@@ -177,7 +191,8 @@ func (f Bug) samples(t testing.TB) (all []*check.Sample, edited *check.Sample) {
 	return all, edited
 }
 
-// inputs returns the inputs that show the fault: its edit, and the values of its denied object.
+// inputs returns the variations that trigger the bug: the sample with the values of Denied, and the
+// sample with Edit.
 func (f Bug) inputs(t testing.TB, sample *check.Sample) (inputs []check.Input) {
 	for _, denied := range parse(t, f.Denied) {
 		for _, edits := range generate.ValuesOf(sample.Object, denied.Object) {
@@ -244,7 +259,7 @@ func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 		env.Config.Run = &config.Run{
 			Command: []string{os.Args[0]}, Dir: t.TempDir(), Ready: config.Ready{Path: "/ready"},
 			Env: map[string]string{
-				"FAULT": f.Name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
+				"GATEHOUSE_BUG": f.Name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
 			},
 		}
 	}
@@ -258,7 +273,9 @@ func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 	}
 	for i, summary := range summaries {
 		summaries[i].Findings = slices.DeleteFunc(summary.Findings, func(found check.Finding) bool {
-			return found.Key == "default.example.com Widget spec.tier" // the note that it replaces an empty text
+			// Ignore the note that defaultWidget replaces an empty tier, which is unrelated to the
+			// bug.
+			return found.Key == "default.example.com Widget spec.tier"
 		})
 	}
 	return summaries

@@ -18,7 +18,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// ExpectGenerated checks that the edit of a fault is among the first variations of its sample. It needs no server.
+// ExpectGenerated checks that the generators produce the bug's Edit when they are limited to the
+// given number of inputs. It needs no API server.
 func (f Bug) ExpectGenerated(t *testing.T, inputs int) {
 	t.Helper()
 	_, sample := f.samples(t)
@@ -43,8 +44,9 @@ func (f Bug) ExpectGenerated(t *testing.T, inputs int) {
 	}
 }
 
-// withoutServer gives the generators what they read: the schema of a widget, and the changes of a mutator. It allows
-// each request.
+// withoutServer is a fake check.UnderTest that allows every request. It provides only what the
+// generators read: the schema of a widget, and the changes that the mutating webhook makes to the
+// sample.
 type withoutServer struct {
 	check.UnderTest // the generators call no other method
 	mutate          func(*Review)
@@ -52,12 +54,12 @@ type withoutServer struct {
 	resource        *check.Resource
 }
 
-func (w *withoutServer) ResourceOf(object) *check.Resource { return w.resource }
-func (w *withoutServer) Environment() check.Environment    { return check.Environment{} }
-func (w *withoutServer) TakeRecord() []*check.Result       { return nil }
-func (w *withoutServer) SkipReason(check.Need) reports.Gap { return reports.Gap{} }
-func (w *withoutServer) Err() error                        { return nil }
-func (w *withoutServer) Count(*check.Result, check.Input)  {}
+func (w *withoutServer) ResourceOf(object) *check.Resource  { return w.resource }
+func (w *withoutServer) Environment() check.Environment     { return check.Environment{} }
+func (w *withoutServer) TakeRecordedCalls() []*check.Result { return nil }
+func (w *withoutServer) SkipReason(check.Need) reports.Gap  { return reports.Gap{} }
+func (w *withoutServer) Err() error                         { return nil }
+func (w *withoutServer) Count(*check.Result, check.Input)   {}
 
 func (w *withoutServer) LateStackTraces(context.Context) []*check.Result { return nil }
 

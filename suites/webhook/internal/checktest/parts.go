@@ -19,7 +19,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// This file starts a small webhook for the tests of the parts in package undertest.
+// This file starts a small webhook for the tests of the components that make up an
+// undertest.Webhook.
 
 // Password is the value of a Secret in the manifests of NewProject.
 const Password = "correct-horse"
@@ -37,8 +38,8 @@ webhooks:
   admissionReviewVersions: [v1]
 `
 
-// NewProject returns a project with some manifests, whose waits take no time. Its Handler denies
-// the objects with the name deny, and panics for those with the name crash.
+// NewProject returns a project with the given manifests and a fake clock, so that waits take no
+// time. Its Handler denies objects named "deny" and panics for objects named "crash".
 func NewProject(t *testing.T, manifestText string) *project.Project {
 	t.Helper()
 	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: test}, stringData: {a: " + Password + "}}"
@@ -82,7 +83,8 @@ func ConfigMap(name string) check.Object {
 // Object returns the object in a YAML text.
 func Object(t *testing.T, text string) check.Object { return parse(t, text)[0].Object }
 
-// Tables returns a table with some cases, as YAML with commas between them.
+// Tables returns a loaded table with the given cases, which are YAML flow mappings separated by
+// commas.
 func Tables(t testing.TB, cases string) *tables.Loaded {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "test.yaml")

@@ -23,8 +23,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// This file has the ordinary project into which the tests put each fault. The checks have exceptions for what real
-// operators do, and these do not apply to a webhook that has nothing but its fault.
+// This file defines a typical operator project that runs beside each faulty webhook. The checks
+// make exceptions for what real operators do, and an exception could hide a bug. A faulty webhook
+// on its own would never trigger those exceptions.
 //
 // A defaulter fills in a required field and omits zero values. A validator relies on another default, and reads the
 // shelf to which a widget refers. A controller writes each widget. Widgets have two versions.
@@ -41,7 +42,8 @@ const (
               isFragile: {type: boolean}
               size:`
 
-	// projectManifests have the other kind, and the webhooks, which API servers call after those with the fault.
+	// projectManifests contains the Shelf CRD, the RBAC objects, and the project's correct
+	// webhooks, whose configurations sort after those of the faulty webhook.
 	projectManifests = `---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -85,7 +87,8 @@ webhooks:
 `
 )
 
-// defaultWidget is the defaulter. Its type has pointers for the integers.
+// defaultWidget is the project's mutating webhook. It sets defaults and drops "" and false, but
+// keeps 0, like a Go type with omitempty whose integers are pointers.
 func defaultWidget(r *Review) {
 	spec, _ := r.Get("spec").(object)
 	for name, value := range spec {
@@ -100,7 +103,7 @@ func defaultWidget(r *Review) {
 	}
 }
 
-// checkWidget is the validator. It checks only the fields that have changed.
+// checkWidget is the project's validating webhook. It checks only the fields that have changed.
 func checkWidget(r *Review) {
 	changed := func(name string) bool { return r.Old == nil || r.Get("spec", name) != edit.Get(r.Old, "spec", name) }
 	if r.Kind.Kind != "Widget" || r.IsDeleting() {
@@ -135,7 +138,8 @@ func runController(ctx context.Context, config *rest.Config) {
 	wait.UntilWithContext(ctx, watchOnce, 100*time.Millisecond)
 }
 
-// inProject returns the samples of a fault in the project: a shelf comes first, and each widget refers to it.
+// inProject adapts the samples of a Bug to the project: it puts a Shelf first, adds a Widget if
+// there is none, and makes each Widget refer to the Shelf.
 func inProject(t testing.TB, samples []manifest.Object) []manifest.Object {
 	isWidget := func(o manifest.Object) bool { return o.GetKind() == "Widget" }
 	if !slices.ContainsFunc(samples, isWidget) {

@@ -9,15 +9,18 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Run checks that the rule of each fault finds it with its edit, and passes the fixed webhook in a whole run, because
-// any input can cause a false failure. The first fault of each rule is found in a whole run. With -short, only the
-// first fault of each property is tested, with its edit.
+// Run checks for each bug that its rule finds it and passes the fixed webhook.
+//
+// The first bug of each rule must be found with generated variations, and the others with their
+// Edit. The fixed webhook gets generated variations unless IsIdleIfFixed is set, because any input
+// could cause a false failure. With -short, Run only checks that the first bug of each property is
+// found with its Edit.
 func Run(t *testing.T, bugs []Bug) {
 	for i, f := range bugs {
 		isFirst := i == slices.IndexFunc(bugs, func(other Bug) bool { return other.Rule == f.Rule })
 		t.Run(f.Rule+" "+f.Name, func(t *testing.T) {
 			if !isFirst || strings.Contains(f.Rule, ".") {
-				SkipIfShort(t, "the quick tests have one fault for each property")
+				SkipIfShort(t, "the quick tests have one bug for each property")
 			}
 			t.Parallel()
 			f.ExpectFound(t, Options{IsWhole: isFirst && !testing.Short()})
@@ -28,7 +31,8 @@ func Run(t *testing.T, bugs []Bug) {
 	}
 }
 
-// ExpectFound checks that the rule of a fault finds it, and nothing else.
+// ExpectFound checks that the bug's rule reports the expected finding, and no failure or warning
+// with another cause.
 func (f Bug) ExpectFound(t *testing.T, o Options) {
 	t.Helper()
 	found := f.Run(t, o).Findings
@@ -51,7 +55,7 @@ func (f Bug) ExpectFound(t *testing.T, o Options) {
 	}
 }
 
-// ExpectFixed checks that some rules apply to the fixed webhook, and pass it.
+// ExpectFixed checks that the selected rules apply to the fixed webhook and that it passes them.
 func (f Bug) ExpectFixed(t *testing.T, o Options) {
 	t.Helper()
 	o.IsFixed = true
@@ -68,8 +72,9 @@ func (f Bug) ExpectFixed(t *testing.T, o Options) {
 	}
 }
 
-// ExpectFoundAgain runs all checks. Then it runs for each finding only the checks that the command after "run it
-// again" selects.
+// ExpectFoundAgain checks that the command that a report prints after "run it again" reproduces
+// each finding. It runs all checks, and then, for each finding, only the checks that this command
+// selects.
 func (f Bug) ExpectFoundAgain(t *testing.T) {
 	var found []check.Finding
 	for _, summary := range f.RunChecks(t, Options{Checks: AllChecks}) {
@@ -81,7 +86,7 @@ func (f Bug) ExpectFoundAgain(t *testing.T) {
 		t.Error("got no finding")
 	}
 	hasSameCause := func(a, b check.Finding) bool { return a.Cause() == b.Cause() }
-	for _, finding := range slices.CompactFunc(found, hasSameCause) { // as they are shown
+	for _, finding := range slices.CompactFunc(found, hasSameCause) { // reports show one finding per cause
 		isSelected := func(id string) bool { return id == finding.Check.ID || id == finding.Origin.ID }
 		var again []check.Finding
 		for _, summary := range f.RunChecks(t, Options{Checks: isSelected}) {
@@ -96,12 +101,13 @@ func (f Bug) ExpectFoundAgain(t *testing.T) {
 	}
 }
 
-// Named returns the fault with a name. It panics if there is none.
+// Named returns the bug with the given name. It panics if there is none.
 func Named(bugs []Bug, name string) Bug {
 	return bugs[slices.IndexFunc(bugs, func(f Bug) bool { return f.Name == name })]
 }
 
-// ExpectABugForEach checks that each of some rules is documented, and has a fault.
+// ExpectABugForEach checks that the rule of each check is fully documented and is tested by at
+// least one of the bugs.
 func ExpectABugForEach(t *testing.T, checks []*check.Check, bugs []Bug) {
 	for _, c := range checks {
 		if !slices.ContainsFunc(bugs, func(f Bug) bool { return "contract."+f.Rule == c.ID }) {

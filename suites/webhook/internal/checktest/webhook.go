@@ -36,23 +36,23 @@ type Server struct {
 	IsFixed bool
 	Client  *kubernetes.Clientset
 	Shared  sync.Map
-	// Config, TLS and Stop are those of a process.
+	// Config, TLS and Stop are set only if the webhook runs as a separate process; see [Bug.Serve].
 	Config *rest.Config
 	TLS    *tls.Config
 	Stop   func(*http.Server)
 }
 
-// Review is a request, and the answer so far.
+// Review holds a request to a test webhook, and the response that the webhook is building.
 type Review struct {
 	*Server
 	*admissionv1.AdmissionRequest
 	HTTP     *http.Request
 	Body     []byte
-	Object   object // the webhook's patch has its changes
+	Object   object // changes to it become the webhook's patch
 	Old      object
 	Index    int // of the object in a conversion
 	Response admissionv1.AdmissionResponse
-	// Answer, if not nil, replaces the answer.
+	// Respond, if not nil, writes the HTTP response in place of the usual AdmissionReview.
 	Respond func(http.ResponseWriter)
 }
 
@@ -81,7 +81,8 @@ func (r *Review) DenyWith(code int32, message string) {
 	r.Response.Allowed, r.Response.Result = false, &metav1.Status{Code: code, Message: message}
 }
 
-// Log prints a line as a logger with a queue does: after the response.
+// Log prints a line after a short delay, to imitate an asynchronous logger whose output arrives
+// after the response.
 func Log(line string) { time.AfterFunc(80*time.Millisecond, func() { fmt.Println(line) }) }
 
 // LogException logs what Python prints for an exception in a line of the webhook's code.
@@ -89,7 +90,7 @@ func LogException(line int) {
 	Log(fmt.Sprintf("Traceback (most recent call last):\n  File \"webhook.py\", line %d, in decide\nKeyError", line))
 }
 
-// CrashIf ends the request without an answer, unless the webhook is fixed.
+// CrashIf aborts the request without a response if crashes is true, unless the webhook is fixed.
 func (r *Review) CrashIf(crashes bool) {
 	if crashes && !r.IsFixed {
 		panic(http.ErrAbortHandler)
@@ -166,10 +167,10 @@ func (f Bug) handler(s *Server) http.Handler {
 	return mux
 }
 
-// Main is the TestMain of a package with faults. It runs the test binary as the process of a webhook if FAULT names
-// one.
+// Main is the TestMain of a package that tests bugs. If the environment variable GATEHOUSE_BUG
+// names one of them, the test binary serves that webhook instead of running the tests.
 func Main(m *testing.M, bugs []Bug) {
-	i := slices.IndexFunc(bugs, func(f Bug) bool { return f.Name == os.Getenv("FAULT") })
+	i := slices.IndexFunc(bugs, func(f Bug) bool { return f.Name == os.Getenv("GATEHOUSE_BUG") })
 	if i < 0 {
 		os.Exit(m.Run())
 	}

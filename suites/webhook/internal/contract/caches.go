@@ -35,7 +35,9 @@ func withNewReferences(p *pass) check.Outcome {
 	})
 }
 
-// inNewNamespace creates samples in a copy of the first namespace that Gatehouse has chosen for one of them.
+// inNewNamespace checks that samples get their usual result in a namespace that was just created.
+// The namespace is a copy of the first one that Gatehouse chose for these samples. Samples in other
+// namespaces are skipped.
 func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
 	name, original := "gatehouse-"+strings.ToLower(rand.Text()[:8]), ""
 	var steps []check.Step
@@ -54,8 +56,9 @@ func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
 	return beforeEvents(p, "namespace", "its namespace", steps)
 }
 
-// afterNewSetup creates the samples that name an object in their setup. Users create other objects long
-// before, such as a policy for many objects.
+// afterNewSetup checks that samples get their usual result when their setup objects were just
+// created. It tries only samples that refer to a setup object by name. Other setup objects, such as
+// a policy for many objects, usually exist long before.
 func afterNewSetup(p *pass, samples []*check.Sample) check.Outcome {
 	var steps []check.Step
 	for _, s := range samples {
@@ -75,7 +78,9 @@ func afterNewSetup(p *pass, samples []*check.Sample) check.Outcome {
 	return beforeEvents(p, "setup", "its setup", steps)
 }
 
-// beforeEvents makes steps before the webhook's informers see the objects that they need, and again later.
+// beforeEvents sends each step twice and compares the results: first while watch events are held
+// back, so that the webhook's informers do not know the setup objects, and then after the events
+// are delivered.
 func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome {
 	if len(steps) == 0 {
 		return check.NotApplicable("no allowed sample needs a new object")
@@ -108,7 +113,8 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	})
 }
 
-// varyingIn repeats a request when the caches are filled, and returns the differences in its object.
+// varyingIn repeats a request after the webhook's caches are filled, and returns the fields of the
+// mutated object that still differ, such as timestamps.
 func varyingIn(p *pass, earlier *check.Result) []edit.Change {
 	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
 	if later := p.DoUnobserved(earlier.Step); later.Allowed() {

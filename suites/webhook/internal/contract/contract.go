@@ -1,4 +1,4 @@
-// Package contract has all checks of gatehouse webhook. Start reading at [Checks].
+// Package contract lists all checks of the command "gatehouse webhook". Start reading at [Checks].
 //
 // Most of them are those of package properties. This package adds the checks that need more than
 // requests through the API server: they restart the webhook's process, watch its own requests, post
@@ -13,8 +13,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// Checks returns the checks for a webhook. Those that run once are in the order in which they must
-// run. If only their rules are needed, w may be nil.
+// Checks returns all checks for a webhook. The order matters for the checks with the scope Once,
+// which run in this order. w may be nil if the caller only reads the rules.
 func Checks(w *undertest.Webhook) []*check.Check {
 	return slices.Concat(
 		properties.All(),
@@ -24,18 +24,21 @@ func Checks(w *undertest.Webhook) []*check.Check {
 		manifestChecks(w))
 }
 
-// pass is one run of a check that needs the webhook itself.
+// pass extends check.Pass with direct access to the webhook under test, such as its process and its
+// manifests.
 type pass struct {
 	*check.Pass
 	webhook *undertest.Webhook
 }
 
-// on binds a check to a webhook.
+// on adapts run to a check.Func, and gives it access to w.
 func on(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 	return func(p *check.Pass) check.Outcome { return run(&pass{p, w}) }
 }
 
-// disturbing is like on, for a check during which the webhook's own requests may fail.
+// disturbing is like on, for a check that disrupts the webhook on purpose, for example with load or
+// SIGTERM. While the check runs, failed calls for the requests of the webhook's own process are
+// waived.
 func disturbing(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 	return on(w, func(p *pass) check.Outcome {
 		defer w.Forwarder.Disturb()()
@@ -43,7 +46,8 @@ func disturbing(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func 
 	})
 }
 
-// ifProcess returns a function that does not apply to a Handler.
+// ifProcess wraps run so that the rule does not apply if the webhook is an in-process http.Handler
+// instead of a separate program.
 func ifProcess(run func(*pass) check.Outcome) func(*pass) check.Outcome {
 	return func(p *pass) check.Outcome {
 		if p.webhook.Handler != nil {

@@ -23,8 +23,8 @@ func TestChecks(t *testing.T) {
 	Run(t, bugs())
 }
 
-func TestEveryCheckHasAFault(t *testing.T) {
-	isOfLint := func(c *check.Check) bool { // package lint has their mistakes
+func TestEveryCheckHasABug(t *testing.T) {
+	isOfLint := func(c *check.Check) bool { // package lint tests these rules
 		return c.Needs == check.NeedManifests || c.ID == "contract.registration.accepted"
 	}
 	ExpectABugForEach(t, slices.DeleteFunc(contract.Checks(nil)[len(properties.All()):], isOfLint), bugs())
@@ -32,7 +32,7 @@ func TestEveryCheckHasAFault(t *testing.T) {
 
 type object = edit.Object
 
-// TestFindingsOccurAgain has a fault for each way of confirming that package properties does not have.
+// TestFindingsOccurAgain has a bug for each way of confirming that package properties does not have.
 func TestFindingsOccurAgain(t *testing.T) {
 	SkipIfShort(t, "it runs all checks")
 	t.Parallel()

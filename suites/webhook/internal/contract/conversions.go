@@ -41,12 +41,12 @@ func convertsLists(p *pass) check.Outcome {
 		both := []any{first, edit.With(first, "second", "metadata", "name")}
 		body, _ := json.Marshal(edit.With(review, both, "request", "objects")) // no error for decoded JSON
 		sent := p.webhook.Forwarder.Post(p.Context(), r.Calls[0], body)
-		_ = utiljson.Unmarshal(sent.Body, &response) // another answer has no second object
+		_ = utiljson.Unmarshal(sent.Body, &response) // an invalid response fails the test below
 		if edit.Get(response, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
 			return check.Passed()
 		}
 		step := directStep{"two-objects", "review with two objects"}
-		return failedCall(p, r, sent, step, "the answer lacks the second of two objects", "")
+		return failedCall(p, r, sent, step, "the response lacks the second of two objects", "")
 	})
 }
 
@@ -64,9 +64,11 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 	}
 }
 
-// survivesStorage stores each object that the author has written, also if no webhook gets it, and reads it again.
+// survivesStorage checks that a custom resource without a conversion webhook loses no fields in its
+// storage version. It stores and reads back each object that the user provided, even if no webhook
+// matches it.
 func survivesStorage(p *pass) check.Outcome {
-	isRejected := func(s samples.Written) bool { return s.Role == samples.Rejected } // which is a failure of its own
+	isRejected := func(s samples.Written) bool { return s.Role == samples.Rejected } // reported separately
 	written := slices.DeleteFunc(slices.Clone(p.webhook.Samples().Written), isRejected)
 	for _, s := range p.Samples {
 		if s.IsFromCase && s.Source != check.Denied {

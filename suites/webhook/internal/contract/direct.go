@@ -30,7 +30,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.consistent.load", Level: reports.LevelFailure,
-			Statement: "Concurrent reviews get the same answers as single ones.",
+			Statement: "Concurrent reviews get the same responses as single ones.",
 			Effect:    "If several users send requests at the same time, some requests {fail} or get the result of another one.",
 			Fix:       "Keep the data of a request in local variables: the server handles many requests at the same time.",
 			Source:    properties.GoodPractices,
@@ -70,7 +70,9 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 	}}
 }
 
-// typicalCalls returns a call with a valid answer for each webhook that has one.
+// typicalCalls sends dry runs for the samples to collect, for each admission webhook, one call with
+// a valid response. Each result contains just that call, whose review the checks can then send
+// directly. A webhook without such a call is left out.
 func typicalCalls(p *pass) []*check.Result {
 	var results []*check.Result
 	add := func(step check.Step) {
@@ -106,7 +108,8 @@ func typicalCalls(p *pass) []*check.Result {
 	return results
 }
 
-// forEachWebhook evaluates the typical call of each webhook, while the objects exist that its request needs.
+// forEachWebhook calls evaluate with each webhook's result from typicalCalls. Before each call, it
+// stores the objects that the request needs.
 func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
 	typical := typicalCalls(p)
 	return check.Each(p.webhook.Manifests.Webhooks, func(h *manifests.Webhook) check.Outcome {
@@ -118,7 +121,7 @@ func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome)
 		case p.webhook.Reached(h):
 			return withoutTypicalCall(p).For(h.Title())
 		}
-		return check.NotApplicable("no request reaches the webhook") // which is a gap of its own
+		return check.NotApplicable("no request reaches the webhook") // reported as a separate gap
 	})
 }
 
@@ -127,13 +130,13 @@ func withoutTypicalCall(p *pass) check.Outcome {
 		return check.NotApplicable("there are only conversion webhooks")
 	}
 	return check.NotChecked(reports.Gap{
-		Key: "reviews", Reason: "no request for a sample got a valid answer",
+		Key: "reviews", Reason: "no request for a sample got a valid response",
 		Fix: "Add a sample that the webhook matches and allows.",
 	})
 }
 
-// resend sends the review of a call with a new uid. It returns the call, and why an API server would
-// reject its answer, or "".
+// resend sends the review of c directly to the webhook, with a new uid. It returns the new call,
+// and the reason why an API server would reject the response, or "".
 func resend(p *pass, c *check.Call) (*check.Call, string) {
 	uid := uuid.NewUUID()
 	review := bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1)
@@ -141,10 +144,11 @@ func resend(p *pass, c *check.Call) (*check.Call, string) {
 	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
 		return sent, problem
 	}
-	return sent, "the answer has the uid of another review"
+	return sent, "the response has the uid of another review"
 }
 
-// decisionOf describes the decision and the patch of a call, whose operations may be in any order.
+// decisionOf returns the decision and the patch of a call as a string for comparisons. It sorts the
+// patch operations, because their order may be random.
 func decisionOf(c *check.Call) string {
 	var operations []json.RawMessage
 	_ = json.Unmarshal(c.Response.Patch, &operations) // there may be no patch
@@ -183,8 +187,8 @@ func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, 
 	return check.Failedf(r, "%s", message)
 }
 
-// burst sends the review of a call 64 times at once. It returns the slowest call, and the problem of a call that
-// has failed in time, or "".
+// burst sends the review of c 64 times at once. It returns the slowest call, and the problem of a
+// call that failed before the webhook's timeout, or "" if none did.
 func burst(p *pass, c *check.Call) (slowest *check.Call, problem string) {
 	calls, problems := make([]*check.Call, 64), make([]string, 64)
 	concurrently(p, len(calls), func(i int) { calls[i], problems[i] = resend(p, c) })
@@ -207,7 +211,7 @@ func answersInTime(p *pass) check.Outcome {
 			return check.NotCheckedf("with concurrent reviews, %s", ending)
 		}
 		if problem != "" {
-			return check.NotCheckedf("a concurrent review gets no valid answer: %s", problem)
+			return check.NotCheckedf("a concurrent review gets no valid response: %s", problem)
 		}
 		if slowest.Took <= slowest.Webhook.Timeout()/2 {
 			return check.Passed()
@@ -245,7 +249,8 @@ func sameUnderLoad(p *pass) check.Outcome {
 				if variesAlone(original, c, alone[original]) {
 					continue
 				}
-				problem = fmt.Sprintf("the answer is {allowed: %t, changes: %s}, but alone it is {allowed: %t, changes: %s}",
+				problem = fmt.Sprintf(
+					"the response is {allowed: %t, changes: %s}, but alone it is {allowed: %t, changes: %s}",
 					c.Response.Allowed, c.Changes(), original.Response.Allowed, original.Changes())
 			}
 			if problem != "" {
@@ -257,8 +262,9 @@ func sameUnderLoad(p *pass) check.Outcome {
 	})
 }
 
-// variesAlone reports whether repetitions without load explain how an answer differs from the original one. A patch
-// with a time varies, but its other values must stay.
+// variesAlone reports whether a response under load differs from the original only in ways that
+// also occur without load, as in the calls in alone. For example, a timestamp in the patch may
+// differ, but the other values must be equal.
 func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
 	var varying []edit.Change
 	for _, c := range alone {
@@ -270,8 +276,8 @@ func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
 		(len(others) == 0 || (len(varying) > 0 && !slices.ContainsFunc(others, isReplacement)))
 }
 
-// withOtherNames returns a typical call, and those for the same object with other names. With them, a
-// review that gets the result of another one can be seen.
+// withOtherNames returns the call of typical and, for a CREATE, up to three calls for the same
+// object under other names. Different names reveal a webhook that mixes up concurrent reviews.
 func withOtherNames(p *pass, typical *check.Result) []*check.Call {
 	calls := slices.Clone(typical.Calls)
 	name, _ := edit.Get(typical.Body, "metadata", "name").(string)
@@ -295,11 +301,14 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 	const field = "gatehouseUnknown"
 	step := directStep{"unknown-fields", "review with unknown fields"}
 	isCustom := func(s *check.Sample) bool { return p.ResourceOf(s.Object).CRD != nil }
-	p.Samples = append(slices.DeleteFunc(slices.Clone(p.Samples), isCustom), p.Samples...) // built-in kinds show more
+	// Prefer the samples of built-in kinds, because only they also get an unknown field in the
+	// object.
+	p.Samples = append(slices.DeleteFunc(slices.Clone(p.Samples), isCustom), p.Samples...)
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
 		body, places := c.Review, []string{`{"`, `"request":{"`}
-		// Its own CRDs change together with the webhook.
+		// A custom resource gets no unknown field, because its CRD is upgraded together with the
+		// webhook.
 		if cmp.Or(p.ResourceOf(r.Old), p.ResourceOf(r.Body)).CRD == nil {
 			places = append(places, `"object":{"`)
 		}

@@ -34,7 +34,9 @@ func linted(p *pass, rule string) check.Outcome {
 	for _, f := range p.webhook.Lint() {
 		if f.Rule == rule {
 			outcome = check.Join(outcome, check.Failed(check.Finding{
-				NeedsWholeRun: f.Webhook != nil && len(f.Webhook.Rewritten) > 0, // the rule alone starts no program
+				// If the program rewrote the webhook's configuration, running only this rule cannot
+				// reproduce the finding, because that does not start the program.
+				NeedsWholeRun: f.Webhook != nil && len(f.Webhook.Rewritten) > 0,
 				Webhook:       f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
 				CausePart: edit.ParseField(nil, f.Path).Field().String(), IsCertain: true,
 			}))

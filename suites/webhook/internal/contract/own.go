@@ -38,7 +38,7 @@ func answersOwnRequests(p *pass) check.Outcome {
 	case !slices.Contains([]check.Source{check.Admitted, check.Similar, check.WorkloadPod}, p.Sample.Source):
 		return check.NotApplicable("the object is not one that the user expects to be allowed")
 	case !isWatched && !slices.ContainsFunc([]string{"", "status"}, mayUpdate):
-		return check.NotApplicable("no update by the webhook's own account reaches a webhook")
+		return check.NotApplicable("no update by the webhook's own service account reaches a webhook")
 	case !p.Created().Allowed():
 		return check.NotApplicable("the object is not allowed")
 	}
@@ -48,10 +48,11 @@ func answersOwnRequests(p *pass) check.Outcome {
 	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
 	if ending := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
-			Result: &check.Result{Step: step, Output: stacktrace.Excerpt(output())}, KeyPart: "stored " + p.Sample.String(),
-			Position: p.Sample.Position, Message: "the webhook allows the object, but when it is stored, " + ending,
-			Effect: "The process ends again after each restart, so the webhook answers no review.",
-			Fix:    "Correct the controller, or deny the object.",
+			Result:  &check.Result{Step: step, Output: stacktrace.Excerpt(output())},
+			KeyPart: "stored " + p.Sample.String(), Position: p.Sample.Position,
+			Message: "the webhook allows the object, but when it is stored, " + ending,
+			Effect:  "The process ends again after each restart, so the webhook answers no review.",
+			Fix:     "Correct the controller, or deny the object.",
 		})
 	}
 	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {

@@ -46,7 +46,8 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.certificate", Level: reports.LevelWarning,
 			Statement: "The webhook's own certificate is strong, is valid for at least 30 more days, and has the " +
-				"name that API servers use. A short life is a note if the program has just made the certificate.",
+				"name that API servers use. A short validity period is only a note if the program has just issued " +
+				"the certificate.",
 			Effect: "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
 			Fix: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
 				"key on P-256, and automate its renewal.",
@@ -109,7 +110,7 @@ func startsAgain(p *pass) check.Outcome {
 		_ = w.Registration.RestartAsInCluster(p.Context()) // see RestartError
 	}
 	failed, hasRun := errors.AsType[*deploy.StartError](w.Program.RestartError())
-	if !hasRun { // any other obstacle is a gap of the checks that need the process
+	if !hasRun { // other errors show up as gaps of the checks that need the process
 		return check.Passed()
 	}
 	f := check.Finding{
@@ -131,7 +132,8 @@ func startsAgain(p *pass) check.Outcome {
 
 func forbidden(p *pass, request string) string {
 	serviceAccount := p.webhook.Manifests.WebhookServiceAccount()
-	return fmt.Sprintf("its service account %s/%s is not allowed to %s", serviceAccount.Namespace, serviceAccount.Name, request)
+	return fmt.Sprintf("its service account %s/%s is not allowed to %s",
+		serviceAccount.Namespace, serviceAccount.Name, request)
 }
 
 func hasPermissions(p *pass) check.Outcome {
@@ -184,8 +186,9 @@ func hasGoodCertificate(p *pass) check.Outcome {
 	})
 }
 
-// isMadeByProgram reports whether a certificate is valid, is not in the manifests, and was issued at about the start
-// of the program. Issuers set the beginning back by up to a day.
+// isMadeByProgram reports whether the webhook's program seems to have issued a certificate at
+// startup: it is currently valid, is not in the manifests, and is less than 25 hours old. The
+// margin is that large because issuers backdate NotBefore by up to a day.
 func isMadeByProgram(w *undertest.Webhook, certificate *x509.Certificate) bool {
 	encoded := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})
 	isInManifests := slices.ContainsFunc(w.Manifests.Secrets, func(s manifests.Secret) bool {
@@ -251,10 +254,10 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
 		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:half])
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
-	_ = w.Program.Endpoint().Terminate() // if the process has ended, the review gets no answer
+	_ = w.Program.Endpoint().Terminate() // if the process has ended, the review gets no response
 	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint().IsListening(ctx) })
 	w.Waits.Sleep(ctx, w.Waits.Reaction)     // a server that is not graceful closes its connections now
-	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
+	_, _ = connection.Write(c.Review[half:]) // if this fails, reading the response fails too
 	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
 	_ = connection.Close()
 	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again

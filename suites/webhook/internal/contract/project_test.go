@@ -22,7 +22,7 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func TestProjectWithoutAFault(t *testing.T) {
+func TestProjectWithoutABug(t *testing.T) {
 	SkipIfShort(t, "it runs all checks")
 	t.Parallel()
 	for _, correct := range []Bug{{Name: "an idle mutator", Mutate: func(*Review) {}}, untidyOperator()} {

@@ -48,7 +48,7 @@ func writeSteps(p *pass, mode check.Mode) (steps []check.Step) {
 	for _, s := range p.Samples {
 		resource, old := p.ResourceOf(s.Object), p.Do(s.Creation()).Stored()
 		steps = append(steps, s.Creation())
-		if p.Do(s.Creation()).IsConflict { // it cannot be stored, as the other rules say
+		if p.Do(s.Creation()).IsConflict { // the object exists already, so the sample cannot be stored
 			continue
 		}
 		if p.Matches(resource, "", "UPDATE") {
@@ -77,8 +77,9 @@ func declaresWrites(p *pass) check.Outcome {
 	})
 }
 
-// dryRunsWriteNothing makes the dry runs for the samples, and then those again during which the webhook has written
-// earlier in the run.
+// dryRunsWriteNothing checks that the webhook does not write to the API server during dry runs. It
+// sends dry runs for the samples, and then repeats each earlier dry run during which the webhook's
+// process wrote something.
 func dryRunsWriteNothing(p *pass) check.Outcome {
 	steps, effects := writeSteps(p, check.DryRun), p.webhook.Program.Effects()
 	defer effects.Undo(p.Context())()
@@ -89,28 +90,31 @@ func dryRunsWriteNothing(p *pass) check.Outcome {
 	outcome = check.Join(outcome, search.afterResponses(steps, requests))
 	search.needsWholeRun = true
 	for _, s := range effects.Suspects() {
-		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // it has no step
+		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // the request of a case has no step to repeat
 		if !isOfCase && search.found[kindOf(s.Write)] == nil {
 			effects.Undo(p.Context())
-			p.webhook.Sender.Prepare(p.Context(), s.Step) // a controller shows its own writes now
+			// Store the objects first, so that controllers react to them before the dry run.
+			p.webhook.Sender.Prepare(p.Context(), s.Step)
 			outcome = check.Join(outcome, search.confirm(p.Repeat(s.Step)))
 		}
 	}
 	return check.Join(outcome, check.Each(effects.Suspects(), search.noteUnconfirmed))
 }
 
-// writeSearch looks for the writes that requests cause.
+// writeSearch finds the writes to the API server that a webhook makes because of a review, as
+// opposed to the writes of controllers in the same process.
 type writeSearch struct {
 	*pass
-	when          string // why they are wrong
+	when          string // completes the message, such as "during a dry run"
 	needsWholeRun bool
 	found         writers
 }
 
-// writers has the webhooks for each kind of write.
+// writers maps each kind of write (see kindOf) to the webhooks that are known to make it.
 type writers map[string]sets.Set[*manifests.Webhook]
 
-// repetitions is how often a write must follow its suspected cause, after it was first seen.
+// repetitions is how many more times a write must accompany a request before the request counts as
+// its cause.
 const repetitions = 5
 
 // confirm reports the writes that a request has caused. Controllers in the same process write too, so a
@@ -144,14 +148,17 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	}))
 }
 
-// isExplained reports whether only known writers have made a kind of write during a request.
+// isExplained reports whether a kind of write during r is already reported: r called a webhook that
+// is known to make it, and none of the other called webhooks makes it too.
 func (s writeSearch) isExplained(r *check.Result, kind string) bool {
 	isNewWriter := func(c *check.Call) bool { return !s.found[kind].Has(c.Webhook) && s.writesAlone(c, kind, 0) }
 	return slices.ContainsFunc(s.found[kind].UnsortedList(), r.Called) && !slices.ContainsFunc(r.Calls, isNewWriter)
 }
 
-// afterResponses looks for writes that the webhook makes in the background, in one step for each verb and set of
-// webhooks. requests returns those of the process since the steps were made.
+// afterResponses looks for writes that the webhook makes in the background, after it has answered.
+// To save time, it tries only one step for each combination of verb, decision and called webhooks.
+// requests returns the API requests that the process has made since the first of the steps was
+// sent.
 func (s writeSearch) afterResponses(steps []check.Step, requests func() []apiproxy.Request) check.Outcome {
 	s.webhook.Waits.Sleep(s.Context(), s.webhook.Waits.Idle)
 	if len(writesIn(requests())) == 0 {
@@ -172,8 +179,9 @@ func (s writeSearch) afterResponses(steps []check.Step, requests func() []apipro
 	})
 }
 
-// confirmLater reports the writes that follow each repetition of a request, and occur in no pause between them. The
-// pauses differ, or a controller with a fixed period could stay in step.
+// confirmLater reports the writes that follow every repetition of a request and never occur in the
+// pauses between the repetitions. The pauses vary in length, so that a controller that writes
+// periodically cannot line up with the requests.
 func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 	window, pauses := s.webhook.Waits.Idle, 0
 	repeat := func() { s.Repeat(r.Step) }
@@ -193,7 +201,8 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 	})
 }
 
-// writesAfter returns the writes of the process during a function, and for some time after it.
+// writesAfter calls do, waits for d, and returns the writes that the webhook's process made in that
+// time.
 func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
 	requests := s.webhook.Program.Proxy().Follow()
 	do()
@@ -204,7 +213,9 @@ func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
 // blame returns a finding about a confirmed kind of write for each webhook that causes it.
 func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Finding) check.Outcome {
 	f.CausePart, f.IsCertain, f.NeedsWholeRun = kind, true, s.needsWholeRun
-	if kind == events { // they come from a queue, so they can be early in one run and late in the next
+	// Events are sent from a queue, so they can arrive before the response in one run and after it
+	// in the next. Use the same key and level for both.
+	if kind == events {
 		f.KeyPart, f.Level = kind, reports.LevelWarning
 	}
 	s.found[kind] = s.found[kind].Union(sets.New(writers...))
@@ -219,8 +230,8 @@ func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Fi
 	})
 }
 
-// writersOf returns the webhooks that make a kind of write for a request, at most some time after
-// their responses.
+// writersOf returns the webhooks that make the given kind of write for r, during their call or
+// within delay after it.
 func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration) (writers []*manifests.Webhook) {
 	if kind == events {
 		delay = s.webhook.Waits.Idle
@@ -233,9 +244,11 @@ func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration
 	return writers
 }
 
-// writesAlone reports whether a kind of write follows each time that only the review of a call is sent.
+// writesAlone sends the review of c directly to its webhook several times, so that no other webhook
+// is involved, and reports whether the given kind of write follows every time.
 func (s writeSearch) writesAlone(c *check.Call, kind string, delay time.Duration) bool {
-	defer s.webhook.Forwarder.Pause()() // the request of a controller could reach the writer
+	// Stop forwarding other reviews: a controller's request could make another webhook write.
+	defer s.webhook.Forwarder.Pause()()
 	confirmed := check.Confirm([]string{kind}, repetitions, func() func(string) bool {
 		s.webhook.Program.Effects().Undo(s.Context())
 		after := s.writesAfter(func() { resend(s.pass, c) }, delay)
@@ -248,7 +261,8 @@ func hasOneWebhook(r *check.Result) bool {
 	return !slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook != r.Calls[0].Webhook })
 }
 
-// withoutBlame returns a result whose finding names no webhook, unless only one got the request.
+// withoutBlame returns r without its calls, so that a finding for it does not blame an arbitrary
+// webhook. If only one webhook was called, it returns r unchanged.
 func withoutBlame(r *check.Result) *check.Result {
 	if hasOneWebhook(r) {
 		return r
@@ -256,7 +270,8 @@ func withoutBlame(r *check.Result) *check.Result {
 	return &check.Result{Step: r.Step, Request: r.Request, Code: r.Code, Message: r.Message, Output: r.Output}
 }
 
-// noteUnconfirmed returns a note for a write during a dry run, unless it is reported.
+// noteUnconfirmed returns a note for a write that was seen during a dry run but not reproduced,
+// unless that kind of write already has a finding.
 func (s writeSearch) noteUnconfirmed(suspect program.Suspect) check.Outcome {
 	kind := kindOf(suspect.Write)
 	if s.found[kind] != nil {
@@ -265,7 +280,7 @@ func (s writeSearch) noteUnconfirmed(suspect program.Suspect) check.Outcome {
 	return check.Failed(check.Finding{
 		Result: withoutBlame(suspect.Result), KeyPart: kind + " unconfirmed", CausePart: kind, Level: reports.LevelNote,
 		IsCertain: true, NeedsWholeRun: true,
-		Message: fmt.Sprintf("the process has sent %s during the dry run %s, but does not do so each time",
+		Message: fmt.Sprintf("the process sent %s during the dry run %s, but does not do so each time",
 			suspect.Write, suspect.Request),
 		Fix: "Find out whether the webhook or a controller writes. The webhook must not write if " +
 			"request.dryRun is true.",
@@ -279,7 +294,8 @@ func writesDuring(r *check.Result) map[string]string {
 	return writesIn(r.APIRequests)
 }
 
-// writesIn returns one write of each kind.
+// writesIn maps each kind of write (see kindOf) among the requests to the description of one such
+// write.
 func writesIn(requests []apiproxy.Request) map[string]string {
 	writes := map[string]string{}
 	for _, request := range requests {
@@ -290,10 +306,12 @@ func writesIn(requests []apiproxy.Request) map[string]string {
 	return writes
 }
 
-// events is the kind of each write of an Event. Recorders create one, and patch it when it recurs.
+// events is what kindOf returns for every write of an Event. It ignores the method, because event
+// recorders first create an Event and then patch it when it recurs.
 const events = "events"
 
-// kindOf returns the method and the resource of a write, or events.
+// kindOf returns the category by which writes are compared: the HTTP method and the resource, or
+// the constant events for an Event.
 func kindOf(write apiproxy.Request) string {
 	if r := write.GroupResource(); r == corev1.Resource(events) || r == eventsv1.Resource(events) {
 		return events

@@ -101,7 +101,7 @@ func sideEffectBugs() []Bug {
 					}
 				}()
 			}},
-		{Rule: "no-side-effects", Name: "writes after its answer, or has a controller with a period",
+		{Rule: "no-side-effects", Name: "writes after its response, or has a controller with a period",
 			Key: "validate.example.com POST/configmaps later", Want: "shortly after each dry run",
 			Level:    reports.LevelWarning,
 			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },

@@ -19,9 +19,9 @@ const panicPrefix = "panic: "
 // denial has the facts that say whether a denial is deliberate.
 type denial struct {
 	metav1.Status
-	// isExpected means that a case asks for its text.
+	// isExpected means that a case expects the message of the denial.
 	isExpected bool
-	// hasStackTrace means that the program prints the trace of an exception for its review.
+	// hasStackTrace means that the program prints a stack trace when it receives the denied review.
 	hasStackTrace bool
 }
 
@@ -43,7 +43,8 @@ func (d denial) crash() string {
 // expectedDenials are the denials that cases expect. They are safe for concurrent use.
 type expectedDenials struct {
 	mu sync.Mutex
-	// texts are those that may belong to a denial with a code of 500 or more.
+	// texts are the expected message fragments, except those that were seen in a denial with a code
+	// below 500.
 	texts []string
 }
 
@@ -59,8 +60,8 @@ func newExpectedDenials(cases []*format.LoadedCase) *expectedDenials {
 	return e
 }
 
-// notice forgets the texts of a denial that is no server error. A word such as "size" also occurs
-// in exceptions.
+// notice drops the expected texts that occur in a denial with a code below 500. A case that expects
+// "size" then means that denial, and must not hide an exception whose message also contains "size".
 func (e *expectedDenials) notice(c *check.Call) {
 	if c.Denies() && !c.HasServerError() {
 		e.mu.Lock()
@@ -69,7 +70,8 @@ func (e *expectedDenials) notice(c *check.Call) {
 	}
 }
 
-// asksFor reports whether a case asks for the text of a denial. For a panic, it must name that.
+// asksFor reports whether a case expects the message of a denial. For a panic, the expected text
+// must itself begin with "panic: ".
 func (e *expectedDenials) asksFor(c *check.Call) bool {
 	message := c.Status().Message
 	isPanic := strings.HasPrefix(message, panicPrefix)
@@ -80,21 +82,22 @@ func (e *expectedDenials) asksFor(c *check.Call) bool {
 	})
 }
 
-// setCrash sets Crash in a call whose denial is not deliberate, by the stack traces that it has so
-// far.
+// setCrash sets c.Crash if the call was denied because of a panic or an exception. The decision
+// depends on c.StackTraces, so call it again after they are set.
 func (e *expectedDenials) setCrash(c *check.Call) {
 	if c.Denies() {
 		c.Crash = denial{Status: c.Status(), isExpected: e.asksFor(c), hasStackTrace: len(c.StackTraces) > 0}.crash()
 	}
 }
 
-// needsStackTrace reports whether a stack trace would say something about a call.
+// needsStackTrace reports whether it is worth looking for a stack trace of a call. It is not if the
+// call never reached a handler, or if a case expects the denial.
 func (e *expectedDenials) needsStackTrace(c *check.Call) bool {
 	isExpected := c.Denies() && e.asksFor(c)
 	return c.HasConnected() && c.Code != http.StatusNotFound && !isExpected
 }
 
-// needingStackTraces returns the calls of a request for which needsTrace is true.
+// needingStackTraces returns the calls of a request for which needsStackTrace is true.
 func (e *expectedDenials) needingStackTraces(r *check.Result) []*check.Call {
 	return slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return !e.needsStackTrace(c) })
 }

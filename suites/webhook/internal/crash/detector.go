@@ -5,7 +5,12 @@
 // still run. A denial (HTTP status 200) with a code of 500 or more is a crash if its message has
 // controller-runtime's prefix for a panic, or if the program prints a stack trace for it. But a
 // denial is never a crash if a case expects its message. Package check decides later whether the
-// webhook is at fault for a crash.
+// webhook is to blame for a crash.
+//
+// The program is the webhook's server. A step is one request to the API server, which can cause
+// several calls. A call is suspicious if its response suggests a crash, and ordinary otherwise. A
+// background stack trace is one that the program also prints while it receives no review, as when a
+// controller panics.
 //
 // Start reading at [Detector.InspectStep], and then denial.crash.
 package crash
@@ -19,20 +24,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// Functions are what a Detector needs of the webhook's server. The functions are safe for
-// concurrent use.
+// Functions give a Detector access to the webhook's server. They are safe for concurrent use.
 type Functions struct {
-	// Follow returns a function that returns the output after this call.
+	// Follow starts to capture the program's output. The returned function returns the output so
+	// far.
 	Follow func() func() string
 	// Resend sends the review of a call again.
 	Resend func(context.Context, *check.Call) *check.Call
-	// Pause lets the program's own requests skip its webhooks.
+	// Pause stops calling the webhooks for the program's own API requests, until resume is called.
 	Pause func() (resume func())
 }
 
-// Detector says how the calls of a program have ended. Only InspectCall is safe for concurrent use.
+// Detector classifies webhook calls as allowed, denied or crashed. Only InspectCall is safe for
+// concurrent use.
 type Detector struct {
-	// isProcess is false for a Handler and a URL. Gatehouse does not have all of their output.
+	// isProcess means that Gatehouse started the program, and so sees all of its output. It is
+	// false for an in-process Handler and for a server at a URL.
 	isProcess   bool
 	expected    *expectedDenials
 	stackFinder *stackFinder
@@ -48,8 +55,9 @@ func NewDetector(p *project.Project, f Functions) *Detector {
 	}
 }
 
-// InspectStep sets Denial, or Broken and Problem, in the result of a step, and Crash and Traces in
-// its calls. output returns what the program has printed since the step began.
+// InspectStep classifies the webhook calls of one request. It sets r.Denial for a deliberate
+// denial, or r.Broken and r.Problem for a failed call, and Crash and StackTraces in each call.
+// output returns what the program has printed since the request began.
 func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	for _, c := range r.Calls {
 		d.expected.notice(c)
@@ -67,9 +75,10 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 	classify(r)
 }
 
-// InspectCall is like InspectStep for a result with one call that belongs to no step. It looks for
-// a stack trace only if the undisturbed program has made the request, because other failures are
-// only counted. It is safe for concurrent use, also during a step.
+// InspectCall is like InspectStep for a single call that Gatehouse's test requests did not cause.
+// It looks for a stack trace only if the program itself made the request, and no check was
+// interfering with the program, for example by restarting it. Other failures are only counted. It
+// is safe for concurrent use, also during a step.
 func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	c := r.Calls[0]
 	d.expected.setCrash(c)
@@ -86,7 +95,8 @@ func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func
 	}
 }
 
-// Watch keeps the calls of an inspected step for FindLate. output is that of InspectStep.
+// Watch remembers the calls of a step after InspectStep, so that FindLate can match them with stack
+// traces that are printed later. output is the function that InspectStep received.
 func (d *Detector) Watch(r *check.Result, output func() string) {
 	if d.isProcess {
 		d.late.add(r, d.expected.needingStackTraces(r), output)

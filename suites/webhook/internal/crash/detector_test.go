@@ -69,7 +69,7 @@ func endOf(r *check.Result) string {
 	return "allowed"
 }
 
-func TestTraceOfAControllerIsNoCrash(t *testing.T) {
+func TestStackTraceOfAControllerIsNotACrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, 0)
 		p.startController(time.Millisecond, 50*time.Millisecond)

@@ -22,14 +22,16 @@ import (
 // stackFinder finds the stack traces of calls in the output of a process. It is safe for concurrent use.
 type stackFinder struct {
 	waits project.Waits
-	// follow returns a function that returns the output after this call.
+	// follow starts to capture the program's output. The returned function returns the output so
+	// far.
 	follow func() func() string
 	// resend sends the review of a call again.
 	resend func(context.Context, *check.Call) *check.Call
-	// pause lets the program's own requests skip its webhooks.
+	// pause stops calling the webhooks for the program's own API requests, until resume is called.
 	pause func() (resume func())
 
-	// listening is locked while no review may be sent again.
+	// listening is write-locked while listen watches the idle program, which keeps repeat from
+	// sending a review.
 	listening sync.RWMutex
 	known     knownStackTraces
 }
@@ -38,11 +40,14 @@ type stackFinder struct {
 type Patience int
 
 const (
-	// noPatience is for an ordinary response. lateTraces finds what comes after it.
+	// noPatience does not wait. It is for a response that shows no sign of a crash; lateStackTraces
+	// handles any stack trace that follows.
 	noPatience Patience = iota
-	// LearnedPatience waits fully, unless an equal response had no stack trace.
+	// LearnedPatience waits up to Waits.StackTrace, unless such a wait already found no stack trace
+	// for an equal response.
 	LearnedPatience
-	// FullPatience is for a case, and for the confirmation of a finding.
+	// FullPatience always waits up to Waits.StackTrace. It is used for the author's cases, and to
+	// confirm a finding.
 	FullPatience
 )
 
@@ -54,8 +59,11 @@ func isSuspicious(r *check.Result, c *check.Call) bool {
 // isCertainCrash reports whether a call has failed, whatever the program prints.
 func isCertainCrash(c *check.Call) bool { return c.Crash != "" || c.Problem() != "" }
 
-// findAll sets Traces in some calls of a step. p is the patience for suspicious responses.
-func (t *stackFinder) findAll(ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p Patience) {
+// findAll sets StackTraces in the given calls of a request. p says how long to wait after a
+// response that suggests a crash.
+func (t *stackFinder) findAll(
+	ctx context.Context, r *check.Result, calls []*check.Call, output func() string, p Patience,
+) {
 	var explained stacktrace.List
 	var ordinary []*check.Call
 	for _, c := range calls {
@@ -64,7 +72,7 @@ func (t *stackFinder) findAll(ctx context.Context, r *check.Result, calls []*che
 			continue
 		}
 		seen, pauses := t.await(ctx, c, output, p), 1
-		if p == FullPatience && !isCertainCrash(c) { // a failure depends on the stack trace
+		if p == FullPatience && !isCertainCrash(c) { // only the stack trace makes this a crash, so be sure
 			pauses = 3
 		}
 		t.listen(ctx, seen, pauses)
@@ -88,7 +96,7 @@ func (t *stackFinder) await(ctx context.Context, c *check.Call, output func() st
 	limit := t.waits.StackTrace
 	switch {
 	case p == FullPatience:
-	case c.Denies() && len(t.known.of(c)) > 0: // its stack trace must not fall into a later call
+	case c.Denies() && len(t.known.of(c)) > 0: // wait, or a later call would get its stack trace
 	case p == noPatience:
 		limit = 0
 	case t.known.isSilent(c):
@@ -101,7 +109,8 @@ func (t *stackFinder) await(ctx context.Context, c *check.Call, output func() st
 	return seen
 }
 
-// read returns the stack traces in some output as soon as it has one, except those of the background.
+// read waits up to limit for a stack trace in the output, and returns all that it finds once they
+// are complete. It ignores those that the program also prints without a review.
 func (t *stackFinder) read(ctx context.Context, output func() string, limit time.Duration) stacktrace.List {
 	if !t.waits.Until(ctx, limit, func() bool { return len(t.foregroundIn(output())) > 0 }) {
 		return nil
@@ -119,8 +128,10 @@ func (t *stackFinder) foregroundIn(output string) stacktrace.List {
 	return stacktrace.Find(output).Except(t.known.background())
 }
 
-// listen finds out whether the program also prints some stack traces while it gets no review, as
-// for the panic of a controller. It listens up to some times for each one. No step may be in progress.
+// listen stops all reviews for a while to find out whether the program still prints the stack
+// traces in seen, as it would for the panic of a controller. If so, they are recorded as
+// background. times limits the number of such pauses for each stack trace. No step may be in
+// progress.
 func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times int) {
 	if !t.known.takePause(seen, times) {
 		return
@@ -130,7 +141,7 @@ func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times in
 	defer t.listening.Unlock()
 	t.waits.Sleep(ctx, t.waits.StackTrace) // for the stack traces of earlier reviews
 	unprompted := t.awaitUnprompted(ctx)
-	if len(unprompted) > 0 && len(seen.Among(unprompted)) == 0 { // they may be very late ones of a review
+	if len(unprompted) > 0 && len(seen.Among(unprompted)) == 0 { // an earlier review may have caused them
 		seen, unprompted = unprompted, t.awaitUnprompted(ctx)
 	}
 	if len(seen.Among(unprompted)) > 0 {
@@ -138,15 +149,17 @@ func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times in
 	}
 }
 
-// awaitUnprompted returns the new stack traces that the program prints in some time. If one has a
-// longer period, it cannot fall into both repetitions of confirm.
+// awaitUnprompted returns the new stack traces that the program prints within three times
+// Waits.StackTrace. That is long enough: a stack trace that recurs less often cannot appear by
+// coincidence after both of the reviews that confirm sends.
 func (t *stackFinder) awaitUnprompted(ctx context.Context) stacktrace.List {
 	output := t.follow()
 	t.waits.Sleep(ctx, 3*t.waits.StackTrace)
 	return t.foregroundIn(output())
 }
 
-// attribute returns the stack traces of a call, if await has seen any.
+// attribute returns the stack traces that a call caused. seen are the candidates that await
+// returned. If in doubt, attribute sends the review again to see which stack traces recur.
 func (t *stackFinder) attribute(ctx context.Context, c *check.Call, seen stacktrace.List, p Patience) stacktrace.List {
 	foreground := seen.Except(t.known.background())
 	// A known stack trace is enough, unless the same response often comes without one.
@@ -161,7 +174,7 @@ func (t *stackFinder) attribute(ctx context.Context, c *check.Call, seen stacktr
 	}
 	own, recurs := t.confirm(ctx, c)
 	mayHaveEnded := c.Err != nil && len(own) == 0
-	if isCertainCrash(c) && (!recurs || mayHaveEnded) { // then nothing can show more
+	if isCertainCrash(c) && (!recurs || mayHaveEnded) { // not reproducible, so use what was seen
 		own = foreground
 	}
 	t.known.add(c, own)
@@ -191,7 +204,7 @@ func (t *stackFinder) confirm(ctx context.Context, c *check.Call) (own stacktrac
 	return own, true
 }
 
-// repetition is what has followed a review that was sent again.
+// repetition is the outcome of sending a review again.
 type repetition struct {
 	// isSame means that the response is equal to the first one. Otherwise, printed is empty.
 	isSame  bool
@@ -200,7 +213,7 @@ type repetition struct {
 	delay time.Duration
 }
 
-// observe sends the review of a call again, and waits fully for its stack traces.
+// observe sends the review of a call again, and waits up to Waits.StackTrace for its stack traces.
 func (t *stackFinder) observe(ctx context.Context, c *check.Call) repetition {
 	t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.StackTrace)) // for the stack traces of earlier reviews
 	output, isSame := t.repeat(ctx, c)
@@ -210,7 +223,7 @@ func (t *stackFinder) observe(ctx context.Context, c *check.Call) repetition {
 	start := t.waits.Clock.Now()
 	printed := t.read(ctx, output, t.waits.StackTrace)
 	delay := t.waits.Clock.Since(start)
-	if len(t.known.noticeUnexplained(printed)) > 0 { // that of the review may still come
+	if len(t.known.noticeUnexplained(printed)) > 0 { // the review's own stack trace may still come
 		t.waits.Sleep(ctx, t.waits.StackTrace-delay)
 		printed = t.foregroundIn(output())
 	}
@@ -230,7 +243,7 @@ func (t *stackFinder) repeat(ctx context.Context, c *check.Call) (output func() 
 	return output, second.Code == c.Code && second.Status().Code == c.Status().Code
 }
 
-// response is equal for the calls that a webhook answers in the same way.
+// response is a map key that groups the calls which a webhook answers in the same way.
 type response struct {
 	webhook      *manifests.Webhook
 	httpCode     int
@@ -250,11 +263,14 @@ func responseOf(c *check.Call) response {
 // concurrent use. The zero value knows nothing.
 type knownStackTraces struct {
 	mu sync.Mutex
-	// byResponse has the stack traces of reviews. A list is empty if a full wait has shown none.
+	// byResponse holds the stack traces that came with each kind of response. An empty list means
+	// that none appeared within Waits.StackTrace.
 	byResponse map[response]stacktrace.List
-	// unprompted were printed while the program got no review.
+	// unprompted are the background stack traces: those printed while the program received no
+	// review.
 	unprompted stacktrace.List
-	// pauses has the stack traces for which each pause was made.
+	// pauses has an entry for each time that listen stopped the reviews, with the stack traces that
+	// it was looking for.
 	pauses []stacktrace.List
 	// longestDelay is the longest time between a response and its stack trace.
 	longestDelay time.Duration
@@ -264,13 +280,14 @@ type knownStackTraces struct {
 func (k *knownStackTraces) of(c *check.Call) stacktrace.List {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.byResponse) == 0 { // responseOf decodes the object
+	if len(k.byResponse) == 0 { // avoid the cost of responseOf, which decodes the object
 		return nil
 	}
 	return k.byResponse[responseOf(c)].Except(k.unprompted)
 }
 
-// isSilent reports whether a full wait has shown no stack trace for the response of a call.
+// isSilent reports whether an earlier wait found no stack trace for a call with the same response
+// as c.
 func (k *knownStackTraces) isSilent(c *check.Call) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -278,7 +295,8 @@ func (k *knownStackTraces) isSilent(c *check.Call) bool {
 	return isKnown && len(own) == 0
 }
 
-// add adds the stack traces that a full wait has shown for a call. There may be none.
+// add records the stack traces for the response of a call. An empty list records that none appeared
+// in time; see isSilent.
 func (k *knownStackTraces) add(c *check.Call, own stacktrace.List) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -289,8 +307,9 @@ func (k *knownStackTraces) add(c *check.Call, own stacktrace.List) {
 	k.byResponse[key] = k.byResponse[key].With(own...)
 }
 
-// noticeUnexplained returns those of some stack traces that belong to no known response. If there
-// is one, no response counts as silent any longer.
+// noticeUnexplained returns the stack traces in seen that are neither background nor attributed to
+// a response. If there are any, it forgets which responses had no stack trace, because one of them
+// may be the cause.
 func (k *knownStackTraces) noticeUnexplained(seen stacktrace.List) stacktrace.List {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -316,7 +335,9 @@ func (k *knownStackTraces) addBackground(unprompted stacktrace.List) {
 	k.unprompted = k.unprompted.With(unprompted...)
 }
 
-// takePause counts a pause for some stack traces. It returns false if each has had some number of them.
+// takePause reports whether listen may stop the reviews once more for the stack traces in seen, and
+// counts that pause. It returns false once each of them has had limit pauses, or the run has had
+// too many.
 func (k *knownStackTraces) takePause(seen stacktrace.List, limit int) bool {
 	const maxPauses = 40
 	k.mu.Lock()
@@ -328,7 +349,8 @@ func (k *knownStackTraces) takePause(seen stacktrace.List, limit int) bool {
 	return true
 }
 
-// hasRareStackTrace reports whether one of some stack traces is in fewer than limit earlier lists.
+// hasRareStackTrace reports whether any stack trace in seen occurs in fewer than limit of the
+// earlier lists.
 func hasRareStackTrace(seen stacktrace.List, earlier []stacktrace.List, limit int) bool {
 	return slices.ContainsFunc(seen, func(t stacktrace.Trace) bool {
 		return len(slices.DeleteFunc(slices.Clone(earlier), func(l stacktrace.List) bool { return !l.Has(t) })) < limit

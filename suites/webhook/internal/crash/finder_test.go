@@ -74,10 +74,10 @@ func (p *slowLogger) send(review string, wait Patience) (*check.Call, time.Durat
 	return r.Calls[0], time.Since(start)
 }
 
-// TestEachCallGetsItsOwnTrace sends random reviews to programs with random delays, of which half
+// TestEachCallGetsItsOwnStackTrace sends random reviews to programs with random delays, of which half
 // have a controller that panics regularly. No two events have the same time, because their order
 // would be random.
-func TestEachCallGetsItsOwnTrace(t *testing.T) {
+func TestEachCallGetsItsOwnStackTrace(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
@@ -105,7 +105,7 @@ func TestEachCallGetsItsOwnTrace(t *testing.T) {
 	}
 }
 
-func TestWaitForATrace(t *testing.T) {
+func TestWaitForAStackTrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, 80*time.Millisecond)
 		isLong := func(review string, wait Patience) bool {
@@ -128,7 +128,7 @@ func TestWaitForATrace(t *testing.T) {
 	})
 }
 
-func TestTraceInALongLog(t *testing.T) {
+func TestStackTraceInALongLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, noise := newSlowLogger(t, time.Millisecond), strings.Repeat("reconciled\n", 2000)
 		go wait.Until(func() { fmt.Fprint(&p.output, noise) }, 15*time.Millisecond, t.Context().Done())
@@ -138,7 +138,7 @@ func TestTraceInALongLog(t *testing.T) {
 	})
 }
 
-func TestTraceIsPrintedLineByLine(t *testing.T) {
+func TestStackTraceIsPrintedLineByLine(t *testing.T) {
 	const trace = "Traceback (most recent call last):\n  File \"a.py\", line 9\n  File \"a.py\", line 2\nKeyError"
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, 0)
@@ -151,7 +151,7 @@ func TestTraceIsPrintedLineByLine(t *testing.T) {
 	})
 }
 
-func TestOneVeryLateTraceIsNoBackground(t *testing.T) {
+func TestOneVeryLateStackTraceIsNotBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, time.Millisecond)
 		time.AfterFunc(time.Second, func() { fmt.Fprintln(&p.output, stackTrace("earlier")) })

@@ -9,21 +9,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// lateStackTraces finds the calls whose stack traces came when nobody waited for them any longer. A run
-// cannot wait after each of thousands of ordinary responses. So lateTraces keeps the calls shortly
-// before such a stack trace, and searches among them later.
+// lateStackTraces finds the calls whose stack traces were printed after InspectStep returned. A run
+// cannot wait after each of thousands of ordinary responses. So lateStackTraces keeps the calls
+// that came shortly before such a stack trace, and later sends them again to find the cause.
 type lateStackTraces struct {
 	stackFinder *stackFinder
 
-	// recent may still print a stack trace.
+	// recent are the calls for which the program may still print a stack trace.
 	recent []pastCall
-	// suspects came shortly before one.
+	// suspects are the calls that ended shortly before a stack trace was printed.
 	suspects []pastCall
-	// unexplained has the stack traces for which ordinary calls became suspects, one list for each time.
+	// unexplained gets an entry whenever stack traces of unknown origin turn all recent calls into
+	// suspects. It limits how often the same stack trace can do that.
 	unexplained []stacktrace.List
 }
 
-// pastCall is a call of a step that had no stack trace.
+// pastCall is a finished call for which no stack trace was found at the time.
 type pastCall struct {
 	*check.Call
 	result  *check.Result
@@ -33,7 +34,8 @@ type pastCall struct {
 
 func (c pastCall) isSuspicious() bool { return isSuspicious(c.result, c.Call) }
 
-// add adds some calls of a step. output returns what the program has printed since it began.
+// add remembers the calls of a request that have no stack trace yet. output returns what the
+// program has printed since the request began.
 func (l *lateStackTraces) add(r *check.Result, calls []*check.Call, output func() string) {
 	waits := l.stackFinder.waits
 	isControl := r.Without != 0 || r.WithoutOperations != nil
@@ -48,7 +50,8 @@ func (l *lateStackTraces) add(r *check.Result, calls []*check.Call, output func(
 	}
 }
 
-// expire removes the recent calls whose time is over. If a stack trace has followed, they become suspects.
+// expire removes the calls that are older than Waits.StackTrace from l.recent. If the program
+// printed a stack trace in the meantime, they can become suspects.
 func (l *lateStackTraces) expire() {
 	const maxSuspects, maxTimes = 5000, 4
 	waits, seen := l.stackFinder.waits, l.stackFinder.foregroundIn(l.recent[0].output())
@@ -65,8 +68,9 @@ func (l *lateStackTraces) expire() {
 	}
 }
 
-// find waits for the last stack traces, and returns the calls that cause late ones. Their Traces are
-// set. Of ordinary calls with the same stack trace, it returns only the first.
+// find waits for outstanding stack traces, and returns the calls that cause them, with StackTraces
+// set. If several calls with ordinary responses have the same stack trace, it returns only the
+// first.
 func (l *lateStackTraces) find(ctx context.Context, prepare func(check.Step)) []pastCall {
 	if len(l.recent) > 0 {
 		waits := l.stackFinder.waits
@@ -86,8 +90,11 @@ func (l *lateStackTraces) find(ctx context.Context, prepare func(check.Step)) []
 	return slices.Concat(l.search(ctx, suspicious, prepare), l.search(ctx, ordinary, prepare))
 }
 
-// search divides suspects into halves until it has those that cause a stack trace.
-func (l *lateStackTraces) search(ctx context.Context, suspects []pastCall, prepare func(check.Step)) (found []pastCall) {
+// search bisects the suspects: it sends their reviews again in smaller and smaller groups, and
+// returns the single calls that cause a stack trace.
+func (l *lateStackTraces) search(
+	ctx context.Context, suspects []pastCall, prepare func(check.Step),
+) (found []pastCall) {
 	const maxGroups = 100
 	groups := [][]pastCall{suspects}
 	for i := 0; i < maxGroups && len(groups) > 0 && ctx.Err() == nil; i++ {
@@ -107,7 +114,9 @@ func (l *lateStackTraces) search(ctx context.Context, suspects []pastCall, prepa
 	return found
 }
 
-// resendAll sends the reviews of some calls again, and returns the stack traces that are worth a search.
+// resendAll sends the reviews of some calls again, and returns the stack traces that follow. It
+// omits those that the program also prints without a review and, for calls with ordinary responses,
+// those that are already attributed to a call.
 func (l *lateStackTraces) resendAll(ctx context.Context, calls []pastCall, prepare func(check.Step)) stacktrace.List {
 	if len(calls) == 0 {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
 
-// bubblewrap returns the words that run a command with the volumes at the paths of the container. root has the
+// bubblewrap returns the bwrap command line to put before a command, so that the command sees the
+// volumes at their mount paths in the container. root is the local directory that holds the
 // volumes. The command sees all other files of this machine as they are.
 func bubblewrap(mounts []pod.Mount, root, workDir string) ([]string, error) {
 	program, err := exec.LookPath("bwrap")
@@ -42,8 +43,9 @@ func withoutLinks(path string) string {
 	return filepath.Join(withoutLinks(filepath.Dir(path)), filepath.Base(path))
 }
 
-// expose returns the arguments that show the entries of a directory. It makes the directories that contain a
-// target anew, because users cannot add to most of them.
+// expose returns the bwrap arguments that make the entries of a local directory visible to the
+// command. targets are the mount paths of the volumes. Their parent directories are recreated
+// instead of bound, because ordinary users cannot create mount points in directories such as /etc.
 func expose(dir string, targets []string) (args []string) {
 	entries, _ := os.ReadDir(dir) // the command cannot read it either
 	for _, entry := range entries {

@@ -16,8 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// maxResponse is the limit in bytes for an answer. It is enough for a patch that replaces the largest
-// object that an API server accepts.
+// maxResponse is the limit in bytes for a webhook's response. It is enough for a patch that
+// replaces the largest object that an API server accepts.
 const maxResponse = 5 << 20
 
 // Client sends requests to the server of a webhook as an API server does. It is safe for concurrent use.
@@ -32,8 +32,9 @@ type Client struct {
 	transport *http.Transport
 }
 
-// NewClient returns a client that requires a certificate for serverName, which caBundle or the roots
-// of the server verify. If only URLHost fits the certificate, the client requires that name.
+// NewClient returns a client that verifies the server's certificate for serverName, with the
+// authorities in caBundle and s.Roots. If the certificate is valid only for s.URLHost, the client
+// verifies that name instead.
 func (s *Endpoint) NewClient(ctx context.Context, serverName string, caBundle []byte) *Client {
 	c := &Client{Server: s, TLS: &tls.Config{RootCAs: s.RootsWith(caBundle), ServerName: serverName}}
 	c.Certificate, _ = s.Certificate(ctx, serverName) // requests report the error
@@ -86,7 +87,7 @@ func (s *Endpoint) RequiresClientCertificate(ctx context.Context) bool {
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // ErrTimeout means that a request has not ended within its time limit.
-var ErrTimeout = errors.New("no answer")
+var ErrTimeout = errors.New("no response")
 
 // HTTPResponse is the result of a request.
 type HTTPResponse struct {
@@ -94,14 +95,14 @@ type HTTPResponse struct {
 	Code   int
 	Header http.Header
 	Body   []byte
-	// Took is the time from the start of the request to the end of the answer.
+	// Took is the time from the start of the request to the end of the response.
 	Took time.Duration
 	// Err says why there is no whole response. It wraps a *tls.CertificateVerificationError if the
 	// certificate is the reason, and ErrTimeout if the time limit is.
 	Err error
 }
 
-// Do sends a request with a JSON body, and waits at most for the limit. The path may have a query.
+// Do posts a JSON body to a path, which may have a query. limit is the timeout of the request.
 func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (response HTTPResponse) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -123,12 +124,12 @@ func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Du
 	}
 	response.Took = time.Since(start)
 	switch {
-	case errors.Is(ctx.Err(), context.DeadlineExceeded): // a handler that ends because of it may still answer
+	case errors.Is(ctx.Err(), context.DeadlineExceeded): // even if the canceled handler still answered
 		response.Err = fmt.Errorf("%w within %s", ErrTimeout, limit)
 	case errors.As(err, new(manifest.TooLargeError)):
-		response.Err = fmt.Errorf("the answer is larger than %d MiB, which no review needs", maxResponse>>20)
+		response.Err = fmt.Errorf("the response is larger than %d MiB, which no review needs", maxResponse>>20)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), isConnectionError(err):
-		response.Err = errors.New("the connection ends without an answer")
+		response.Err = errors.New("the connection ends without a response")
 	default:
 		response.Err = err
 	}

@@ -40,9 +40,9 @@ func TestClient(t *testing.T) {
 	}{
 		{"webhook.test.svc", "/", time.Minute, "<nil>"},
 		{"other.test.svc", "/", time.Minute, "not other.test.svc"},
-		{"webhook.test.svc", "/panic", time.Minute, "the connection ends without an answer"},
-		{"webhook.test.svc", "/hang", 10 * time.Millisecond, "no answer within 10ms"},
-		{"webhook.test.svc", "/endless", time.Minute, "the answer is larger than 5 MiB"},
+		{"webhook.test.svc", "/panic", time.Minute, "the connection ends without a response"},
+		{"webhook.test.svc", "/hang", 10 * time.Millisecond, "no response within 10ms"},
+		{"webhook.test.svc", "/endless", time.Minute, "the response is larger than 5 MiB"},
 	} {
 		output := server.Follow()
 		response := server.NewClient(t.Context(), test.name, nil).

@@ -25,7 +25,7 @@ import (
 // Images are the images of a container and of its init containers.
 type Images struct {
 	Engine *container.Engine
-	// ByName has them by their names in the manifests.
+	// ByName maps each image name, as the manifests write it, to the image.
 	ByName map[string]*container.Image
 }
 
@@ -46,7 +46,8 @@ func CheckForImage(c pod.Container, run config.Run) error {
 	return nil
 }
 
-// FindImages finds an engine, and pulls the images that it lacks. progress gets the output of a pull.
+// FindImages finds docker or podman, and pulls the missing images of a container and of its init
+// containers. progress receives the output of the pulls.
 func FindImages(ctx context.Context, c pod.Container, progress func(line string)) (*Images, error) {
 	engine, err := container.FindEngine(ctx, progress)
 	if err != nil {
@@ -79,7 +80,7 @@ func (h *imageHost) prepare(ctx context.Context) error {
 	for _, c := range h.command.Container.Init {
 		err := errors.Join(h.runInit(ctx, c), h.close())
 		h.current = nil
-		if errors.As(err, new(*InitError)) { // it has the name
+		if errors.As(err, new(*InitError)) { // the error already names the container
 			return err
 		} else if err != nil {
 			return fmt.Errorf("the init container %s: %w", c.Name, err)
@@ -91,12 +92,13 @@ func (h *imageHost) prepare(ctx context.Context) error {
 	return h.writeCertificate(ctx)
 }
 
-// InitError is the error of an init container that has failed, or does not end.
+// InitError is the error of an init container that failed, or did not end in time.
 type InitError StartError
 
 func (e *InitError) Error() string { return (*StartError)(e).Error() }
 
-// runInit runs an init container to its end, and keeps what it has written.
+// runInit runs an init container to completion, and saves the files that it wrote to emptyDir
+// volumes for the later containers.
 func (h *imageHost) runInit(ctx context.Context, c pod.Container) error {
 	if err := h.create(ctx, c); err != nil {
 		return err
@@ -121,7 +123,8 @@ func (h *imageHost) runInit(ctx context.Context, c pod.Container) error {
 	return h.emptyDirs.save(ctx, h.current, c.Mounts)
 }
 
-// create starts a container without its program, and gives it the files of earlier containers.
+// create starts a container in which only Gatehouse's agent runs, and copies into it the emptyDir
+// files that earlier init containers wrote.
 func (h *imageHost) create(ctx context.Context, c pod.Container) (err error) {
 	image := h.command.Images.ByName[c.Image.Name]
 	o := container.Options{
@@ -227,10 +230,12 @@ func (h *imageHost) close() error {
 	return h.current.Close()
 }
 
-// emptyDirs has what init containers have written. The paths begin with the name of their volume.
+// emptyDirs holds the files that init containers wrote to emptyDir volumes. The keys have the form
+// VOLUME/PATH.
 type emptyDirs map[string]wire.Entry
 
-// below returns the sorted paths in a mount, and the one of the mount itself.
+// below returns the sorted keys of the files that are visible in a mount, and the key of the
+// mount's root, VOLUME/SUBPATH.
 func (d emptyDirs) below(m pod.Mount) (paths []string, root string) {
 	root = path.Join(m.Volume, m.SubPath)
 	isOutside := func(name string) bool { return m.Volume == "" || !strings.HasPrefix(name+"/", root+"/") }
@@ -248,7 +253,7 @@ func (d emptyDirs) entriesFor(m pod.Mount) (entries []wire.Entry) {
 	return entries
 }
 
-// save replaces the entries in some mounts by those that a container has.
+// save reads the emptyDir volumes among mounts from a container, and replaces their entries in d.
 func (d emptyDirs) save(ctx context.Context, from *container.Container, mounts []pod.Mount) error {
 	for _, m := range mounts {
 		paths, _ := d.below(m)

@@ -56,8 +56,9 @@ func (h *localHost) close() error {
 	return h.group.Close()
 }
 
-// choosePorts replaces the ports that the arguments and the variables of the container name by free ones. The
-// program has the others compiled in.
+// choosePorts picks a free local port for each container port that appears in an argument or an
+// environment variable. The other ports cannot be changed, because they are compiled into the
+// program. It returns an error if the port of the webhook or of a probe is in use.
 func (h *localHost) choosePorts(ctx context.Context) (err error) {
 	c, run, ports := h.command.Container, h.command.Run, h.command.ports
 	choose := func(port int) {
@@ -105,7 +106,8 @@ func (h *localHost) containerTexts() []pod.Variable {
 	return texts
 }
 
-// containerArgs returns the arguments that follow the command. The name of each is the flag before it, or "".
+// containerArgs returns the container's arguments that are appended to run.command. Each has the
+// preceding flag as its Name, such as "--port" for "9443", or else "".
 func (h *localHost) containerArgs() (args []pod.Variable) {
 	run := h.command.Run
 	if run.Args != nil {
@@ -121,7 +123,8 @@ func (h *localHost) containerArgs() (args []pod.Variable) {
 	return args
 }
 
-// local returns an argument or the value of a variable of the container with the ports and the paths on this machine.
+// local rewrites an argument or an environment variable of the container for a local process: it
+// replaces container ports and volume paths by their counterparts on this machine.
 func (h *localHost) local(v pod.Variable) string {
 	text := pod.WithPorts(v.Name, v.Value, h.command.portFor)
 	if h.command.Run.ContainerPaths {
@@ -182,8 +185,8 @@ func (h *localHost) writeCertificate(context.Context) error {
 	return wire.Volume{Path: h.certDir, Files: files}.Write()
 }
 
-// freePort returns a port that is free on the loopback address. It is below those that systems choose themselves,
-// so that no other connection gets it before the program listens.
+// freePort returns a port that is free on the loopback address. It is below the range of ephemeral
+// ports, so that no other connection gets it before the program listens.
 func freePort(ctx context.Context) (_ int, err error) {
 	const first, end = 12000, 30000
 	for range 100 {

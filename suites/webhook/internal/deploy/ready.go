@@ -91,7 +91,7 @@ func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
 	return nil
 }
 
-// runProbe returns nil if a probe succeeds now, by the rules of a kubelet.
+// runProbe runs a probe once, and returns nil if a kubelet would count it as a success.
 func (s *Endpoint) runProbe(ctx context.Context, probe *corev1.Probe) error {
 	address := localAddress(portOf(probe).IntValue())
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(max(probe.TimeoutSeconds, 1))*time.Second)

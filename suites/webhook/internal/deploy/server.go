@@ -1,7 +1,10 @@
-// Package deploy runs the server of the webhook under test. [Start] starts a command or an image, [Serve] serves
-// a handler in this process, and [Connect] uses a server that is already running. A [Client] sends
-// requests to it. The packages below read its configuration, its manifests and its pod, and
-// proxy its API calls.
+// Package deploy runs the server of the webhook under test. [Start] starts a command or an image,
+// [Serve] serves a handler in this process, and [Connect] uses a server that is already running. A
+// [Client] sends requests to the server. The "program" is the server's process, on this machine or
+// in a container.
+//
+// The subpackages read gatehouse.yaml and the webhook's pod, run containers, and proxy the
+// webhook's requests to the API server.
 package deploy
 
 import (
@@ -37,9 +40,11 @@ type Endpoint struct {
 	// HasExitedOnce means that the program first exited with status 0, and became ready at its second start.
 	HasExitedOnce bool
 
-	// These are nil if the server does not support them.
+	// The following fields are nil where they do not apply. For example, a server from Connect has
+	// no process to stop or restart.
 	program program
-	// ports has the ports that certainly belong to the program, by those in the manifests.
+	// ports maps ports in the manifests to the ports that the program uses. It omits those that
+	// could belong to another process on this machine.
 	ports   map[int]int
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	rotate  func(context.Context) error
@@ -58,7 +63,8 @@ func (s *Endpoint) AtPort(ctx context.Context, port int) *Endpoint {
 	return &other
 }
 
-// connect connects to an address where the server runs.
+// connect dials an address in the server's network: in its container if it has one, and otherwise
+// from this machine.
 func (s *Endpoint) connect(ctx context.Context, network, address string) (net.Conn, error) {
 	if s.dial == nil {
 		return (&net.Dialer{}).DialContext(ctx, network, address)
@@ -114,8 +120,8 @@ func (s *Endpoint) Terminate() error {
 	return s.program.Terminate()
 }
 
-// Follow returns a function that returns the end of the server's output after this call, or "" if it
-// is unknown.
+// Follow returns a function that returns what the server has printed since Follow was called, or ""
+// if Gatehouse does not see its output. Of a long output, only the end is kept.
 func (s *Endpoint) Follow() func() string {
 	if s.follow == nil {
 		return func() string { return "" }
@@ -123,8 +129,9 @@ func (s *Endpoint) Follow() func() string {
 	return s.follow()
 }
 
-// Exit returns how a process that Gatehouse started has ended, or nil. A process closes its port
-// first, so Exit waits for the end if the port is closed.
+// Exit returns how the server's process ended, or nil if it still runs or Gatehouse did not start
+// it. A process closes its port shortly before it exits, so Exit waits up to five seconds if the
+// port is closed.
 func (s *Endpoint) Exit(ctx context.Context) error {
 	if s.program == nil {
 		return nil
@@ -137,7 +144,8 @@ func (s *Endpoint) Exit(ctx context.Context) error {
 	return s.program.Exit()
 }
 
-// IsTerminated reports whether an error of Exit means that SIGTERM itself has ended the process.
+// IsTerminated reports whether an error from Exit means that the process was killed by SIGTERM,
+// instead of handling the signal and exiting.
 func IsTerminated(exit error) bool {
 	local, isLocal := errors.AsType[*exec.ExitError](exit)
 	if !isLocal {
@@ -147,7 +155,8 @@ func IsTerminated(exit error) bool {
 	return status.Signaled() && status.Signal() == syscall.SIGTERM
 }
 
-// Err returns an error if Gatehouse has lost the container of the program. Then missing answers are not its fault.
+// Err returns an error if Gatehouse lost its connection to the webhook's container. Missing
+// responses then do not show a bug in the webhook.
 func (s *Endpoint) Err() error {
 	if s.program == nil || !errors.Is(s.program.Exit(), container.ErrLost) {
 		return nil
@@ -182,8 +191,8 @@ func (s *Endpoint) Stop() error {
 	return s.stop()
 }
 
-// Restart stops the process, starts its command again on the same port, and waits until it is ready. Stop
-// kills the new process at once, because its end does not matter.
+// Restart stops the process, starts its command again on the same port, and waits until it is
+// ready. Stop gives the new process no grace period, because its shutdown does not matter.
 func (s *Endpoint) Restart(ctx context.Context) (*Endpoint, error) {
 	if s.restart == nil {
 		return nil, ErrNotStarted

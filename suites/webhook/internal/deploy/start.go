@@ -20,9 +20,11 @@ type Command struct {
 	Run config.Run
 	// ConfigDir is the directory of gatehouse.yaml. Relative paths in Run start there.
 	ConfigDir string
-	// Container is the one that the process stands for. For a local program, it may be the zero value.
+	// Container is the container in the manifests whose settings the process gets. For a local
+	// program, it may be the zero value.
 	Container pod.Container
-	// Images, if not nil, has the images of Container. Then the program runs from them.
+	// Images holds the images of Container and of its init containers. If it is nil, the program
+	// runs as a local process.
 	Images *Images
 	// Kubeconfig is the content of the kubeconfig file for the webhook, and APIServer is the HOST:PORT in it.
 	Kubeconfig []byte
@@ -33,11 +35,12 @@ type Command struct {
 	// OnStart, if not nil, gets the command line before the first process starts.
 	OnStart func(words []string)
 
-	// ports has the ports that replace those in the manifests. A restart keeps them.
+	// ports maps ports in the manifests to the ports that the program uses instead. A restart keeps
+	// them.
 	ports map[int]int
 }
 
-// portFor returns the port on which the program listens for one in the manifests.
+// portFor translates a port in the manifests to the port on which the program really listens.
 func (c Command) portFor(port int) int { return cmp.Or(c.ports[port], port) }
 
 // host is where a program runs: this machine, or a container.
@@ -53,7 +56,8 @@ type host interface {
 	close() error
 }
 
-// program is a process; see process.Process.
+// program is the webhook's process, on this machine or in a container. See process.Process for the
+// methods.
 type program interface {
 	Done() <-chan struct{}
 	Exit() error
@@ -62,8 +66,8 @@ type program interface {
 	Terminate() error
 }
 
-// Start starts the command and waits until the server is ready. The error for a process that has run is a
-// *StartError.
+// Start starts the command and waits until the server is ready. If the process starts but does not
+// become ready, the error is a *StartError.
 func Start(ctx context.Context, command Command) (*Endpoint, error) {
 	command.ports = map[int]int{}
 	if command.Run.Port != 0 {
@@ -72,7 +76,8 @@ func Start(ctx context.Context, command Command) (*Endpoint, error) {
 	return start(ctx, command, 5*time.Second)
 }
 
-// start is like Start. The process has the time grace to end after SIGTERM before it is killed.
+// start is like Start. grace is how long Endpoint.Stop waits after SIGTERM before it kills the
+// process.
 func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint, error) {
 	var h host = &localHost{command: command, unmount: func() {}}
 	if command.Images != nil {
@@ -89,7 +94,7 @@ func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint
 	}
 	err := s.launch(ctx, h, command)
 	s.HasExitedOnce = errors.Is(err, process.ErrSucceeded)
-	if s.HasExitedOnce { // programs do that after they have written their certificate
+	if s.HasExitedOnce { // some programs write their certificate, exit, and expect a restart
 		err = s.launch(ctx, h, command)
 	}
 	if err != nil {

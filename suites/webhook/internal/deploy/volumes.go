@@ -29,7 +29,7 @@ func CertificateFiles(authority *certs.Authority, names []string) (pod.Files, er
 	return pod.Files{"ca.crt": authority.PEM(), "tls.key": key, "tls.crt": certificate}, err
 }
 
-// volumeWriter writes a volume where a program finds it.
+// volumeWriter writes the files of a volume, to a local directory or into a container.
 type volumeWriter func(context.Context, wire.Volume) error
 
 // mountVolumes writes the volumes that have files, and keeps them up to date until stop is called, as a kubelet
@@ -63,7 +63,7 @@ func mountVolumes(ctx context.Context, mounts []pod.Mount, write volumeWriter) (
 			case <-time.After(period):
 			}
 			for i, m := range mounts {
-				if m.Files != nil && m.SubPath == "" { // kubelets do not update the others
+				if m.Files != nil && m.SubPath == "" { // kubelets do not update subPath mounts
 					_ = update(ctx, i) // the process goes on with the old files
 				}
 			}

@@ -1,6 +1,7 @@
-// Package footprint says what an installation does to a cluster: which requests its webhooks see and
-// stop, which pods it runs, and what its subjects may do. These are facts for whoever installs it,
-// not findings. It shows all of them, and uses lists of risks only to highlight. Start at [Describe].
+// Package footprint says what an installation (the manifests of a webhook) does to a cluster: which
+// requests its webhooks see and stop, which pods it runs, and what its RBAC subjects may do. These
+// are facts for whoever installs it, not findings. The report shows all of them, and highlights
+// known risks. The "program" is the webhook's running process. Start at [Describe].
 package footprint
 
 import (
@@ -25,9 +26,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 )
 
-// Run is what a check has learned about an installation.
+// Run holds the data that a run of gatehouse webhook collected about an installation.
 type Run struct {
-	// Manifests have the webhooks as they are stored, and History has the earlier ones.
+	// Manifests holds the webhooks in their current state on the API server. History adds the
+	// webhooks and webhook rules that existed at other times in the run.
 	Manifests *manifests.Installation
 	History   registration.History
 	// Resources are those that the API server serves.
@@ -36,7 +38,7 @@ type Run struct {
 	// HasStarted means that the program became ready.
 	HasStarted bool
 	Responses  Responses
-	// Requests are those of the program to the API server.
+	// Requests are the requests that the webhook's program sent to the API server.
 	Requests []apiproxy.Request
 	// Redactor knows the values of Secrets.
 	Redactor secrets.Redactor
@@ -63,7 +65,8 @@ func Describe(run Run) *reports.Section {
 	return &section
 }
 
-// additions counts the objects by kind, and names the APIs that other servers provide.
+// additions returns the report lines on what an installation adds to a cluster: the number of
+// objects of each kind, and each APIService.
 func additions(set *manifests.Installation) (lines []string) {
 	counts := map[string]int{}
 	for _, o := range set.All {
@@ -95,7 +98,7 @@ func policies(set *manifests.Installation) (lines []string) {
 				ValidationActions []string `json:"validationActions"`
 			} `json:"spec"`
 		}
-		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &fields) // a finding says so
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &fields) // reported elsewhere
 		text := o.GetKind() + " " + o.GetName() + ", for " +
 			cmp.Or(fields.Spec.PolicyName, strings.Join(resourceLines(fields.Spec.MatchConstraints.ResourceRules), "; "))
 		if actions := fields.Spec.ValidationActions; len(actions) > 0 {
@@ -106,8 +109,8 @@ func policies(set *manifests.Installation) (lines []string) {
 	return lines
 }
 
-// registrars returns the workloads that may write webhook configurations. Those that did not run
-// come first.
+// registrars returns a line for each workload whose service account may write webhook
+// configurations. The workloads that Gatehouse did not run come first.
 func registrars(run Run) (lines []string) {
 	allowed := map[permissions.Subject]bool{}
 	for _, access := range run.Permissions {
@@ -126,7 +129,8 @@ func registrars(run Run) (lines []string) {
 	return append(lines, underTest...)
 }
 
-// needs says what the cluster must already have, or what some program must create.
+// needs returns the report lines on what an installation needs but does not contain: the CRDs of
+// its custom resources, and the Secrets that its pods mount.
 func needs(run Run) (lines []string) {
 	objects := map[string][]string{}
 	served := sets.New(schema.GroupKind{Group: "apiregistration.k8s.io", Kind: "APIService"})
@@ -194,7 +198,7 @@ func linesOr(lines []string, fallback string) []string {
 	return lines
 }
 
-// insert adds values to the set with a key.
+// insert adds values to the set all[key], which it creates if necessary.
 func insert[Key comparable](all map[Key]sets.Set[string], key Key, values ...string) {
 	if all[key] == nil {
 		all[key] = sets.New[string]()

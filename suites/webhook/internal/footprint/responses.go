@@ -17,7 +17,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Origin says who made the object of a request. Reports list denials in this order.
+// Origin says where the object of a request comes from: a case, a sample, or Gatehouse's
+// generators. Reports list denials in this order.
 type Origin int
 
 // The origins of objects.
@@ -27,13 +28,16 @@ const (
 	Generated
 )
 
-// Responses has what each webhook denied and changed. Its texts are redacted, and its size is limited.
+// Responses collects what each webhook denied and changed during a run. The values of Secrets are
+// redacted, and the number of entries is limited.
 type Responses map[*manifests.Webhook]*responses
 
 type responses struct {
-	// denials has the first denial with each reason, by origin and by the hash of the reason.
+	// denials holds the first denial for each distinct reason (see addDenial), indexed by Origin
+	// and by the hash of the reason.
 	denials [Generated + 1]map[[sha256.Size]byte]*denial
-	// changes has the changed keys of each object or map.
+	// changes maps a field, such as metadata.labels of a Pod, to the keys in it that the webhook
+	// changed.
 	changes map[parent]sets.Set[string]
 	// omittedDenials and omittedChanges count what exceeded maxEntries.
 	omittedDenials, omittedChanges int
@@ -45,13 +49,13 @@ type denial struct {
 	count  int
 }
 
-// parent is a field that contains others.
+// parent identifies a field in which a webhook changed something, such as metadata.labels of a Pod.
 type parent struct {
 	kind, path string
 	isMetadata bool
 }
 
-// The limits of the entries in each map, and of the characters in a text.
+// maxEntries limits the entries in each map of responses, and maxText the characters in a text.
 const maxEntries, maxText = 200, 1000
 
 func cut(text string) string {
@@ -61,7 +65,7 @@ func cut(text string) string {
 	return text
 }
 
-// Add adds a call that has a valid response.
+// Add records the denial or the changes of a webhook call, which must have a valid response.
 func (all Responses) Add(c *check.Call, origin Origin) {
 	if c.Webhook.IsConversion {
 		return
@@ -79,8 +83,8 @@ func (all Responses) Add(c *check.Call, origin Origin) {
 	}
 }
 
-// fieldsOf returns the fields that a change sets or removes. A list stands for all fields of its new
-// items.
+// fieldsOf returns the fields that a change sets or removes, without list indexes. For a new list
+// item, it returns only the list, such as spec.containers, and not the fields of the item.
 func fieldsOf(change edit.Change) (fields []edit.Path) {
 	for _, leaf := range change.Path.Leaves(change.New) {
 		last := max(len(change.Path)-1, 0)
@@ -132,7 +136,8 @@ func (r *responses) addChange(kind string, field edit.Path) {
 	insert(r.changes, p, key)
 }
 
-// denied returns a line for each reason: by origin, and then the most frequent first.
+// denied returns a report line for each distinct reason of a denial. The lines are sorted by
+// Origin, and then with the most frequent first.
 func denied(all []*responses) (lines []string) {
 	var denials []*denial
 	omitted := 0

@@ -29,8 +29,8 @@ const (
 	anyScope      = admissionregistrationv1.AllScopes
 )
 
-// describeRules returns the matchable parts of all rules that some webhooks have had, and lines for
-// each webhook.
+// describeRules returns report lines that say which requests each webhook in a group matched at any
+// time in the run. It also returns their webhook rules, as split by matchableParts.
 func describeRules(run Run, group []*manifests.Webhook) (all []webhookRule, lines []string) {
 	for _, h := range group {
 		rules := slices.Concat(h.AllRules(), run.History.Rules[h])
@@ -40,14 +40,16 @@ func describeRules(run Run, group []*manifests.Webhook) (all []webhookRule, line
 		if dead := len(manifests.ResourcesIn(rules...)) - len(manifests.ResourcesIn(parts...)); dead > 0 {
 			own = append(own, reports.Count(dead, "resource")+" that no request to this API server can match")
 		}
-		for _, line := range linesOr(own, "no rules") {
+		for _, line := range linesOr(own, "no webhook rules") {
 			lines = append(lines, h.QualifiedName()+": "+line)
 		}
 	}
 	return all, lines
 }
 
-// requestLines returns a line for each set of operations, and says when the webhook had it.
+// requestLines returns a line for each set of operations that a webhook matches, such as "CREATE,
+// UPDATE of pods (core)". If the webhook rule is no longer stored, the line begins with when it
+// was, such as "for a while".
 func requestLines(run Run, h *manifests.Webhook, parts []webhookRule) (lines []string) {
 	when := map[string]string{}
 	mark := func(parts []webhookRule, text string) {
@@ -73,7 +75,8 @@ func requestLines(run Run, h *manifests.Webhook, parts []webhookRule) (lines []s
 
 func isWildcard(part webhookRule) bool { return strings.HasPrefix(part.Resources[0], "*") }
 
-// operationsOf returns the beginning of the line for a part of a rule, such as "CREATE, UPDATE of".
+// operationsOf returns the beginning of the report line for a result of matchableParts, such as
+// "CREATE, UPDATE of".
 func operationsOf(part webhookRule) string {
 	var names []string
 	for _, operation := range part.Operations {
@@ -86,8 +89,8 @@ func operationsOf(part webhookRule) string {
 	return text
 }
 
-// matchableParts returns a webhook rule for each resource for which API servers can call a webhook.
-// It has only the operations and the scope that requests for that resource can have.
+// matchableParts splits webhook rules into "parts": webhook rules with a single resource each. It
+// drops the resources, the operations and the scopes that no request can have.
 func matchableParts(run Run, h *manifests.Webhook, rules []webhookRule) (parts []webhookRule) {
 	for _, rule := range rules {
 		for _, named := range lint.MatchableResources(run.Manifests, h, rule) {
@@ -144,7 +147,8 @@ func resourceLines(rules []webhookRule) []string {
 	return byGroup(resources)
 }
 
-// someResources names the broadest resource in some webhook rules, and counts the others.
+// someResources summarizes the resources in webhook rules: it names one, preferably a wildcard or
+// else a core resource, and counts the others.
 func someResources(rules []webhookRule) string {
 	var wildcards, core, others []string
 	for _, named := range manifests.ResourcesIn(rules...) {
@@ -160,8 +164,8 @@ func someResources(rules []webhookRule) string {
 	return cmp.Or(reports.Some(slices.Concat(wildcards, core, others), 1), "no resource of this API server")
 }
 
-// describeScope says where a webhook is called for the results of matchableParts: in a summary, and
-// in full.
+// describeScope describes the namespaces and the objects for which a webhook is called, as a
+// summary and in full. parts are its webhook rules, as split by matchableParts.
 func describeScope(run Run, h *manifests.Webhook, parts []webhookRule) (summary, lines []string) {
 	isNamespace := func(r webhookRule) bool {
 		return r.APIGroups[0] == "" && manifests.MatchesPattern("namespaces/*", r.Resources[0])
@@ -254,7 +258,7 @@ func selectorText(selector *metav1.LabelSelector) string {
 	return strings.Join(parts, " and ")
 }
 
-// conditions says what else a request needs to reach a webhook.
+// conditions returns the report lines for the objectSelector and the matchConditions of a webhook.
 func conditions(run Run, h *manifests.Webhook) (lines []string) {
 	if selector := selectorText(h.ObjectSelector); selector != "" {
 		lines = append(lines, "only objects "+run.Redactor.ServerText(selector))

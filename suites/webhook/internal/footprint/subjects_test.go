@@ -96,7 +96,7 @@ func TestUnusualRoles(t *testing.T) {
 	many := strings.Repeat("many, ", 2000)
 	for _, test := range []struct{ text, want string }{
 		{aggregated + clusterRole("b, labels: {a: b}", secrets), "read Secrets in all namespaces"},
-		{aggregated, "incomplete: this API server aggregated no rules"},
+		{aggregated, "incomplete: this API server aggregated no RBAC rules"},
 		{"", "incomplete: the bound ClusterRole a does not exist"},
 		{clusterRole("a") + clusterRole("a", secrets), "incomplete: the manifests redefine ClusterRole a"},
 		{clusterRole("a", rule("get", many, many, "")), "incomplete: the manifests have too many"},
@@ -160,7 +160,8 @@ func TestRulesAgreeWithAccessReviews(t *testing.T) {
 			lines := slices.Concat(linesOf(details, "rules in the whole cluster"),
 				linesOf(details, "rules in "+request.Namespace))
 			if got := allows(lines, request); got != want {
-				t.Fatalf("%v, %v: the API server says %t, but the section has %q", serviceAccount, &request, want, lines)
+				t.Fatalf("%v, %v: the API server says %t, but the section has %q",
+					serviceAccount, &request, want, lines)
 			}
 			if want {
 				allowed++

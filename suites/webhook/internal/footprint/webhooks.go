@@ -26,13 +26,14 @@ func typeOf(h *manifests.Webhook) string {
 	return "validating"
 }
 
-// webhookTable has a row for each group of webhooks that differ only in their webhook rules.
+// webhookTable returns the report's table of webhooks. Webhooks share a row if they have the same
+// type, selectors, conditions, failurePolicy, timeout, lifetime and server.
 func webhookTable(run Run) reports.Table {
 	table := reports.Table{
 		Title:   "Webhooks",
 		Columns: []string{"Webhooks", "Resources", "Namespaces", "failurePolicy and timeout", "Replicas"},
-		Description: "While a webhook is down, its requests are rejected with the failurePolicy Fail, and " +
-			"pass without it with Ignore. Denials and changes are only those of this run, which generates most " +
+		Description: "While a webhook is down, its requests are rejected if its failurePolicy is Fail, and " +
+			"bypass it if that is Ignore. Denials and changes are only those of this run, which generates most " +
 			"of its objects.",
 	}
 	var keys []string
@@ -58,7 +59,8 @@ func webhookTable(run Run) reports.Table {
 	return table
 }
 
-// nameCell counts a group of webhooks. It names a single one.
+// nameCell returns the first cell of the row for a group of webhooks, such as "3 mutating
+// webhooks". For a single webhook, it adds the name.
 func nameCell(group []*manifests.Webhook) []string {
 	lines := []string{reports.Count(len(group), typeOf(group[0])+" webhook")}
 	if len(group) == 1 {
@@ -123,7 +125,8 @@ func admissionRow(run Run, group []*manifests.Webhook) (row reports.Row) {
 	return row
 }
 
-// missedRow describes the webhooks of which the history has only the names and the webhook rules.
+// missedRow returns the row for the webhooks that the program registered too late or too briefly to
+// be checked. Only their names and webhook rules are known.
 func missedRow(run Run) (row reports.Row) {
 	all, rules := describeRules(run, run.History.Missed)
 	row.Details.Add("rules", rules...)
@@ -145,7 +148,8 @@ func outage(h *manifests.Webhook) string {
 	return "Ignore, " + h.Timeout().String()
 }
 
-// externalHost returns the host of a webhook that is not behind a Service of pods, or "".
+// externalHost returns the host of a webhook that is called through a URL or an ExternalName
+// Service. For other webhooks, it returns "".
 func externalHost(set *manifests.Installation, h *manifests.Webhook) string {
 	if h.ClientConfig.Service == nil {
 		return cmp.Or(h.ServerName(), "an unknown address")
@@ -189,7 +193,7 @@ func budget(set *manifests.Installation, w manifests.Workload) string {
 	for _, o := range set.Installed {
 		var b policyv1.PodDisruptionBudget
 		if o.GetKind() != "PodDisruptionBudget" || set.NamespaceOf(o) != w.Namespace ||
-			runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &b) != nil { // a finding says so
+			runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &b) != nil { // reported elsewhere
 			continue
 		}
 		switch {

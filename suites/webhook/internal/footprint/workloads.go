@@ -21,7 +21,8 @@ import (
 
 func nameOf(w manifests.Workload) string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
-// hasRun reports whether the program under test stood for a workload.
+// hasRun reports whether w is the workload whose program Gatehouse tested, and that program became
+// ready.
 func (run Run) hasRun(w manifests.Workload) bool {
 	server := run.Manifests.ServerWorkload()
 	return run.HasStarted && server != nil && server.Object.ID() == w.Object.ID()
@@ -58,7 +59,7 @@ func workloadTable(run Run) reports.Table {
 }
 
 // podSecurity returns the strictest Pod Security Standard that the pods of a workload meet, and
-// their violations of the next one.
+// their violations of the next stricter one.
 func podSecurity(w manifests.Workload) (_ podsecurity.Level, violations policy.AggregateCheckResult) {
 	evaluator, _ := policy.NewEvaluator(policy.DefaultChecks(), nil) // the default checks are valid
 	for _, level := range []podsecurity.Level{podsecurity.LevelRestricted, podsecurity.LevelBaseline} {
@@ -84,7 +85,7 @@ func subjectTable(run Run) reports.Table {
 		Title: "Subjects", Columns: []string{"Service account, user or group", "Workloads", "Sensitive permissions"},
 		Description: "These are the permissions right after the installation, without those that each authenticated " +
 			"user had before. Highlighted are the risks in Kubernetes' good practices for RBAC, and cluster-wide " +
-			"writes to built-in resources. Other rules can be dangerous too, and a cluster can have more bindings. " +
+			"writes to built-in resources. Other RBAC rules can be dangerous too, and a cluster can have more bindings. " +
 			"To write means to create, to change or to delete.",
 	}
 	workloads := map[permissions.Subject][]string{}
@@ -100,7 +101,7 @@ func subjectTable(run Run) reports.Table {
 		row := reports.Row{Highlighted: len(highlights) > 0, Cells: [][]string{
 			{access.Subject.String()},
 			linesOr(workloads[access.Subject], "none in the manifests"),
-			linesOr(highlights, "not highlighted: read its rules"),
+			linesOr(highlights, "not highlighted: read its RBAC rules"),
 		}}
 		if row.Highlighted {
 			row.Summary = reports.Fact{Name: access.Subject.String(), Lines: highlights}

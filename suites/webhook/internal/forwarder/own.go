@@ -18,21 +18,23 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// ownRequests observes the calls that belong to no step. Controllers in the webhook's process cause
-// most of them. It is safe for concurrent use.
+// ownRequests observes the webhook calls that Gatehouse's test requests did not cause. Most come
+// from the API requests of controllers in the webhook's process. It is safe for concurrent use.
 type ownRequests struct {
 	username string // of the program
 	detector *crash.Detector
 	waits    project.Waits
 
-	// disturbances counts the checks and the restarts that disturb the webhook now.
+	// disturbances counts the restarts and checks in progress that may make calls fail; see
+	// Server.Disturb.
 	disturbances atomic.Int32
 
 	mu sync.Mutex
 	// inspected has the results that the detector is working on. A search for a stack trace takes
 	// seconds.
 	inspected sets.Set[*check.Result]
-	// failed has the crashes and the denials for the program's requests, while a check wants them.
+	// failed holds the program's requests that crashed a webhook or were denied. It is filled only
+	// while isCollecting is true; see Server.CollectOwn.
 	failed       []*check.Result
 	isCollecting bool
 }
@@ -47,7 +49,7 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	c := call()
 	r := &check.Result{Calls: []*check.Call{c}, Circumstance: check.FromProgram}
 	switch {
-	case c.Err != nil && (ctx.Err() != nil || !c.HasConnected()): // the process starts or ends
+	case c.Err != nil && (ctx.Err() != nil || !c.HasConnected()): // the process is starting or stopping
 		return r
 	case c.Request.UserInfo.Username != o.username:
 		r.Circumstance = check.FromOtherClient
@@ -64,7 +66,8 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	return r
 }
 
-// beginInspection lets take wait for a result, and returns the patience for its stack trace.
+// beginInspection marks a result as being inspected, so that take waits for it. It returns how long
+// the detector should wait for a stack trace.
 func (o *ownRequests) beginInspection(r *check.Result) crash.Patience {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -88,7 +91,8 @@ func (o *ownRequests) inspectedNow() sets.Set[*check.Result] {
 	return o.inspected.Clone()
 }
 
-// ownStep describes a request of the program.
+// ownStep converts a request that the program made into a check.Step, so that a finding can show
+// it.
 func ownStep(request *admissionv1.AdmissionRequest) check.Step {
 	var object, old Object
 	_ = utiljson.Unmarshal(request.Object.Raw, &object) // a review may lack the object
@@ -110,7 +114,8 @@ func (o *ownRequests) add(r *check.Result) {
 	}
 }
 
-// take waits for the inspections that have begun, and removes the failed requests so far.
+// take waits for the inspections in progress, and then returns and clears the list of failed
+// requests.
 func (o *ownRequests) take(ctx context.Context) []*check.Result {
 	begun := o.inspectedNow()
 	o.waits.Until(ctx, o.waits.Response, func() bool { return len(begun.Intersection(o.inspectedNow())) == 0 })
@@ -140,7 +145,9 @@ func (s *Server) CollectOwn() (take func(context.Context) []*check.Result, stop 
 	return s.own.take, s.own.stopCollecting
 }
 
-// Disturb says that the program's own requests may fail because of a check, until end is called.
+// Disturb marks the start of a period in which Gatehouse interferes with the webhook, for example
+// by restarting it. Until end is called, failures of the program's own requests are not blamed on
+// the webhook.
 func (s *Server) Disturb() (end func()) {
 	s.own.disturbances.Add(1)
 	return func() { s.own.disturbances.Add(-1) }

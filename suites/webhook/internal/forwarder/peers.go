@@ -11,18 +11,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// FirstPeer returns where API servers reach the mutating webhook that comes before those under
-// test. It sets Sent in the result of a step, and makes the changes in Before.
+// FirstPeer returns the clientConfig of a mutating helper webhook that runs before the webhooks
+// under test. It applies the edits in Step.Before, as another webhook in a cluster might, and
+// records the resulting object in Result.Sent.
 func (s *Server) FirstPeer() clientConfig {
 	return s.peer(func(step *check.Result) (*Object, edit.Edits) { return &step.Sent, step.Before })
 }
 
-// LastPeer is like FirstPeer for the webhook that comes last, with Mutated and After.
+// LastPeer is like FirstPeer for a helper webhook that runs after the mutating webhooks under test.
+// It applies Step.After, and records the object in Result.Mutated.
 func (s *Server) LastPeer() clientConfig {
 	return s.peer(func(step *check.Result) (*Object, edit.Edits) { return &step.Mutated, step.After })
 }
 
-// peer serves a webhook that records the object in a field of a step, and makes some changes once.
+// peer serves a mutating helper webhook. fieldsOf returns where to record the object for the
+// current step, and which edits to apply. A reinvocation records the object again, but does not
+// repeat the edits.
 func (s *Server) peer(fieldsOf func(step *check.Result) (seen *Object, edits edit.Edits)) clientConfig {
 	return s.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
@@ -47,7 +51,7 @@ func (s *Server) peer(fieldsOf func(step *check.Result) (seen *Object, edits edi
 	})
 }
 
-// Relabeler returns where API servers reach a conversion webhook that changes only apiVersion.
+// Relabeler returns the clientConfig of a conversion webhook that changes only apiVersion.
 func (s *Server) Relabeler() clientConfig {
 	return s.handle(func(w http.ResponseWriter, _ *http.Request, body []byte, _ *admissionv1.AdmissionReview,
 		_ *check.Result,
@@ -56,8 +60,8 @@ func (s *Server) Relabeler() clientConfig {
 	})
 }
 
-// Mutator returns where API servers reach a webhook that allows each request with a patch, which
-// may be nil.
+// Mutator returns the clientConfig of a webhook that allows each request, with the JSON patch that
+// patchFor returns. The patch may be nil.
 func (s *Server) Mutator(patchFor func(*admissionv1.AdmissionRequest) []Object) clientConfig {
 	return s.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		_ *check.Result,
@@ -66,7 +70,7 @@ func (s *Server) Mutator(patchFor func(*admissionv1.AdmissionRequest) []Object) 
 	})
 }
 
-// allow answers a review.
+// allow writes a response that allows the request of a review, with an optional JSON patch.
 func allow(w http.ResponseWriter, review *admissionv1.AdmissionReview, patch []Object) {
 	response := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
 	if patch != nil {
@@ -78,8 +82,8 @@ func allow(w http.ResponseWriter, review *admissionv1.AdmissionReview, patch []O
 }
 
 // relabel answers a ConversionReview as the strategy None would: it changes only apiVersion. API
-// servers convert an object for admission before they validate it, so that nothing else shows
-// whether it is valid.
+// servers convert an object for admission before they validate it. So if the real conversion fails,
+// only this substitute can show whether the object is valid.
 func relabel(w http.ResponseWriter, body []byte) {
 	var review Object
 	_ = utiljson.Unmarshal(body, &review) // the API server has encoded it

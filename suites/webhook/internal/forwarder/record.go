@@ -6,14 +6,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// record has the results that may have a wrong answer, until the checks account for them. It is
-// safe for concurrent use.
-type record struct {
+// recordedCalls holds the results of requests that may have failed because of a bug in a webhook,
+// until package check takes and evaluates them. It is safe for concurrent use.
+type recordedCalls struct {
 	mu      sync.Mutex
 	results []*check.Result
 }
 
-func (d *record) add(r *check.Result) {
+func (d *recordedCalls) add(r *check.Result) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	const maxOwn = 1000 // nobody takes the results if the user makes the requests, as after webhook.Start
@@ -22,7 +22,7 @@ func (d *record) add(r *check.Result) {
 	}
 }
 
-func (d *record) take() []*check.Result {
+func (d *recordedCalls) take() []*check.Result {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	results := d.results
@@ -30,9 +30,9 @@ func (d *record) take() []*check.Result {
 	return results
 }
 
-// Record keeps a result for TakeRecord if it may have a wrong response. The server itself records
-// the calls that belong to no step.
-func (s *Server) Record(r *check.Result) { s.record.add(r) }
+// Record keeps the result of a request for TakeRecordedCalls if it may show a bug in a webhook. The server
+// itself records the calls that belong to no step.
+func (s *Server) Record(r *check.Result) { s.recorded.add(r) }
 
-// TakeRecord returns the results that were recorded since its last call.
-func (s *Server) TakeRecord() []*check.Result { return s.record.take() }
+// TakeRecordedCalls returns the results that were recorded since its last call.
+func (s *Server) TakeRecordedCalls() []*check.Result { return s.recorded.take() }

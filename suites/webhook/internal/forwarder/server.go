@@ -1,6 +1,7 @@
-// Package forwarder is the webhook server that the API server calls in place of the program. A
-// [Server] passes each review on. It owns the connections to the program, the calls of the current
-// step, and the record of the requests that a webhook may have caused to fail.
+// Package forwarder is a recording proxy between the API server and the program (the server of the
+// webhooks under test). A [Server] passes each review on. It owns the connections to the program,
+// the calls of the current step (the test request that Gatehouse is sending), and the recorded
+// calls that may show a bug in a webhook.
 //
 // Start reading at [Server.Forward] and [Server.Collect]. Package registration says which webhooks
 // there are. Package crash decides what their responses mean.
@@ -38,7 +39,8 @@ import (
 type Object = edit.Object
 
 // Server is the webhook server that the API server calls. It passes reviews on to the webhooks
-// under test and records those of the current step. It also serves the two other webhooks of steps.
+// under test, and records the calls of the current step. It also serves helper webhooks, such as
+// [Server.FirstPeer] and [Server.LastPeer].
 type Server struct {
 	server   *deploy.Endpoint
 	mux      *http.ServeMux
@@ -46,7 +48,7 @@ type Server struct {
 	redactor secrets.Redactor
 	calls    atomic.Int64 // of admission webhooks, in progress
 	pauses   atomic.Int32 // see Pause
-	record   record
+	recorded recordedCalls
 	own      *ownRequests
 	detector *crash.Detector
 	// endpoint is the server of the program, which a restart replaces.
@@ -61,8 +63,8 @@ type Server struct {
 	user   check.User    // of the current step
 }
 
-// route has what a call needs of a webhook. It is a copy, because the webhook can change during a
-// call.
+// route holds the settings for calling a webhook. They are copied, because the program can change
+// its webhook configuration during a call.
 type route struct {
 	client      *deploy.Client
 	path, query string
@@ -70,12 +72,14 @@ type route struct {
 	failsOpen   bool
 }
 
-// Start starts a server on the loopback interface. Until Connect, the webhooks are not ready.
+// Start starts a server on the loopback interface. Until Connect is called, forwarded calls fail
+// with check.ErrNotReady.
 func Start(p *project.Project, authority *certs.Authority) (*Server, error) {
 	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor()}
 	s.detector = crash.NewDetector(p, crash.Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
 	serviceAccount := p.Manifests.WebhookServiceAccount()
-	s.own = newOwnRequests(serviceaccount.MakeUsername(serviceAccount.Namespace, serviceAccount.Name), s.detector, p.Waits)
+	username := serviceaccount.MakeUsername(serviceAccount.Namespace, serviceAccount.Name)
+	s.own = newOwnRequests(username, s.detector, p.Waits)
 	server, err := deploy.Serve(s.mux, authority, []string{ServiceName + "." + metav1.NamespaceSystem + ".svc"})
 	if err != nil {
 		return nil, err
@@ -120,7 +124,8 @@ func (s *Server) handle(
 	return clientConfig{URL: &url, CABundle: s.caBundle}
 }
 
-// Collect adds the calls for the requests of a user to a result, until stop is called.
+// Collect begins a step: until stop is called, the webhook calls for the requests of user are
+// appended to r.Calls.
 func (s *Server) Collect(r *check.Result, user check.User) (stop func()) {
 	s.locked(func() { s.result, s.user = r, user })
 	return func() { s.locked(func() { s.result = nil }) }
@@ -132,8 +137,8 @@ func (s *Server) locked(do func()) {
 	do()
 }
 
-// Pause lets the forwarder allow the requests outside of steps without a call, until resume is
-// called.
+// Pause stops forwarding the admission reviews that do not belong to a step, such as those for the
+// program's own requests. The forwarder allows them itself, until resume is called.
 func (s *Server) Pause() (resume func()) {
 	s.pauses.Add(1)
 	return func() { s.pauses.Add(-1) }
@@ -148,7 +153,8 @@ func (s *Server) update(step *check.Result, change func()) {
 	})
 }
 
-// Forward returns where API servers reach a webhook under test.
+// Forward returns a clientConfig for a new URL of the forwarder, which passes reviews on to the
+// webhook h.
 func (s *Server) Forward(h *manifests.Webhook) clientConfig {
 	return s.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
@@ -172,7 +178,7 @@ func (s *Server) Forward(h *manifests.Webhook) clientConfig {
 		if step == nil {
 			result := s.own.observe(r.Context(), s.follow(), call)
 			c = result.Calls[0]
-			s.record.add(result)
+			s.recorded.add(result)
 		} else {
 			c = call().Without(step.WithoutOperations)
 			s.update(step, func() { step.Calls = append(step.Calls, c) })
@@ -214,26 +220,28 @@ func (s *Server) call(ctx context.Context, h *manifests.Webhook, body []byte) *c
 	return c
 }
 
-// Post sends a body directly to the webhook of a call. It is for what no API server would send.
+// Post sends a body directly to the webhook of an earlier call, bypassing the API server. Use it to
+// repeat a review, or to send one that no API server would send.
 func (s *Server) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
 	c := s.call(ctx, to.Webhook, body)
 	c.Request = to.Request
 	return c
 }
 
-// resend sends the review of a call again. It records a failure that the call itself did not have.
+// resend sends the review of a call again. If the new call fails although the first one did not,
+// the failure is recorded.
 func (s *Server) resend(ctx context.Context, first *check.Call) *check.Call {
 	c := s.Post(ctx, first, first.Review)
 	if c.Problem() != "" && first.Problem() == "" && c.HasConnected() && ctx.Err() == nil {
-		s.record.add(&check.Result{
+		s.recorded.add(&check.Result{
 			Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Circumstance: check.FromOtherClient,
 		})
 	}
 	return c
 }
 
-// follow returns a function that returns the program's output after this call. It is safe for use
-// during a restart.
+// follow starts to capture the program's output. The returned function returns the redacted output
+// so far. It is safe for use during a restart.
 func (s *Server) follow() func() string {
 	output := cmp.Or(s.endpoint.Load(), &deploy.Endpoint{}).Follow()
 	return func() string { return s.redactor.Text(output()) }
@@ -248,7 +256,7 @@ func (s *Server) routeTo(h *manifests.Webhook) route {
 	return s.routes[h]
 }
 
-// Client returns the client for a webhook that Connect has got.
+// Client returns the client that was passed to Connect for a webhook, or nil.
 func (s *Server) Client(h *manifests.Webhook) *deploy.Client { return s.routeTo(h).client }
 
 // HasOnlyNotFound reports whether the program has responded to some reviews, and to all with 404.
@@ -268,7 +276,7 @@ func (s *Server) Connect(endpoint *deploy.Endpoint, clients map[*manifests.Webho
 	s.endpoint.Store(endpoint)
 }
 
-// Disconnect closes the idle connections, for which servers would wait before they end.
+// Disconnect closes the idle connections to the program, which would delay its graceful shutdown.
 func (s *Server) Disconnect() {
 	s.locked(func() {
 		for _, to := range s.routes {
@@ -277,7 +285,8 @@ func (s *Server) Disconnect() {
 	})
 }
 
-// isAmong reports whether a selection has a webhook that gets a request.
+// isAmong reports whether the webhook h belongs to the class s, such as check.MutatingWebhooks. For
+// check.OtherVersions, that depends on whether the request was converted to another version.
 func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
 	isConverted := h.IsConversion || (request.RequestKind != nil && *request.RequestKind != request.Kind)
 	return s == check.AllWebhooks || (s == check.MutatingWebhooks && h.Mutating) ||
@@ -286,6 +295,7 @@ func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.Admiss
 
 type clientConfig = admissionregistrationv1.WebhookClientConfig
 
-// ServiceName is in kube-system, and leads to the forwarder. CRDs get a Service and no URL, because
-// programs set their path only in a Service.
+// ServiceName is the name of the Service in kube-system that points to the forwarder. CRDs refer to
+// this Service instead of a URL, because programs that write their conversion path into a CRD
+// expect clientConfig.service.
 const ServiceName = "gatehouse-check-forwarder"

@@ -114,7 +114,7 @@ func TestCrashesOutsideStepsAreRecorded(t *testing.T) {
 	f.allows(programUser, "crash")
 	end()
 	var got []check.Assessment
-	for _, r := range f.TakeRecord() {
+	for _, r := range f.TakeRecordedCalls() {
 		got = append(got, r.Assessment())
 	}
 	if want := []check.Assessment{check.OwnRequest, check.OutsideSteps, check.Disturbed}; !slices.Equal(got, want) {

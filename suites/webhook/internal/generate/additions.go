@@ -9,31 +9,36 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// Addition gives one value to a field that an object lacks. Its edit also adds the objects around the field, with
-// their required fields.
+// Addition sets one value in a field that an object lacks. Its edit also adds the missing parents
+// of the field, with their required fields.
 type Addition struct {
 	edit.Edit
 	// Field is the path of the field.
 	Field edit.Path
-	// Key is the same for this field and value in all objects with the schema.
+	// Key identifies the field and the choice of value. It is the same for all objects with the
+	// same schema.
 	Key string
 	// IsObject means that the value is a struct or a map.
 	IsObject bool
-	// IsNearTop means that this is the first value of a field whose parent exists, or that is at
-	// most as deep as spec.tls.enabled.
+	// IsNearTop marks the additions that are also worth sending alone: the first value for a field
+	// whose parent exists, or whose path has at most three names, as spec.tls.enabled does.
 	IsNearTop bool
 }
 
-// The level of an absent field is the number of absent objects around it.
+// The level of an absent field is the number of its parents that are absent too. Fields beyond
+// maxLevel get no value.
 const (
 	maxLevel = 4
 	// maxVariedLevel is the last level in which fields get more than one value.
 	maxVariedLevel = 2
 )
 
-// Additions returns values for the fields of a schema that an object lacks, in batches that can be applied at once. A
-// batch has the first values of one level, where objects are empty, or one more value for each field. The status has
-// its own batches. The most useful ones come first.
+// Additions returns values for the fields of a schema that an object lacks, in batches that can be
+// applied at once. The most useful batches come first.
+//
+// There are two types of batches. One gives a first value to all fields with the same number of
+// absent parents; structs get only their required fields. The other gives each field its second
+// value, or its third, and so on. Fields of the status are in separate batches.
 func Additions(object Object, schema *Schema) (batches [][]Addition) {
 	a := collect(object, schema)
 	for _, rank := range slices.Sorted(maps.Keys(a.batches)) {
@@ -50,8 +55,9 @@ func Additions(object Object, schema *Schema) (batches [][]Addition) {
 	return slices.DeleteFunc(batches, func(batch []Addition) bool { return batch == nil })
 }
 
-// DottedNames returns a batch with a name with dots for each field outside of the status that may
-// refer to another object, also if the object has that field.
+// DottedNames returns a batch that puts a name with dots, such as gatehouse-1.example.com, into the
+// fields outside the status that may refer to another object, even if they are already set. See
+// [Domain] for why such names find bugs.
 func DottedNames(object Object, schema *Schema) []Addition { return collect(object, schema).dotted }
 
 func collect(object Object, schema *Schema) *adder {
@@ -63,12 +69,12 @@ func collect(object Object, schema *Schema) *adder {
 // adder collects additions.
 type adder struct {
 	root    *Schema
-	batches map[int][]Addition // by their rank
+	batches map[int][]Addition // by priority; the lowest number comes first
 	dotted  []Addition
 	words   int
 }
 
-// absence is the place of an absent field.
+// absence describes a field that the object lacks, and how to set it.
 type absence struct {
 	field edit.Path
 	level int
@@ -76,13 +82,15 @@ type absence struct {
 	with func(value any) edit.Edit
 }
 
-// directlyAt returns the place of a field whose parent exists.
+// directlyAt returns the absence for a field whose parent exists, so that its edit need not add any
+// parents.
 func directlyAt(path edit.Path) absence {
 	with := func(value any) edit.Edit { return edit.Edit{Op: edit.Merge, Path: path, Value: value} }
 	return absence{field: path, with: with}
 }
 
-// visit adds what a value lacks. Of a list, it visits the first item.
+// visit walks an existing value and collects additions for the schema's fields that it lacks. In a
+// list, it visits only the first item.
 func (a *adder) visit(value any, schema *Schema, path edit.Path) {
 	switch value := value.(type) {
 	case string:
@@ -129,7 +137,9 @@ func (a *adder) fill(name string, schema *Schema, at absence) {
 		if least == Word {
 			a.addDottedName(at)
 		}
-		if least == Word && schema.Pattern == "" && len(schema.Enum) == 0 { // or a lost value seems to have moved
+		// Make each string unique. Otherwise, a value that a webhook drops would seem to have moved
+		// to another field with the same value.
+		if least == Word && schema.Pattern == "" && len(schema.Enum) == 0 {
 			a.words++
 			least = fmt.Sprint(Word, a.words)
 		}
@@ -156,7 +166,9 @@ func (a *adder) fillInside(name string, least Object, schema *Schema, at absence
 				a.fill(key, edit.Property(schema, key), inside(key))
 			}
 		}
-		for _, key := range sortedKeys(least) { // last, because each edit sets the required fields
+		// Add these last: each of the edits above resets the required fields, and would overwrite
+		// the name.
+		for _, key := range sortedKeys(least) {
 			if least[key] == Word {
 				a.addDottedName(inside(key))
 			}
@@ -164,7 +176,9 @@ func (a *adder) fillInside(name string, least Object, schema *Schema, at absence
 	}
 }
 
-// add puts the values of a field into their batches. Deeper levels take turns with further values.
+// add puts each value for a field into its batch. The batches alternate between depth and variety:
+// the first value of a field gets an even rank that grows with its level, and its further values
+// get odd ranks.
 func (a *adder) add(at absence, values ...any) {
 	const topDepth = 3
 	for i, value := range values {

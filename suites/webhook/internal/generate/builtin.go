@@ -1,8 +1,9 @@
 // Package generate makes the objects with which admission is tested, and edits of them.
 //
-// [Builtin] returns an object of each common built-in kind, and [Custom] makes one from the schema of
-// a custom resource. [Variations] returns edits of an object. [Diff] compares two objects. All
-// results are deterministic. To try a new kind of input, add it to values.yaml.
+// [Builtin] returns an object of each common built-in kind, and [Custom] makes one from the schema
+// of a custom resource. [Variations] returns edits of an object. [Additions] returns values for the
+// fields that the object lacks, in batches: groups that can be set in one request. All results are
+// deterministic. To try a new kind of input, add it to values.yaml.
 package generate
 
 import (

@@ -16,11 +16,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// Word is the value of strings and keys about which nothing is known.
+// Word is the placeholder for generated strings and map keys when the schema suggests no better
+// value.
 const Word = "gatehouse"
 
-// IsWord reports whether a name is Word, also with the number that Additions appends, and in the
-// plural.
+// IsWord reports whether name is Word, optionally followed by the number that Additions appends and
+// by a plural s, as in gatehouse3s.
 func IsWord(name string) bool {
 	return strings.TrimRight(strings.TrimSuffix(name, "s"), "0123456789") == Word
 }
@@ -32,7 +33,8 @@ func IsMadeUp(name string) bool {
 
 // Custom returns an object in one version of a custom resource. The object has no name. It has all
 // fields that the schema requires, with values that fit the types, enumerations, bounds, formats
-// and patterns. It may violate CEL rules, so objects that the webhook's author provides are better.
+// and patterns. It may violate CRD validation rules, so objects that the webhook's author provides
+// are better.
 func Custom(
 	crd *apiextensionsv1.CustomResourceDefinition, version apiextensionsv1.CustomResourceDefinitionVersion,
 ) *unstructured.Unstructured {
@@ -53,7 +55,8 @@ func Custom(
 // maxDepth is the largest depth of an object. It stops the recursion if a schema requires itself.
 const maxDepth = 20
 
-// valueOf returns a value for the field with a name that fits its schema.
+// valueOf returns a value that fits the schema s. name is the name of the field, which selects a
+// well-known value for strings such as images.
 func valueOf(name string, s *Schema, depth int) any {
 	if depth > maxDepth {
 		return nil
@@ -140,11 +143,12 @@ func arrayOf(s *Schema, depth int) []any {
 	return copiesOf(s.Items.Schema, *s.MinItems, depth+1)
 }
 
-// maxValueSize is the limit in bytes for a string, a list or a map. If a schema requires more, the
-// value does not fit it.
+// maxValueSize limits the size in bytes of a generated string, list or map. If a schema requires
+// more, the generated value violates the schema.
 const maxValueSize = 64 << 10
 
-// copiesOf returns a number of values that fit a schema.
+// copiesOf returns number copies of a value that fits the schema, or fewer if they would exceed
+// maxValueSize.
 func copiesOf(s *Schema, number int64, depth int) []any {
 	value := valueOf("", s, depth)
 	encoded, _ := json.Marshal(value) // no error for decoded JSON
@@ -172,7 +176,7 @@ func numberOf(s *Schema) float64 {
 	return v
 }
 
-// formats has two valid values of each format that API servers validate.
+// formats holds two valid values of each format that API servers validate.
 var formats = map[string][]any{
 	"date":      {"2027-01-31", "2027-02-28"},
 	"date-time": {"2027-01-31T12:00:00Z", "2027-02-28T12:00:00Z"},

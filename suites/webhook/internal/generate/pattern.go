@@ -23,7 +23,8 @@ func matchesOf(pattern string) []string {
 	return slices.DeleteFunc(stringsOf(tree), func(text string) bool { return !expression.MatchString(text) })
 }
 
-// stringsOf returns at least one string. Some may not match, because it ignores conditions such as \b.
+// stringsOf returns at least one candidate string for a parsed regular expression. Some candidates
+// may not match, because it ignores assertions such as \b.
 func stringsOf(tree *syntax.Regexp) []string {
 	repeated := func(times int) (all []string) {
 		if times == 0 {
@@ -62,7 +63,8 @@ func stringsOf(tree *syntax.Regexp) []string {
 	}
 }
 
-// concatenations returns the first strings that have one of the beginnings and one of the ends.
+// concatenations returns up to maxMatches strings that consist of one of the beginnings followed by
+// one of the ends.
 func concatenations(beginnings, ends []string) (all []string) {
 	for _, beginning := range beginnings {
 		for _, end := range ends[:min(len(ends), maxMatches-len(all))] {
@@ -75,7 +77,8 @@ func concatenations(beginnings, ends []string) (all []string) {
 	return all
 }
 
-// characterOf returns a character of a class, which has the first and the last one of each range.
+// characterOf returns a character from a character class, preferably a, 0 or A. class holds pairs
+// of runes: the first and the last of each range.
 func characterOf(class []rune) string {
 	for _, preferred := range "a0A" {
 		if (&syntax.Inst{Op: syntax.InstRune, Rune: class}).MatchRune(preferred) {

@@ -13,7 +13,8 @@ import (
 
 // This file is for unions: structs in which only one of several fields may be set.
 
-// Replacement puts an absent struct in place of a field beside it.
+// Replacement switches a union to another member: it adds an absent struct and removes a sibling
+// field, such as hostPath in place of emptyDir in a volume.
 type Replacement struct {
 	// Added and Removed are the paths of the two fields.
 	Added, Removed edit.Path
@@ -46,7 +47,8 @@ func Replacements(object Object, root *Schema, added Addition) (all []Replacemen
 	return all
 }
 
-// withScalars returns a struct, or a list of one, with a value for each scalar that it lacks.
+// withScalars returns a copy of a struct in which every absent scalar field is set. For a list, it
+// returns a list with such a copy of the first item.
 func withScalars(value any, schema *Schema) any {
 	if items, isList := value.([]any); isList {
 		return []any{withScalars(items[0], edit.Items(schema))}
@@ -60,8 +62,9 @@ func withScalars(value any, schema *Schema) any {
 	return fields
 }
 
-// switchDiscriminator returns the edit that lets a union name another member, as "type: Pods" names
-// the field pods. It returns nil if no field names the current member.
+// switchDiscriminator returns the edit that changes a union's discriminator from the member current
+// to the member next. A discriminator is a field that names the member in use, as "type: Pods"
+// names the field pods. It returns nil if the union has none.
 func switchDiscriminator(union Object, schema *Schema, current, next string) edit.Edits {
 	names := func(member string) func(any) bool {
 		return func(value any) bool { return strings.EqualFold(fmt.Sprint(value), member) }

@@ -24,7 +24,7 @@ type values struct {
 	Kinds      map[string][]edit.Edits
 }
 
-// namedValues are the values for the fields with some names.
+// namedValues lists the values to try in string fields whose names end in one of Names.
 type namedValues struct {
 	Names  []string
 	Values []any
@@ -49,11 +49,12 @@ func wellKnown(name string) []any {
 	return nil
 }
 
-// Domain is the end of generated names with dots. The names of most objects may have dots, but
-// those of volumes and containers may not.
+// Domain is the suffix of generated names with dots. The names of most objects may contain dots,
+// but the names of volumes and containers may not. So such a name breaks a webhook that, for
+// example, names a volume after a Secret.
 const Domain = ".example.com"
 
-// IsReference reports whether the path of a string field says that it has the name of another
+// IsReference reports whether the path of a string field suggests that it holds the name of another
 // object, as secretName and configMapRef.name do.
 func IsReference(path edit.Path) bool {
 	text := strings.ToLower(strings.Join(path.Field(), ""))
@@ -65,8 +66,8 @@ func IsReference(path edit.Path) bool {
 	})
 }
 
-// mayBeReference is like IsReference, but is also true for the name in a small struct. Larger ones,
-// such as containers, have names of their own.
+// mayBeReference is like IsReference, but is also true for the field "name" of a small struct, such
+// as {kind, name}. In a larger struct, such as a container, that field names the struct itself.
 func mayBeReference(path edit.Path, root *Schema) bool {
 	const maxFields = 4
 	last := len(path) - 1
@@ -74,8 +75,8 @@ func mayBeReference(path edit.Path, root *Schema) bool {
 	return IsReference(path) || (path[last] == "name" && fields > 0 && fields <= maxFields)
 }
 
-// IsKnownValid reports whether a generated value is not a guess: the schema lists it, or it is an
-// image in a field for one.
+// IsKnownValid reports whether a generated value is known to be valid, and not just a guess: it
+// comes from the schema's enum, or is one of the image names in values.yaml.
 func IsKnownValid(value any, schema *Schema) bool {
 	text, isText := value.(string)
 	if !isText {

@@ -1,6 +1,8 @@
-# The values that Variations tries in addition to those in schemas. An entry of metadata, pod and kinds is a list of edits.
+# The values that Variations tries in addition to those that it derives from schemas. Each entry
+# under metadata, pod and kinds is one variation: a list of edits that are applied together.
 
-# Values of string fields by the end of their names. The first one is for fields that an object lacks.
+# Values for string fields whose names end in one of the names, ignoring case: "image" also matches
+# sidecarImage. The first value is the one that a newly added field gets first.
 strings:
 - {names: [image], values: ["registry.example/gatehouse/other:v1", "busybox", "registry.example:5000/gatehouse/other:latest"]}
 - {names: [schedule, cron], values: ["*/5 * * * *", "0 3 1,15 * 1-5"]}
@@ -10,13 +12,14 @@ strings:
 - {names: [url], values: ["https://gatehouse.example.com/path"]}
 - {names: [timezone], values: [Etc/UTC]}
 
-# The ends of the names of fields that refer to another object. They may also be in the plural, or be followed by "name".
+# Suffixes of the names of fields that refer to another object. A suffix also matches in the plural
+# or before "name": "secret" matches imagePullSecrets and secretName.
 references: [ref, reference, secret, configmap, claim, serviceaccount, class]
 
-# Types of conditions in a status.
+# Condition types that variations set to True in status.conditions.
 conditions: [Ready, Complete]
 
-# Edits of all objects.
+# Variations of the metadata, for objects of every kind.
 metadata:
 - [{op: set, path: [metadata, labels, example.com/team], value: web}, {op: set, path: [metadata, annotations, example.com/owner], value: jane}]
 - [{op: remove, path: [metadata, name]}, {op: set, path: [metadata, generateName], value: gatehouse-}]
@@ -26,7 +29,7 @@ metadata:
 - [{op: set, path: [metadata, ownerReferences], value: [{apiVersion: example.com/v1, kind: TrainingJob, name: owner, uid: 123e4567-e89b-42d3-a456-426614174000, controller: true}]}]
 - [{op: remove, path: [metadata, ownerReferences]}]
 
-# Edits of the spec of a pod, also in templates.
+# Variations of a pod spec, in a Pod or in a pod template. The paths are relative to the pod spec.
 pod:
 - - {op: append, path: [containers, 0, env], value: {name: GATEHOUSE_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}}
   - {op: append, path: [containers, 0, env], value: {name: GATEHOUSE_EMPTY}}
@@ -53,7 +56,7 @@ pod:
 - - {op: append, path: [volumes], value: {name: gatehouse-host, hostPath: {path: /var/lib}}}
   - {op: append, path: [containers, 0, volumeMounts], value: {name: gatehouse-host, mountPath: /host}}
 
-# Common forms of built-in kinds.
+# Variations for single built-in kinds: common forms that a sample may not cover.
 kinds:
   ConfigMap:
   - [{op: remove, path: [data]}, {op: set, path: [binaryData], value: {keystore: /u3+7QAAAAI=}}]

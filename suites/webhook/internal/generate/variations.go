@@ -25,7 +25,7 @@ type (
 )
 
 // Variations returns edits of an object, the most useful ones first: the entries of values.yaml, then
-// removals of fields and other values for them. [Additions] has the fields that the object lacks.
+// removals of fields and other values for them. [Additions] covers the fields that the object lacks.
 // The schema may be nil. API servers reject some of the results.
 func Variations(object Object, schema *Schema) []edit.Edits {
 	root, v := cmp.Or(schema, &Schema{}), &variator{object: object}
@@ -56,7 +56,8 @@ func FirstRemovals(object Object) []edit.Edits {
 	return removals[:min(len(removals), limit)]
 }
 
-// podEdits returns the edits in values.yaml for the fields at a path, if they are the spec of a pod.
+// podEdits returns the pod edits of values.yaml, relocated to path. It returns nil unless fields,
+// the object at path, looks like a pod spec.
 func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
 	if _, isPod := fields["containers"].([]any); !isPod {
 		return nil
@@ -75,7 +76,8 @@ type variator struct {
 	pod edit.Path
 }
 
-// depth returns the number of names in a path. A field that a pod has is equally deep in each workload.
+// depth returns the number of field names in a path. Inside a pod template, it counts as if the
+// object were a Pod, so that a field gets the same priority in every kind of workload.
 func (v *variator) depth(path edit.Path) int {
 	if len(v.pod) > 0 && path.HasPrefix(v.pod) {
 		return 1 + len(path[len(v.pod):].Field())
@@ -83,7 +85,8 @@ func (v *variator) depth(path edit.Path) int {
 	return len(path.Field())
 }
 
-// variation is a list of edits with a cost. A higher cost means that it shows fewer faults.
+// variation is a list of edits with a cost, by which variations are sorted. A higher cost means
+// that the edits are less likely to find a bug.
 type variation struct {
 	edits edit.Edits
 	cost  int
@@ -164,7 +167,7 @@ func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
 		if _, isInteger := value.(int64); isInteger { // programs often take 0 for an absent value
 			v.set(0, path, value, int64(0))
 		}
-		for _, other := range everyday(value, schema) { // limits are among the most common validations
+		for _, other := range everyday(value, schema) { // upper bounds are among the most common validations
 			v.found = append(v.found, variation{v.withinLimit(path, other), min(cost, 1)})
 		}
 		field := path.Field()
@@ -172,7 +175,8 @@ func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
 	}
 }
 
-// withinLimit returns the edits that set a field. If that is the request of a resource, its limit follows.
+// withinLimit returns the edits that set a field. If the field is a resource request that has a
+// limit, they set the limit to the same value, so that the request does not exceed it.
 func (v *variator) withinLimit(path edit.Path, value any) edit.Edits {
 	edits := edit.Edits{{Op: edit.Set, Path: path, Value: value}}
 	if n := len(path); n > 2 && path[n-2] == "requests" {
@@ -183,11 +187,12 @@ func (v *variator) withinLimit(path edit.Path, value any) edit.Edits {
 	return edits
 }
 
-// largeNumber is above the limits that most webhooks have.
+// largeNumber exceeds the upper bounds that most webhooks enforce, for example on replicas.
 const largeNumber = 100
 
-// everyday returns what users often write in place of a value: a large number, a larger quantity and other units, and
-// both forms of an int-or-string.
+// everyday returns realistic alternatives for the value like: a large number for a number, a larger
+// amount and other units for a quantity, and both forms for an int-or-string. It returns nil for
+// other values.
 func everyday(like any, schema *Schema) []any {
 	text := fmt.Sprint(like)
 	quantity, err := resource.ParseQuantity(text)
@@ -220,10 +225,11 @@ func largerThan(number float64, schema *Schema) int64 {
 	return int64(step * min(math.Ceil(large/step), math.Floor(limit/step)))
 }
 
-// otherQuantities returns a much larger quantity, and some in other units. API servers keep these as they are written.
+// otherQuantities returns a much larger quantity than q, and some quantities in other units. All
+// are in canonical form, so API servers do not rewrite them.
 func otherQuantities(q resource.Quantity) []any {
 	units := []string{"4", "1500m"}
-	if q.CmpInt64(1000) >= 0 { // it counts bytes
+	if q.CmpInt64(1000) >= 0 { // probably bytes, not CPUs
 		units = []string{"4Gi", "1536Mi", "2G"}
 	}
 	unitOf := func(text string) string { return strings.TrimLeft(text, "-.0123456789") }
@@ -241,7 +247,8 @@ func otherQuantities(q resource.Quantity) []any {
 	return values
 }
 
-// scalars returns values of the same type as like for a field: the listed, zero and boundary values.
+// scalars returns values to try in the named field, of the same type as like. If the schema lists
+// the allowed values, it returns those. Otherwise it returns well-known, zero and boundary values.
 func scalars(name string, like any, schema *Schema) []any {
 	if listed := alternatives(schema); len(listed) > 0 {
 		return listed
@@ -270,10 +277,12 @@ func scalars(name string, like any, schema *Schema) []any {
 	return values
 }
 
-// comparedType matches the type of a condition in a validation rule.
+// comparedType extracts the condition type from a CRD validation rule such as conditions.exists(c,
+// c.type == 'Ready').
 var comparedType = regexp.MustCompile(`conditions\.\w+\(\w+,\s*\w+\.type\s*==\s*['"](\w+)`)
 
-// addConditions adds a status for each common type of condition, and for those that the schema names.
+// addConditions adds a variation that sets a status condition, for each type in values.yaml and
+// each type that a top-level CRD validation rule mentions.
 func (v *variator) addConditions(schema *Schema) {
 	types := slices.Clone(table().Conditions)
 	for _, validation := range schema.XValidations {
@@ -303,10 +312,11 @@ func Status(schema *Schema, conditionType string) Object {
 // identifiers are the fields by which programs recognize the items of a list, besides ports.
 var identifiers = []string{"name", "key", "mountPath"}
 
-// copyPrefix begins the name of a copy of a list item.
+// copyPrefix is prepended to the name of a copied list item, to keep it distinct from the original.
 const copyPrefix = "user-"
 
-// renamed returns a copy of a list item with other names and ports, by which programs recognize items.
+// renamed returns a copy of a list item with different identifiers and port numbers, so that it can
+// be added to the list without being a duplicate.
 func renamed(item any) any {
 	fields, isObject := item.(Object)
 	if !isObject {
@@ -335,8 +345,10 @@ func renamed(item any) any {
 	return fields
 }
 
-// InMutatedFields returns edits of an object in the fields that admission adds to it: a list with an item of
-// the user, an item with another value, and an object that has only a part of its defaults.
+// InMutatedFields returns variations in which the user has already set the fields that the mutating
+// webhooks add, to test how the webhooks merge. For example, the list already contains another
+// item, or the same item with another value, or a struct has only some of its defaults. mutated is
+// object after admission.
 func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 	v := &variator{}
 	addItem := func(list edit.Path, item any) {
@@ -374,8 +386,8 @@ func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 	return v.sorted()
 }
 
-// ValuesOf returns edits that give an object the values of another one: all at once, and each label,
-// annotation and field of the spec alone.
+// ValuesOf returns variations that copy values from other to object: one for each label, annotation
+// and field of the spec that differs, and one with all differences.
 func ValuesOf(object, other Object) []edit.Edits {
 	var all edit.Edits
 	add := func(path edit.Path) {

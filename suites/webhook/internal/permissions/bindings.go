@@ -21,8 +21,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Subject is a ServiceAccount, a User or a Group, or stands for all subjects of a ClusterRole. Only
-// a service account has a namespace.
+// Subject is an RBAC subject: a ServiceAccount, a User or a Group. It can also stand for everyone
+// who is bound to a default ClusterRole, such as edit. Only a service account has a namespace.
 type Subject struct{ Kind, Namespace, Name string }
 
 // ServiceAccount returns the subject for a service account.
@@ -39,7 +39,7 @@ func (s Subject) String() string {
 }
 
 // user returns the user to impersonate for a subject. It is always in the group
-// system:authenticated, because others may not request a review.
+// system:authenticated, which has the permission to create a SelfSubjectRulesReview.
 func (s Subject) user() check.User {
 	u := check.User{Username: s.Name, Groups: []string{user.AllAuthenticated}}
 	switch s.Kind {
@@ -77,8 +77,8 @@ func (o *object) title() string { return title(o.Kind, o.Namespace, o.Name) }
 // role returns the title of the role of a binding.
 func (o *object) role() string { return title(o.RoleRef.Kind, o.Namespace, o.RoleRef.Name) }
 
-// subjects returns the subjects of a binding. A service account has one form, even if the binding
-// names it as a user.
+// subjects returns the subjects of a binding. A User named system:serviceaccount:NAMESPACE:NAME is
+// returned as that ServiceAccount.
 func (o *object) subjects() (all []Subject) {
 	for _, s := range o.Subjects {
 		switch namespace, name, err := serviceaccount.SplitUsername(s.Name); {
@@ -109,7 +109,7 @@ func writtenObjects(set *manifests.Installation) (all []*object, _ error) {
 	return all, nil
 }
 
-// objects has roles and bindings by their titles.
+// objects holds roles and bindings by their titles, such as "Role shop/reader".
 type objects map[string]*object
 
 // storedObjects returns all roles and bindings of an API server, once they are in effect.
@@ -155,24 +155,25 @@ func (all objects) bindingsOf(subject Subject) (bindings []*object) {
 func (all objects) describeBinding(binding *object) string {
 	text := binding.title() + ": " + binding.role()
 	if role := all[binding.role()]; role != nil && role.AggregationRule != nil {
-		text += ", to which other ClusterRoles of a cluster can add rules"
+		text += ", to which other ClusterRoles of a cluster can add RBAC rules"
 	}
 	return text
 }
 
-// roleProblem returns an error if the rules of a bound role are unknown.
+// roleProblem returns an error if the RBAC rules that a binding grants are unknown: its role does
+// not exist, or is an aggregated ClusterRole that is still empty.
 func (all objects) roleProblem(binding *object) error {
 	switch role := all[binding.role()]; {
 	case role == nil:
 		return fmt.Errorf("the bound %s does not exist", binding.role())
 	case role.AggregationRule != nil && len(role.Rules) == 0: // envtest has no controllers by default
-		return fmt.Errorf("this API server aggregated no rules into the %s", binding.role())
+		return fmt.Errorf("this API server aggregated no RBAC rules into the %s", binding.role())
 	}
 	return nil
 }
 
-// conflict returns an error if some written objects are not in effect, because other objects with
-// their names were stored first.
+// conflict returns an error if roles or bindings in the manifests (written) are not in effect,
+// because different objects with the same names were stored first.
 func (all objects) conflict(written []*object) error {
 	const maxNames = 3
 	var titles []string

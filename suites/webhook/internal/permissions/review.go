@@ -1,6 +1,6 @@
-// Package permissions asks an API server what the subjects of some manifests may do, as kubectl auth
-// can-i --list does. Call [NewReviewer] before the manifests are installed, and [Reviewer.Review]
-// afterward.
+// Package permissions asks an API server what the RBAC subjects in manifests may do, as kubectl
+// auth can-i --list does. A "review" is a SelfSubjectRulesReview that impersonates a subject. Call
+// [NewReviewer] before the manifests are installed, and [Reviewer.Review] afterward.
 package permissions
 
 import (
@@ -32,35 +32,37 @@ type Access struct {
 	// Rules are the effective RBAC rules by namespace, without those that each authenticated user
 	// had before the installation. The key "" has those for the whole cluster.
 	Rules map[string][]rbacv1.PolicyRule
-	// Sensitive describes the permissions to highlight, the most powerful first. A subject without
-	// any need not be harmless.
+	// Sensitive describes the sensitive permissions, such as "read Secrets in all namespaces", the
+	// most powerful first. An empty list does not prove that the subject is harmless.
 	Sensitive []string
-	// Bindings describes the bindings from which the rules come.
+	// Bindings describes the bindings that grant the RBAC rules.
 	Bindings []string
-	// Incomplete has the reasons why the subject may have other rules in a cluster.
+	// Incomplete lists the reasons why the subject may have more permissions in a real cluster.
 	Incomplete []string
 }
 
-// addIncomplete adds a reason to Incomplete, unless it is nil or known.
+// addIncomplete adds a reason to Incomplete, unless it is nil or already listed.
 func (a *Access) addIncomplete(reason error) {
 	if reason != nil && !slices.Contains(a.Incomplete, reason.Error()) {
 		a.Incomplete = append(a.Incomplete, reason.Error())
 	}
 }
 
-// Reviewer knows the state of an API server before an installation.
+// Reviewer finds the permissions that an installation grants. It remembers the permissions that all
+// users had before, to leave them out.
 type Reviewer struct {
 	api       *apiclient.Client
 	project   *project.Project
 	resources resources
-	// defaults are the RBAC rules that each authenticated user had.
+	// defaults are the RBAC rules that each authenticated user had before the installation.
 	defaults []rbacv1.PolicyRule
-	// bytes is the size of all reviews so far.
+	// bytes is the size of all SelfSubjectRulesReviews so far; see maxBytes.
 	bytes int
 }
 
-// Small manifests can bind a large role to many subjects in many namespaces. So all reviews together
-// may have maxBytes. Each counts bytesOfReview in addition to its RBAC rules.
+// maxBytes limits the total size of all SelfSubjectRulesReviews, because small manifests can bind a
+// large role to many subjects in many namespaces. Each review counts as the size of its RBAC rules
+// plus bytesOfReview.
 const maxBytes, bytesOfReview = 4 << 20, 2 << 10
 
 var (
@@ -68,7 +70,8 @@ var (
 	errBorrowed = errors.New("the manifests do not create the service account, so it may have other bindings")
 )
 
-// noNamespace stands for the whole cluster in a review. The name is invalid, so it has no bindings.
+// noNamespace is the namespace with which a SelfSubjectRulesReview returns only cluster-wide
+// permissions. The name is invalid, so no RoleBinding can exist in it.
 const noNamespace = "(none)"
 
 // NewReviewer returns a reviewer for manifests that are not installed yet. The client must have
@@ -122,7 +125,7 @@ func (r *Reviewer) Review(ctx context.Context) ([]Access, error) {
 }
 
 // serviceAccounts returns the service accounts whose tokens the manifests put into pods or Secrets.
-// borrowed has those that must already exist.
+// borrowed holds those that the manifests use but do not create, other than "default".
 func serviceAccounts(set *manifests.Installation) (all []Subject, borrowed sets.Set[Subject]) {
 	borrowed = sets.New[Subject]()
 	add := func(a manifests.ServiceAccount) {
@@ -143,8 +146,9 @@ func serviceAccounts(set *manifests.Installation) (all []Subject, borrowed sets.
 	return all, borrowed
 }
 
-// extensions returns the RBAC rules that some written roles add to the default ClusterRoles. The
-// subjects of those are unknown, so no review shows them.
+// extensions returns the RBAC rules that ClusterRoles in the manifests aggregate into the default
+// ClusterRoles view, edit and admin. Who is bound to these depends on the cluster, so there is no
+// subject to review.
 func (r *Reviewer) extensions(written []*object) (all []Access) {
 	var rules []rbacv1.PolicyRule
 	for _, name := range []string{"view", "edit", "admin"} { // each includes those before it
@@ -158,7 +162,7 @@ func (r *Reviewer) extensions(written []*object) (all []Access) {
 			access := Access{
 				Subject:  Subject{Kind: "added to the ClusterRole", Name: name},
 				Rules:    map[string][]rbacv1.PolicyRule{"": subtract(added, nil)},
-				Bindings: []string{"those of your cluster; the rules are shown as a ClusterRoleBinding grants them"},
+				Bindings: []string{"those of your cluster; the RBAC rules are shown as if bound cluster-wide"},
 			}
 			access.addIncomplete(err)
 			all = append(all, access)
@@ -167,8 +171,8 @@ func (r *Reviewer) extensions(written []*object) (all []Access) {
 	return all
 }
 
-// accessOf reviews a subject for the cluster, and in each namespace in which it has a binding. With
-// an error, it returns the rules so far.
+// accessOf returns the permissions of a subject: cluster-wide, and in each namespace in which it
+// has a binding. With an error, it returns the permissions found so far.
 func (r *Reviewer) accessOf(ctx context.Context, subject Subject, stored objects) (Access, error) {
 	access := Access{Subject: subject, Rules: map[string][]rbacv1.PolicyRule{}}
 	if r.bytes > maxBytes {
@@ -198,7 +202,7 @@ func (r *Reviewer) accessOf(ctx context.Context, subject Subject, stored objects
 	return access, nil
 }
 
-// rules sends a SelfSubjectRulesReview.
+// rules returns the RBAC rules of a user in a namespace, from a SelfSubjectRulesReview.
 func (r *Reviewer) rules(ctx context.Context, as check.User, namespace string) ([]rbacv1.PolicyRule, error) {
 	const path = "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews"
 	var review authorizationv1.SelfSubjectRulesReview
@@ -212,7 +216,7 @@ func (r *Reviewer) rules(ctx context.Context, as check.User, namespace string) (
 		return nil, fmt.Errorf("decode the rules review: %w", err)
 	}
 	if review.Status.Incomplete { // RBAC does not set it for a missing role; see roleProblem
-		return nil, fmt.Errorf("the API server cannot list all rules: %s", review.Status.EvaluationError)
+		return nil, fmt.Errorf("the API server cannot list all RBAC rules: %s", review.Status.EvaluationError)
 	}
 	var rules []rbacv1.PolicyRule
 	for _, rule := range review.Status.ResourceRules {
@@ -248,8 +252,8 @@ func (r *Reviewer) normalize(rules []rbacv1.PolicyRule) (normal []rbacv1.PolicyR
 	return normal, nil
 }
 
-// subtract returns the distinct rules that occur more often in all than in known, sorted. So a rule
-// stays if another binding grants it again.
+// subtract returns the distinct RBAC rules that occur more often in all than in known, sorted. It
+// compares counts, so that a known RBAC rule is still returned if another binding grants it again.
 func subtract(all, known []rbacv1.PolicyRule) (rest []rbacv1.PolicyRule) {
 	keyOf := func(r rbacv1.PolicyRule) string {
 		return fmt.Sprintf("%q", [][]string{r.APIGroups, r.Resources, r.ResourceNames, r.NonResourceURLs, r.Verbs})

@@ -15,8 +15,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// permission stands for each combination of some verbs and resources. Both are separated by spaces.
-// A resource is NAME[/SUBRESOURCE][.GROUP].
+// permission is a named ability, such as "read Secrets". A subject has it if it may use any of the
+// verbs on any of the resources. Both lists are separated by spaces, and a resource has the form
+// NAME[/SUBRESOURCE][.GROUP].
 type permission struct{ name, verbs, resources string }
 
 const (
@@ -57,7 +58,8 @@ func sensitivePermissions() []permission {
 	}
 }
 
-// grant says for which objects some RBAC rules grant a permission.
+// grant says for which objects RBAC rules grant a permission: for all, or only for some
+// resourceNames.
 type grant struct {
 	isForAll bool
 	names    sets.Set[string]
@@ -65,7 +67,8 @@ type grant struct {
 
 func (g grant) exists() bool { return g.isForAll || g.names.Len() > 0 }
 
-// suffix returns the names for the end of a description, or "" if the grant is for all objects.
+// suffix returns the end of a permission's description, such as " (only a, b)", or "" if the grant
+// is for all objects.
 func (g grant) suffix() string {
 	if g.isForAll {
 		return ""
@@ -73,7 +76,7 @@ func (g grant) suffix() string {
 	return " (only " + strings.Join(sets.List(g.names), ", ") + ")"
 }
 
-// grantIn returns for which objects some rules allow one of the verbs on one of the resources.
+// grantIn returns the objects for which RBAC rules allow any of p's verbs on any of p's resources.
 func (p permission) grantIn(rules ...rbacv1.PolicyRule) grant {
 	g := grant{names: sets.New[string]()}
 	for text := range strings.FieldsSeq(p.resources) {
@@ -86,7 +89,8 @@ func (p permission) grantIn(rules ...rbacv1.PolicyRule) grant {
 			rule.ResourceNames = nil
 			_, uncovered := validation.Covers([]rbacv1.PolicyRule{rule}, []rbacv1.PolicyRule{wanted})
 			if len(uncovered) < len(wanted.Verbs) {
-				// A list, a watch and a creation have the name "".
+				// List, watch and create requests are authorized with the name "". So "" in
+				// resourceNames allows them for all objects.
 				g.isForAll = g.isForAll || len(names) == 0 || slices.Contains(names, "")
 				g.names.Insert(names...)
 			}
@@ -100,7 +104,8 @@ func (a Access) MayRegisterWebhooks() bool {
 	return permission{verbs: "create update patch", resources: webhookConfigurations}.grantIn(a.Rules[""]...).exists()
 }
 
-// resources has what the RBAC rules do not say about their resources.
+// resources knows which resources are built in and which are cluster-scoped. RBAC rules do not say
+// that.
 type resources struct {
 	builtin       []*check.Resource
 	clusterScoped sets.Set[schema.GroupResource]
@@ -130,7 +135,7 @@ func (r resources) isNamespaced(verb string, resource schema.GroupResource) bool
 	switch {
 	case !r.clusterScoped.Has(resource):
 		return true
-	case resource.String() == "namespaces": // a namespace is in itself
+	case resource.String() == "namespaces": // a request for a namespace is authorized in that namespace
 		return !slices.Contains([]string{"create", "list", "deletecollection"}, verb)
 	case verb == rbacv1.VerbAll:
 		return resource.String() == clusterRoles // for bind
@@ -139,7 +144,8 @@ func (r resources) isNamespaced(verb string, resource schema.GroupResource) bool
 	return !slices.Contains(strings.Fields(read+" "+write+" escalate impersonate"), verb)
 }
 
-// inNamespace returns the rules of RoleBindings without what only a ClusterRoleBinding can grant.
+// inNamespace returns the parts of RBAC rules that take effect through a RoleBinding. It drops what
+// only a ClusterRoleBinding can grant, such as access to nodes.
 func (r resources) inNamespace(rules []rbacv1.PolicyRule) (effective []rbacv1.PolicyRule) {
 	for _, rule := range rules {
 		whole := rule
@@ -167,7 +173,8 @@ func (r resources) inNamespace(rules []rbacv1.PolicyRule) (effective []rbacv1.Po
 	return effective
 }
 
-// sensitive returns Access.Sensitive for Access.Rules.
+// sensitive describes the sensitive permissions that RBAC rules grant, such as "read Secrets in
+// shop". The keys of rules are namespaces, as in Access.Rules.
 func (r resources) sensitive(rules map[string][]rbacv1.PolicyRule) (lines []string) {
 	if everything().grantIn(rules[""]...).isForAll {
 		return []string{"do everything in the cluster, also read all Secrets"}
@@ -198,7 +205,8 @@ func place(namespace string, isNamespaced bool) string {
 	return " in " + namespace
 }
 
-// builtinWrites describes which built-in resources the rules for the whole cluster allow to write.
+// builtinWrites returns lines that list the built-in resources to which cluster-wide RBAC rules
+// grant write access.
 func (r resources) builtinWrites(rules []rbacv1.PolicyRule) (lines []string) {
 	if (permission{verbs: write, resources: "*.*"}).grantIn(rules...).isForAll {
 		return nil // "write all resources" says it

@@ -27,8 +27,9 @@ func (p *Program) WaitUntilIdle(ctx context.Context) {
 	})
 }
 
-// WaitForCaches waits until the caches of the program can have all that Gatehouse has written. No
-// program says when they have, and a controller may have to work on an object first.
+// WaitForCaches gives the program's informers time to see Gatehouse's last write. It waits for a
+// fixed time after that write, because programs do not signal when their caches are current, and a
+// controller may have to process an object first.
 func (p *Program) WaitForCaches(ctx context.Context) {
 	if left := p.project.Waits.Caches - p.project.Waits.Clock.Since(p.lastCachedWrite()); left > 0 {
 		p.project.Waits.Sleep(ctx, left)
@@ -36,13 +37,12 @@ func (p *Program) WaitForCaches(ctx context.Context) {
 	}
 }
 
-// lastCachedWrite returns when Gatehouse has last written a resource that the program lists or
-// watches.
+// lastCachedWrite returns when Gatehouse last wrote a resource that the program lists or watches.
 func (p *Program) lastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
 
-// AwaitKind gives the program time to define the kind of an object, as a policy engine does for a
-// template. That time begins with Gatehouse's last write. AwaitKind does not wait for a kind of the
-// installation, or if the program lacks the permission.
+// AwaitKind gives the program time to create the CRD for an object, as Gatekeeper does for a
+// ConstraintTemplate. The time counts from Gatehouse's last write. AwaitKind does not wait if the
+// kind was already served after the installation, or if the program may not create CRDs.
 func (p *Program) AwaitKind(ctx context.Context, object Object) {
 	if !p.api.IsLateKind(object) || !p.mayDefineKinds(ctx, p.project.Manifests.WebhookServiceAccount()) {
 		return
@@ -133,8 +133,9 @@ func (p *Program) MayWriteWebhooks(ctx context.Context) bool {
 func (p *Program) hasAnyVerb(ctx context.Context, object Object, subresource string, verbs ...string) bool {
 	r := p.api.ResourceOf(object)
 	namespace, _ := edit.Get(object, "metadata", "namespace").(string)
+	serviceAccount := p.project.Manifests.WebhookServiceAccount()
 	return slices.ContainsFunc(verbs, func(verb string) bool {
-		isAllowed, err := p.api.Allows(ctx, p.project.Manifests.WebhookServiceAccount(), authorizationv1.ResourceAttributes{
+		isAllowed, err := p.api.Allows(ctx, serviceAccount, authorizationv1.ResourceAttributes{
 			Verb: verb, Group: r.Group, Resource: r.Resource, Subresource: subresource,
 			Namespace: namespace, Name: edit.NameOf(object),
 		})

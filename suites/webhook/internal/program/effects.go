@@ -16,8 +16,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
-// Effects knows what a program writes during reviews, and can undo it. Controllers in the same process write
-// at any time, so it leaves out what is also written between reviews. It is safe for concurrent use.
+// Effects records the side effects of a webhook, which are the program's API writes during reviews,
+// and can undo them. Controllers in the same process write at any time, so it ignores the writes
+// that also occur between reviews. It is safe for concurrent use.
 type Effects struct {
 	program     *Program
 	isReviewing func() bool
@@ -25,11 +26,13 @@ type Effects struct {
 	mu sync.Mutex
 	// changes has the first write of each object since the last Undo, by the path of the object.
 	changes map[string]change
-	// suspects has the first dry run with each kind of write.
+	// suspects holds, for each kind of write, the first dry-run request during which it occurred.
 	suspects map[writeKind]Suspect
-	// hasReviewed is false until the first review. A write at the start does not show that the program repeats it.
+	// hasReviewed is false until the first review. Earlier writes do not count as routine, because
+	// the program may make them only once, at startup.
 	hasReviewed bool
-	// These objects and kinds of writes have been seen between reviews.
+	// routinePaths and routineKinds are the objects and the kinds of writes that were seen between
+	// reviews. They are attributed to controllers, not to the webhook.
 	routinePaths sets.Set[string]
 	routineKinds sets.Set[writeKind]
 }
@@ -40,17 +43,19 @@ type change struct {
 	isDeletion bool
 }
 
-// writeKind is a write without the name of its object, which may be generated.
+// writeKind groups writes by resource and namespace. It omits the name of the object, which may be
+// generated.
 type writeKind struct{ resource, namespace string }
 
 func kindOf(write apiproxy.Request) writeKind {
-	if write.Info().Subresource == "status" { // a controller writes it wherever its objects are
+	if write.Info().Subresource == "status" { // controllers write a status in any namespace
 		return writeKind{resource: write.Resource()}
 	}
 	return writeKind{write.Resource(), write.Info().Namespace}
 }
 
-// Suspect is a dry run during which the program has written.
+// Suspect is a dry-run request during which the program wrote to the API server, which may be a
+// side effect of the webhook.
 type Suspect struct {
 	*check.Result
 	Write apiproxy.Request
@@ -63,7 +68,8 @@ func newEffects(program *Program, isReviewing func() bool) *Effects {
 	}
 }
 
-// beforeWrite keeps the object that the program is about to change.
+// beforeWrite saves the object that the program is about to change during a review, for Undo. A
+// write between reviews is recorded as routine instead.
 func (e *Effects) beforeWrite(ctx context.Context, write apiproxy.Request) {
 	isPrompted, info := e.isReviewing(), write.Info()
 	e.mu.Lock()
@@ -108,7 +114,8 @@ func isSameObject(a, b Object) bool {
 	return edit.Get(a, "metadata", "uid") == edit.Get(b, "metadata", "uid")
 }
 
-// Inspect keeps a request if it is the first dry run with some kind of write.
+// Inspect records a dry-run request as a Suspect if the program wrote to the API server during it.
+// It keeps only the first request for each resource and namespace.
 func (e *Effects) Inspect(r *check.Result) {
 	isDryRun := func(c *check.Call) bool { return c.Request != nil && c.Request.DryRun != nil && *c.Request.DryRun }
 	e.mu.Lock()
@@ -124,7 +131,8 @@ func (e *Effects) Inspect(r *check.Result) {
 	}
 }
 
-// Suspects returns the first dry run with each kind of write that has occurred only during reviews, the oldest first.
+// Suspects returns the recorded dry runs during which the program wrote, oldest first. It omits the
+// kinds of writes that also occurred between reviews, because a controller probably made them.
 func (e *Effects) Suspects() (suspects []Suspect) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -137,8 +145,9 @@ func (e *Effects) Suspects() (suspects []Suspect) {
 	return suspects
 }
 
-// Undo reverts the writes during reviews, so that a webhook which writes only what is missing writes again.
-// Some of them may be those of a controller after all, so redo brings them back.
+// Undo reverts the writes that the program made during reviews. Without that, a side effect such as
+// "create a Secret unless it exists" could not be reproduced. A controller may have made some of
+// the writes after all, so redo applies them again.
 func (e *Effects) Undo(ctx context.Context) (redo func()) {
 	e.mu.Lock()
 	changes := e.changes
@@ -166,8 +175,8 @@ func (e *Effects) Undo(ctx context.Context) (redo func()) {
 	}
 }
 
-// put gives the objects at some paths other contents, or removes them for nil. It ignores errors: a write that is
-// not undone does not recur, which is a note.
+// put stores each object at its URL path, or deletes the stored object if the value is nil. It
+// ignores errors: at worst, a side effect cannot be reproduced, and is reported as a note.
 func (e *Effects) put(ctx context.Context, objects map[string]Object) {
 	api, lastWrite := e.program.api, e.program.lastCachedWrite()
 	for _, path := range slices.Sorted(maps.Keys(objects)) {

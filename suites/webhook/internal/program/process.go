@@ -24,7 +24,8 @@ import (
 
 // This file starts the webhook's process as a kubelet would start its container.
 
-// startProcess starts the command, with what the workload in the manifests gives its container.
+// startProcess starts the local command or the image, with the arguments, environment variables and
+// volumes of the webhook's container in the manifests.
 func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 	kubeconfig, err := p.proxy.Kubeconfig()
 	if err != nil {
@@ -76,7 +77,8 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 	command.Images = p.info.Images
 	endpoint, err := deploy.Start(ctx, command)
 	if failed, hasRun := errors.AsType[*deploy.InitError](err); hasRun {
-		// It is not a StartError, because the rules about the start are for the server.
+		// Do not return a StartError: the rules about starting apply to the webhook's server, not
+		// to an init container.
 		return nil, errors.New(p.explainStart((*deploy.StartError)(failed)).Error())
 	}
 	return endpoint, err
@@ -87,8 +89,9 @@ func (p *Program) omit(difference string) {
 	p.info.Container.Omitted = append(p.info.Container.Omitted, difference)
 }
 
-// readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets
-// Container.
+// readContainer resolves the settings of the webhook's container into p.info.Container. First it
+// creates a Pod object for the process, and puts a certificate into the mounted Secrets that
+// nothing else would fill.
 func (p *Program) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
 	own := p.createPod(ctx, workload)
 	index, ports := p.project.Manifests.ServerContainer(workload)
@@ -128,8 +131,9 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	return nil
 }
 
-// createPod creates a running pod of a workload, with its ReplicaSet if it has one. Some operators
-// read these. It returns the pod also if the API server rejects it, which another check reports.
+// createPod stores a Pod of a workload with the phase Running, and a ReplicaSet for a Deployment,
+// because some operators read their own pod and its owners. It returns the pod even if the API
+// server rejects it; a check reports that.
 func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
 	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
 	own.Name, own.Namespace = workload.Name, workload.Namespace
@@ -158,7 +162,7 @@ func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *
 	return own
 }
 
-// referencesTo returns the references of an object that another one controls.
+// referencesTo returns the ownerReferences for an object that owner controls.
 func referencesTo(owner Object) []metav1.OwnerReference {
 	u := &unstructured.Unstructured{Object: owner}
 	return []metav1.OwnerReference{*metav1.NewControllerRef(u, u.GroupVersionKind())}
@@ -187,8 +191,8 @@ func (p *Program) newSecret(name string) Object {
 	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 }
 
-// certificateFile returns the usual name of the file that the key of a Secret means, such as
-// tls.key for key.pem.
+// certificateFile guesses from the name of a key in a Secret whether it should hold tls.key, ca.crt
+// or tls.crt. For example, it returns "tls.key" for "key.pem".
 func certificateFile(key string) string {
 	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return r == '.' || r == '-' || r == '_' })
 	switch {
@@ -200,7 +204,8 @@ func certificateFile(key string) string {
 	return "tls.crt"
 }
 
-// RotateCertificate replaces the files of the certificate that Gatehouse has made.
+// RotateCertificate replaces the serving certificate that Gatehouse issued, in the program's files
+// and in its Secrets.
 func (p *Program) RotateCertificate(ctx context.Context) error {
 	return errors.Join(p.endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
 }

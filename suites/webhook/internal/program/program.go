@@ -30,8 +30,9 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// Program is the server of a webhook, with its way to the API server. It redacts the values of
-// Secrets in its output. The zero value is a program that has not started.
+// Program is the server of the webhooks under test, together with the proxy through which it
+// reaches the API server. It redacts the values of Secrets in its output. The zero value is a
+// program that has not started.
 type Program struct {
 	project   *project.Project
 	api       *apiclient.Client
@@ -42,7 +43,7 @@ type Program struct {
 	effects  *Effects
 	info     Info
 	token    string // of the service account
-	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
+	// ownSecrets are the Secrets that Gatehouse fills with a serving certificate.
 	ownSecrets   []pod.MountedSecret
 	recoveries   int
 	restartError error
@@ -52,11 +53,11 @@ type Program struct {
 type Info struct {
 	// StartError says why the process has not become ready, or is nil.
 	StartError *StartError
-	// Container is the one that the process stands for, and CommandLine has the words that have
-	// started it. Both are empty if the manifests have no workload for the webhook.
+	// Container describes the webhook's container in the manifests, and CommandLine is the command
+	// that was started for it. Both are empty if the manifests have no workload for the webhook.
 	Container   pod.Container
 	CommandLine []string
-	// Images is nil for a local program.
+	// Images are the container images that run. It is nil for a local program.
 	Images *deploy.Images
 	// HasExitedOnce means that the process exited with status 0 before it was ready.
 	HasExitedOnce bool
@@ -76,7 +77,7 @@ func (p *Program) Endpoint() *deploy.Endpoint { return p.endpoint }
 // Proxy returns the proxy between the program and the API server, or nil before Start.
 func (p *Program) Proxy() *apiproxy.Proxy { return p.proxy }
 
-// Effects returns what the program has written.
+// Effects returns the recorder of the program's writes to the API server.
 func (p *Program) Effects() *Effects { return p.effects }
 
 // Info returns how the program has started.
@@ -86,12 +87,13 @@ func (p *Program) Info() Info { return p.info }
 type Protection struct {
 	// Has reports whether the object at a URL path is protected.
 	Has func(path string) bool
-	// OnWrite gets the object that a write of the program would have stored there.
+	// OnWrite is called when the program tries to write a protected object. written is the object
+	// that would have been stored.
 	OnWrite func(path string, written Object)
 }
 
-// Start starts the proxy and the server. A process that does not become ready is no
-// error; see Info. Call Stop in any case.
+// Start starts the proxy and the server. If the process does not become ready, Start returns nil
+// and sets Info.StartError. Always call Stop, even after an error.
 func (p *Program) Start(ctx context.Context, protection Protection) error {
 	if err := p.startProxy(ctx); err != nil {
 		return err
@@ -111,15 +113,15 @@ func (p *Program) Stop() (err error) {
 	return err
 }
 
-// startProxy starts the proxy, with the credentials of the webhook's service account. A webhook
-// without manifests may do everything.
+// startProxy starts the proxy, with the credentials of the webhook's service account. If there are
+// no manifests, that service account is bound to cluster-admin.
 func (p *Program) startProxy(ctx context.Context) error {
 	serviceAccount, object := p.project.Manifests.WebhookServiceAccount(), p.project.ServiceAccount()
 	err := p.api.Install(ctx, edit.NewNamespace(serviceAccount.Namespace, nil))
 	if _, notFound := p.api.Read(ctx, object); notFound != nil {
 		err = errors.Join(err, p.api.Install(ctx, object))
 	}
-	p.api.KeepDefault(p.api.PathOf(object)) // the token would end with the account
+	p.api.KeepDefault(p.api.PathOf(object)) // replacing the service account would invalidate the token
 	if len(p.project.Config.Manifests) == 0 {
 		subject := Object{"kind": "ServiceAccount", "name": serviceAccount.Name, "namespace": serviceAccount.Namespace}
 		binding := apiclient.NewBinding("cluster-admin", subject)
@@ -128,7 +130,8 @@ func (p *Program) startProxy(ctx context.Context) error {
 	response := p.api.Do(ctx, http.MethodPost, p.api.PathOf(object)+"/token",
 		Object{"spec": Object{"expirationSeconds": 24 * 60 * 60}})
 	if err := errors.Join(err, response.Err()); err != nil {
-		return fmt.Errorf("create a token of the service account %s/%s: %w", serviceAccount.Namespace, serviceAccount.Name, err)
+		return fmt.Errorf("create a token of the service account %s/%s: %w",
+			serviceAccount.Namespace, serviceAccount.Name, err)
 	}
 	certificate, err := p.authority.Server("127.0.0.1")
 	if err != nil {
@@ -182,13 +185,15 @@ func (p *Program) newServer(ctx context.Context) (server *deploy.Endpoint, err e
 	return nil, &reports.InputError{Err: err}
 }
 
-// Follow returns a function that returns the end of the output after this call.
+// Follow starts to capture the program's output. The returned function returns the redacted output
+// so far, or only its end if it is long.
 func (p *Program) Follow() func() string {
 	output := p.endpoint.Follow()
 	return func() string { return p.project.Redactor().Text(output()) }
 }
 
-// redactOutput redacts the output in the error of a start, and returns the error.
+// redactOutput redacts the program's output in err if that is a *deploy.StartError, and returns
+// err.
 func (p *Program) redactOutput(err error) error {
 	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
 		failed.Output = p.project.Redactor().Text(failed.Output)
@@ -196,7 +201,7 @@ func (p *Program) redactOutput(err error) error {
 	return err
 }
 
-// IsOwn reports whether Gatehouse has made a certificate.
+// IsOwn reports whether a certificate was issued by Gatehouse's certificate authority.
 func (p *Program) IsOwn(certificate *x509.Certificate) bool {
 	return certificate.CheckSignatureFrom(p.authority.Certificate) == nil
 }
@@ -219,7 +224,8 @@ func (p *Program) Restart(ctx context.Context) error {
 	return err
 }
 
-// Lost returns an error if Gatehouse has lost the container in which the program should run.
+// Lost returns an error if Gatehouse can no longer reach the container in which the program should
+// run. That is an error of the environment, not a crash of the webhook.
 func (p *Program) Lost() error {
 	if p.endpoint == nil || p.restartError != nil {
 		return nil
@@ -244,7 +250,8 @@ func (p *Program) MayRecover() bool {
 	return p.recoveries <= maxRecoveries
 }
 
-// LacksServer returns why the webhook's server does not run. The gap has no reason if it does.
+// LacksServer returns a gap that says why the webhook's server is not running, or the zero Gap if
+// it is running.
 func (p *Program) LacksServer() reports.Gap {
 	switch {
 	case p.endpoint == nil:

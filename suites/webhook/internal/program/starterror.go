@@ -15,13 +15,13 @@ import (
 // StartError says why a process has not become ready.
 type StartError struct {
 	*deploy.StartError
-	// Rejected are the requests of the process that the API server has rejected. Last are its last
-	// other ones, which show what a process waits for.
+	// Rejected are the requests of the process that the API server rejected. Last are its last
+	// successful requests, which can show what a hanging process is waiting for.
 	Rejected, Last []string
 	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely
 	// cause.
 	Forbidden string
-	// Cause is the likely cause otherwise, or "".
+	// Cause describes a likely cause other than a missing permission, or is "".
 	Cause string
 	// Differences say how the process runs differently from its pod. They need not be the cause.
 	Differences []string
@@ -33,7 +33,7 @@ func (e *StartError) Error() string {
 		lines = append(lines, "the end of its output:", indent(e.Output))
 	}
 	if len(e.Rejected) > 0 {
-		lines = append(lines, "the API server has rejected these requests:", indent(strings.Join(e.Rejected, "\n")))
+		lines = append(lines, "the API server rejected these requests:", indent(strings.Join(e.Rejected, "\n")))
 	}
 	if len(e.Last) > 0 {
 		lines = append(lines, "its last successful requests:", indent(strings.Join(e.Last, "\n")))
@@ -64,7 +64,7 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 			e.Last = append(e.Last[max(len(e.Last)+1-maxLast, 0):], request.String())
 		}
 		switch unserved := request.Unserved(failed.Output); {
-		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // programs go on without them
+		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // Events are not essential
 			e.Forbidden = request.String()
 		case unserved != "":
 			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the CRD to them"
@@ -74,7 +74,7 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 	}
 	e.Rejected = e.Rejected[max(len(e.Rejected)-maxRejected, 0):]
 	if errors.Is(failed, process.ErrSucceeded) && e.Cause == "" {
-		e.Cause = "it exited with status 0 at two starts, so it probably lacks the argument that makes it serve"
+		e.Cause = "it exited with status 0 twice, so it probably lacks the argument that makes it serve"
 	}
 	if cause := p.causeInSetup(failed.Output); cause != "" {
 		e.Forbidden, e.Cause = "", cause
@@ -102,13 +102,14 @@ func (p *Program) differencesFromPod() []string {
 	return differences
 }
 
-// causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or
-// "".
+// causeInSetup returns a likely cause if the output suggests that a local process failed because it
+// runs outside its container, for example without the service account's token file. Otherwise it
+// returns "".
 func (p *Program) causeInSetup(output string) string {
 	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
 		return ""
 	}
-	const lastLines = 5 // earlier ones may be about what the program can do without
+	const lastLines = 5 // earlier lines may be warnings about optional files
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
 	signs := []string{pod.ServiceAccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}

@@ -66,7 +66,7 @@ func (p *Project) Load(stdin io.Reader) error {
 	return p.chooseServer(p.Config.Run)
 }
 
-// misplacedTable returns an error if one of the paths for manifests has a table.
+// misplacedTable returns an error if the user passed a table of cases as a manifest.
 func (p *Project) misplacedTable() error {
 	for _, path := range p.Config.ResolveEach(p.Config.Manifests) {
 		if path == "-" || p.Sandbox.HasKustomization(path) {
@@ -74,7 +74,7 @@ func (p *Project) misplacedTable() error {
 		}
 		found, err := tables.Load(tables.Options{OnlyListed: true, Sandbox: p.Sandbox}, path)
 		if err == nil && len(found.Cases) > 0 {
-			return fmt.Errorf("manifests: %s has a table: name tables in --tests, and what a cluster gets in "+
+			return fmt.Errorf("manifests: %s has a table: name tables in --tests, and the objects to install in "+
 				"--manifests", path)
 		}
 	}
@@ -90,7 +90,7 @@ func moveToSources(objects []manifest.Object) {
 	}
 }
 
-// chooseServer finds the container that the program stands for.
+// chooseServer finds the container in the manifests that serves the webhooks under test.
 func (p *Project) chooseServer(run *config.Run) error {
 	p.Manifests.ServerPort = run.Port
 	if !run.Image {
@@ -109,7 +109,7 @@ func (p *Project) chooseServer(run *config.Run) error {
 	return nil
 }
 
-// readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.
+// readSamples returns the objects at a path, and adds the errors in its files to Unreadable.
 func (p *Project) readSamples(path string) ([]manifest.Object, error) {
 	found, err := p.Sandbox.Read(nil, path)
 	if err == nil && len(found) == 0 {
@@ -143,7 +143,9 @@ func hasID(objects []manifest.Object, id manifest.ID) bool {
 	return slices.ContainsFunc(objects, func(o manifest.Object) bool { return o.ID() == id })
 }
 
-// omitFromTables removes the manifests of tables that are installed anyway, and all policies and webhooks.
+// omitFromTables removes objects from the manifests that tables list: those that are installed with
+// the webhook anyway, and all admission policies and webhook configurations, because the cases must
+// test only the webhook.
 func (p *Project) omitFromTables(installed []manifest.Object) {
 	isOmitted := func(m *manifest.Object) bool { return m.IsAdmissionConfiguration() || hasID(installed, m.ID()) }
 	for _, table := range p.Tables.Tables {

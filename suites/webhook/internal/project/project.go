@@ -1,5 +1,6 @@
-// Package project has what the author gave: the configuration, the manifests, the samples and the
-// tables. It also has the times for which a run waits. It sends no request.
+// Package project holds the input from the webhook's author: the configuration, the manifests, the
+// samples and the tables. It also defines how long a run waits for the program, which is the
+// webhook's server. It sends no requests.
 //
 // Call [New], set Config, and call [Project.Load]. After that, only package registration changes a
 // [Project]: it owns the webhooks and the Services in Manifests, and updates them to match the API
@@ -34,13 +35,13 @@ type Project struct {
 	Manifests *manifests.Installation
 	// Written are the author's samples, as their files have them.
 	Written []*check.Sample
-	// Unreadable are the mistakes in the files of the samples.
+	// Unreadable are the errors in the files of the samples.
 	Unreadable []*manifest.InvalidError
 	// Tables have the author's cases.
 	Tables *tables.Loaded
 	// Handler makes the webhook's handler if it runs in this process.
 	Handler func(*rest.Config) (http.Handler, error)
-	// Progress gets the lines that the engine prints while it pulls an image.
+	// Progress gets the lines that the container engine prints while it pulls an image.
 	Progress func(line string)
 	Waits    Waits
 

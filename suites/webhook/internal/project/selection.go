@@ -22,28 +22,31 @@ import (
 
 type operation = admissionregistrationv1.OperationType
 
-// Selection says which requests a webhook is for.
+// Selection wraps a webhook with methods that evaluate its webhook rules and selectors.
 type Selection struct{ *manifests.Webhook }
 
-// Matches reports whether the rules name a resource or a subresource, with one of the operations.
+// Matches reports whether the webhook rules match a resource or a subresource, with one of the
+// operations.
 func (s Selection) Matches(r *check.Resource, subresource string, operations ...operation) bool {
 	resource := r.GroupVersion().WithResource(path.Join(r.Resource, subresource))
 	return s.MatchesResource(resource, operations...)
 }
 
-// Names reports whether the rules name a resource or one of its subresources.
+// Names reports whether the webhook rules match a resource or one of its subresources.
 func (s Selection) Names(r *check.Resource) bool {
 	isMatched := func(subresource string) bool { return s.Matches(r, subresource) }
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
 }
 
-// Namespace returns the name that the selector asks for, or else check.Namespace.
+// Namespace returns the name that namespaceSelector requires through the label
+// kubernetes.io/metadata.name, or else check.Namespace.
 func (s Selection) Namespace() string {
 	return cmp.Or(requiredLabels(s.NamespaceSelector)[corev1.LabelMetadataName], check.Namespace)
 }
 
-// OwnNamespace returns the name of a namespace for this selector alone. It is needed if selectors
-// exclude each other, so that they cannot all match check.Namespace.
+// OwnNamespace returns the name of a namespace just for this webhook's namespaceSelector. It is
+// needed if the selectors of several webhooks exclude each other, so that the shared
+// check.Namespace cannot match them all.
 func (s Selection) OwnNamespace() string {
 	if name := s.Namespace(); name != check.Namespace {
 		return name
@@ -109,8 +112,9 @@ func requiredLabels(selector *metav1.LabelSelector) labels.Set {
 	return required
 }
 
-// selections returns what each webhook selects now, or while some setup exists. The process may
-// change that.
+// selections returns a Selection for each admission webhook. It includes the webhook rules that the
+// program stores only while certain objects exist. The result is not cached, because the program
+// may change its webhooks.
 func (p *Project) selections() (all []Selection) {
 	for _, h := range p.Manifests.Webhooks {
 		if len(h.SetupRules) > 0 {
@@ -122,12 +126,14 @@ func (p *Project) selections() (all []Selection) {
 	return all
 }
 
-// ServedSelections returns what the webhooks that the program serves select, with any setup.
+// ServedSelections returns a Selection for each admission webhook that the program serves,
+// including the webhook rules that it stores only while certain objects exist.
 func (p *Project) ServedSelections() []Selection {
 	return slices.DeleteFunc(p.selections(), func(s Selection) bool { return !p.Serves(s.Webhook) })
 }
 
-// Matches reports whether any rule names a resource or a subresource, with one of the operations.
+// Matches reports whether any webhook matches a resource or a subresource, with one of the
+// operations.
 func (p *Project) Matches(r *check.Resource, subresource string, operations ...operation) bool {
 	matches := func(s Selection) bool { return s.Matches(r, subresource, operations...) }
 	return slices.ContainsFunc(p.selections(), matches)
@@ -138,7 +144,7 @@ func (p *Project) Mutates(r *check.Resource) bool {
 	return slices.ContainsFunc(p.selections(), func(s Selection) bool { return s.Mutating && s.Names(r) })
 }
 
-// Names reports whether any rule names a resource or one of its subresources.
+// Names reports whether any webhook matches a resource or one of its subresources.
 func (p *Project) Names(r *check.Resource) bool {
 	return slices.ContainsFunc(p.selections(), func(s Selection) bool { return s.Names(r) })
 }
@@ -162,8 +168,8 @@ func (p *Project) NewNamespace(name string) Object {
 	return namespace
 }
 
-// NotServed returns the gap for a webhook that does not lead to the program. It has no reason for
-// the others.
+// NotServed returns a gap if the program under test does not serve a webhook, for example because
+// another container does. Otherwise it returns the zero Gap.
 func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 	if p.Config.Run == nil {
 		return reports.Gap{}
@@ -183,7 +189,7 @@ func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 	return reports.Gap{}
 }
 
-// Serves reports whether a webhook leads to the program.
+// Serves reports whether the program under test serves a webhook.
 func (p *Project) Serves(h *manifests.Webhook) bool { return p.NotServed(h).Reason == "" }
 
 // Served returns the webhooks that the program serves.
@@ -191,7 +197,8 @@ func (p *Project) Served() []*manifests.Webhook {
 	return slices.DeleteFunc(p.Manifests.AllWebhooks(), func(h *manifests.Webhook) bool { return !p.Serves(h) })
 }
 
-// OtherWebhookFor returns a webhook for a resource that the program does not serve, or nil.
+// OtherWebhookFor returns a webhook that matches or converts a resource but is not served by the
+// program under test, or nil.
 func (p *Project) OtherWebhookFor(r *check.Resource) *manifests.Webhook {
 	for _, h := range p.Manifests.AllWebhooks() {
 		if (Selection{h}.Names(r) || r.IsConvertedBy(h)) && !p.Serves(h) {
@@ -201,8 +208,8 @@ func (p *Project) OtherWebhookFor(r *check.Resource) *manifests.Webhook {
 	return nil
 }
 
-// NamespaceFor returns the namespace for a sample that names none. It is check.Namespace, unless
-// the webhooks for the object select it only in others.
+// NamespaceFor returns the namespace for a sample that specifies none. It is check.Namespace,
+// unless the webhooks that match the object all select only other namespaces.
 func (p *Project) NamespaceFor(r *check.Resource, object Object) string {
 	usual, other := p.NewNamespace(check.Namespace), ""
 	for _, s := range p.ServedSelections() {

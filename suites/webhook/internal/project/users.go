@@ -12,17 +12,18 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
-// privilegedGroup gives the configured user its permissions, if a binding for its name would also
-// apply to others.
+// privilegedGroup is a group with all permissions. The default user is added to it if a binding for
+// the user's name would also affect requests that must have limited permissions, such as those of
+// the webhook's service account.
 const privilegedGroup = "gatehouse:all-permissions"
 
-// DefaultUser returns the user of the requests that name none, and the subject that must get all
-// permissions.
+// DefaultUser returns the user for requests that specify no user, and the RBAC subject to bind so
+// that this user has all permissions.
 func (p *Project) DefaultUser() (*check.User, rbacv1.Subject) {
 	written := cmp.Or(p.Config.User, &config.User{Name: format.DefaultUser})
 	user := &check.User{Username: written.Name, UID: written.UID, Groups: written.Groups, Extra: written.Extra}
 	namespace, _, err := serviceaccount.SplitUsername(user.Username)
-	isServiceAccount := err == nil // it can be that of the webhook, or of a controller in a check
+	isServiceAccount := err == nil // the webhook or a check may use the same service account
 	if isServiceAccount && len(user.Groups) == 0 {
 		user.Groups = serviceaccount.MakeGroupNames(namespace)
 	}
@@ -33,7 +34,8 @@ func (p *Project) DefaultUser() (*check.User, rbacv1.Subject) {
 	return user, rbacv1.Subject{Kind: rbacv1.UserKind, Name: user.Username}
 }
 
-// isLimited reports whether a check or a case has a user with this name and only some permissions.
+// isLimited reports whether a check or a case relies on the user with this name having limited
+// permissions.
 func (p *Project) isLimited(name string) bool {
 	for _, c := range p.Tables.Cases {
 		for _, step := range c.KnownSteps() {

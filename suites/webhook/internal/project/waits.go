@@ -13,7 +13,7 @@ import (
 // depends on one is at most a warning.
 type Waits struct {
 	Clock clock.WithDelayedExecution
-	// Interval is the time between two looks at the process.
+	// Interval is the polling interval.
 	Interval time.Duration
 	// Reaction is the time that the process gets to see a change or to read a request.
 	Reaction time.Duration
@@ -21,20 +21,25 @@ type Waits struct {
 	StackTrace time.Duration
 	// Idle is the longest wait for the process to send no more requests to the API server.
 	Idle time.Duration
-	// Quiet is how long the process must write no webhook configuration before they count as complete.
+	// Quiet is how long the webhook configurations must stay unchanged before they count as
+	// complete.
 	Quiet time.Duration
-	// Rules is the time that the process gets to complete a webhook that has no rules or no path, or is deleted.
-	// It gets as long to take back a change that came with the objects of a case, and to define a kind.
+	// Rules is the time that the process gets to fill in missing webhook rules or a conversion
+	// path, or to recreate a deleted webhook. It gets the same time to create a CRD, and to revert
+	// a change of its webhooks after the objects of a case are gone.
 	Rules time.Duration
-	// Issuer is the time that the process gets to write its own issuer into its configurations.
+	// Issuer is the time that the process gets to write its own CA into the caBundle of its
+	// webhooks.
 	Issuer time.Duration
 	// Rotation is the time that the process gets to serve a renewed certificate.
 	Rotation time.Duration
-	// Caches is the time that the process gets to fill its caches, and for which events are held back.
+	// Caches is the time that the informers of the process get to see a write. Checks for stale
+	// caches delay watch events by the same time.
 	Caches time.Duration
 	// Shutdown is the time that the process gets to close its port.
 	Shutdown time.Duration
-	// Response is the time that a process which is ending gets for a review.
+	// Response is the time that the process gets to answer a review while it shuts down. It also
+	// limits the wait for the inspection of the program's own requests.
 	Response time.Duration
 }
 
@@ -67,8 +72,8 @@ func (w Waits) Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Until reports whether a condition becomes true within a time and before ctx is done. The last
-// attempt begins after that time, so a slow attempt does not use it up.
+// Until polls isTrue, and reports whether it returns true within limit and before ctx is done. It
+// makes one last attempt after the limit, so that one slow attempt does not cause a timeout.
 func (w Waits) Until(ctx context.Context, limit time.Duration, isTrue func() bool) bool {
 	start := w.Clock.Now()
 	for {

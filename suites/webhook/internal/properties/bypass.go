@@ -13,8 +13,9 @@ import (
 func bypassChecks() []*check.Check {
 	const (
 		source = "k8s.io/api admissionregistration/v1 Rule.resources"
-		change = "Add the missing operation, version or subresource to the rules, and deny there what you deny in a " +
-			"CREATE. Check all containers, also init and ephemeral ones. The object of a request for scale is a Scale."
+		fix    = "Add the missing operation, version or subresource to the webhook rules, and deny there what you " +
+			"deny in a CREATE. Check all containers, including init and ephemeral ones. The object of a request " +
+			"for scale is a Scale."
 	)
 	return []*check.Check{{
 		Rule: reports.Rule{
@@ -22,7 +23,7 @@ func bypassChecks() []*check.Check {
 			Statement: "If a case expects a value to be denied, users cannot set it through an update, a " +
 				"subresource, another container or another API version.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
-			Fix:    change, Source: source,
+			Fix:    fix, Source: source,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: func(p *check.Pass) check.Outcome {
@@ -37,7 +38,7 @@ func bypassChecks() []*check.Check {
 			Statement: "If the webhook denies a generated value in one type of request, users cannot set it " +
 				"with another type.",
 			Effect: "Users may be able to bypass the webhook: it denies a value only in some requests.",
-			Fix:    change + " Ignore this warning if the value is wrong only for a new object.",
+			Fix:    fix + " Ignore this warning if the value is wrong only for a new object.",
 			Source: source,
 		},
 		Scope: check.Inputs,
@@ -65,12 +66,13 @@ func findBypass(p *check.Pass) check.Outcome {
 	return inLaterRequests(p)
 }
 
-// bypassed returns the outcome for a request that has reached what is denied in the input. A case can expect that;
-// isSame compares the request of a case with it.
+// bypassed returns the outcome for r, an allowed request that sets a value that the webhook denies
+// in a CREATE. That is a finding unless one of the user's cases expects the same change to be
+// allowed. isSame compares the request of a case with r.
 func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) check.Outcome {
 	denied := p.Created()
 	for _, expected := range p.Environment().ExpectedLike(p.Context(), r.Step) {
-		if settles(denied.Denial, r, expected.Result, createAsCase(p, isSame(expected, r), expected.Places)) {
+		if isIntended(denied.Denial, r, expected.Result, createAsCase(p, isSame(expected, r), expected.Namespaces)) {
 			return check.Passed(denied)
 		}
 	}
@@ -90,7 +92,8 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	return check.Failed(f)
 }
 
-// bySubresource tries to reach what is denied in the input by a request for a subresource.
+// bySubresource sends step, which tries to set the denied value through a subresource such as
+// scale, and reports a bypass if it is allowed without a patch.
 func bySubresource(p *check.Pass, step check.Step, how string, isSame sameChange) check.Outcome {
 	r := p.Do(step)
 	if r.Allowed() && !r.IsChanged() {
@@ -99,8 +102,9 @@ func bySubresource(p *check.Pass, step check.Step, how string, isSame sameChange
 	return check.Passed(r)
 }
 
-// inLaterRequests tries to reach the denied edits of an allowed sample by an update, a subresource or another
-// kind of container.
+// inLaterRequests looks for a way around the denial of the input. It starts from the allowed
+// sample, and tries to make the same edits with an update, through a subresource, or in another
+// container.
 func inLaterRequests(p *check.Pass) check.Outcome {
 	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
 	updated := p.ApplyTo(old)
@@ -120,7 +124,8 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later", isSame))
 	}
 	spec, pods := podSpecPath(resource), p.ResourceOf(object{"apiVersion": "v1", "kind": "Pod"})
-	mayCheckPods := resource != pods && p.Matches(pods, "", "CREATE") // later
+	// A workload is not a bypass if the webhook checks its pods later, when they are created.
+	mayCheckPods := resource != pods && p.Matches(pods, "", "CREATE")
 	if spec != nil && !mayCheckPods {
 		containers, _ := spec.Child("containers").Get(p.Input.Object()).([]any)
 		outcome = check.Join(outcome, check.Each(containers, func(denied any) check.Outcome {
@@ -130,8 +135,9 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 	return outcome
 }
 
-// hasEdits reports whether an object has the wanted values in the edited fields. API servers and
-// mutating webhooks may take a change back.
+// hasEdits reports whether got has the same values as want in the fields that the input edits. An
+// allowed update does not prove that, because the API server or a mutating webhook may revert a
+// change.
 func hasEdits(p *check.Pass, got, want object) bool {
 	for _, change := range p.Diff(want, got) {
 		for _, e := range p.Edits {
@@ -159,8 +165,9 @@ func replicasPath(resource *check.Resource) edit.Path {
 	return edit.Path{"spec", "replicas"}
 }
 
-// uncheckedCreation reports a value that a webhook denies in every update, although it is not called for
-// a CREATE. Webhooks that only protect immutable fields need no CREATE requests.
+// uncheckedCreation returns a finding if a webhook denies even a harmless update of the input, but
+// is not called for its CREATE, so that users can create the invalid object. The update only adds
+// an annotation, because a webhook that just protects immutable fields need not match CREATE.
 func uncheckedCreation(p *check.Pass) check.Outcome {
 	created := p.Created()
 	if !created.Allowed() || !p.IsEdited() || !p.Matches(p.ResourceOf(created.Body), "", "UPDATE") {
@@ -184,7 +191,7 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 				return converted.Object
 			}
 			return nil
-		case r.Object != nil: // without the fields that its version lacks
+		case r.Object != nil: // the API server has pruned the fields that the request's version lacks
 			return edit.With(check.AsWritten(r.Object), resource.Group+"/"+version, "apiVersion")
 		}
 		return edit.With(r.Body, resource.Group+"/"+version, "apiVersion")
@@ -211,9 +218,10 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 	})
 }
 
-// inOtherContainers tries the image or security context of a container of a denied pod beside an allowed
-// container, in an init container and in an ephemeral container, and its denied resources in a resize. spec is the
-// path of the pod's spec.
+// inOtherContainers looks for ways to get the settings of a denied container into the allowed
+// sample. It tries the image and the security context in an additional container, an init container
+// and an ephemeral container, and it tries the resources in a resize. spec is the path of the pod
+// spec.
 func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) check.Outcome {
 	first, isPod := spec.Child("containers", edit.Index(0)), len(spec) == 1
 	own := first.Get(p.Sample.Object)
@@ -259,7 +267,9 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 	return check.Join(outcomes...)
 }
 
-// inFurtherContainer adds a denied container to the allowed sample, in each place. spec is the path of the pod's spec.
+// inFurtherContainer adds a denied container to the allowed sample as the last container, as the
+// first container, and as an init container. It reports a bypass for each that is allowed. spec is
+// the path of the pod spec.
 func inFurtherContainer(p *check.Pass, spec edit.Path, container object) check.Outcome {
 	type place struct {
 		op              edit.Op

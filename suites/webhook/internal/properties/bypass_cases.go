@@ -8,16 +8,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// This file compares a bypass with the request of a case.
+// This file decides whether a bypass, a request that gets around a denial, is intended: it is if
+// one of the user's cases makes the same change and expects it to be allowed.
 
-// sameChange returns the object that stands for the write of a case as a new one, if the case has made the same change
-// as a bypass. Otherwise, it returns nil.
+// sameChange compares the write of a case with a request that bypasses a denial. If both make the
+// same change, it returns the case's object in a form that can be sent in a CREATE, to test whether
+// the webhook denies it there. Otherwise, it returns nil.
 type sameChange func(expected check.CaseWrite, bypass *check.Result) (asNew object)
 
-// settles reports whether the write of a case, which has made the same change as a bypass, shows that the author wants
-// that. denial is the call that denies the value in a new object. asNew are the creations of the case's own object in
-// its own namespace. If one is not denied, the case shows only that this object is exempt from the rule.
-func settles(denial *check.Call, bypass, expected *check.Result, asNew []*check.Result) bool {
+// isIntended reports whether expected, the write of a case that makes the same change as bypass,
+// shows that the webhook's author wants to allow the bypass. denial is the call that denied the
+// value in a new object. asNew holds the results of creating the case's object in the case's
+// namespace. The same webhook must deny all of them; otherwise the case shows only that its object
+// is exempt from the validation.
+func isIntended(denial *check.Call, bypass, expected *check.Result, asNew []*check.Result) bool {
 	isSkipped := bypass.Called(denial.Webhook) && !expected.Called(denial.Webhook)
 	isExempt := func(created *check.Result) bool {
 		return !slices.ContainsFunc(created.Calls, func(c *check.Call) bool {
@@ -27,8 +31,9 @@ func settles(denial *check.Call, bypass, expected *check.Result, asNew []*check.
 	return !isSkipped && len(asNew) > 0 && !slices.ContainsFunc(asNew, isExempt)
 }
 
-// createAsCase creates an object in the places of a case. It returns no results for nil.
-func createAsCase(p *check.Pass, o object, places []check.Place) (results []*check.Result) {
+// createAsCase creates o in each of the namespaces that stand in for the namespace of a case. It
+// returns nil if o is nil.
+func createAsCase(p *check.Pass, o object, places []check.CaseNamespace) (results []*check.Result) {
 	if o == nil {
 		return nil
 	}
@@ -49,7 +54,8 @@ func hasSameValue(field edit.Path, expected, bypass *check.Result) bool {
 	return reflect.DeepEqual(field.Get(expected.Object), value) && !reflect.DeepEqual(field.Get(expected.Old), value)
 }
 
-// sameValue compares two updates of one field.
+// sameValue returns a sameChange that matches if the case and the bypass both update field to the
+// same value.
 func sameValue(field edit.Path) sameChange {
 	return func(expected check.CaseWrite, bypass *check.Result) object {
 		if !hasSameValue(field, expected.Result, bypass) {
@@ -59,8 +65,10 @@ func sameValue(field edit.Path) sameChange {
 	}
 }
 
-// sameUpdate compares two updates. The case must change nothing else, such as an annotation that approves it. The
-// bypass may, if a new object can have these other changes. updated is the object that the bypass has sent.
+// sameUpdate returns a sameChange for updates. It matches only if the bypass makes every change
+// that the case makes, because an extra change in the case, such as an approval annotation, may be
+// why the case is allowed. The bypass may make further changes if they are allowed in a new object.
+// updated is the object that the bypass sent.
 func sameUpdate(p *check.Pass, updated object) sameChange {
 	return func(expected check.CaseWrite, bypass *check.Result) object {
 		var undo edit.Edits
@@ -78,7 +86,8 @@ func sameUpdate(p *check.Pass, updated object) sameChange {
 	}
 }
 
-// restoring returns the edit that gives a field its value in an object.
+// restoring returns the edit that resets a field to its value in old, or removes it if old does not
+// have it.
 func restoring(field edit.Path, old object) edit.Edit {
 	if value := field.Get(old); value != nil {
 		return edit.Edit{Op: edit.Set, Path: field, Value: value}
@@ -86,7 +95,9 @@ func restoring(field edit.Path, old object) edit.Edit {
 	return edit.Edit{Op: edit.Remove, Path: field}
 }
 
-// sameObject compares two creations. denied is the object of the bypass in the version in which it is denied.
+// sameObject returns a sameChange that matches if the case and the bypass create objects with the
+// same content. denied is the object of the bypass, converted to the API version in which the
+// webhook denies it.
 func sameObject(denied object) sameChange {
 	return func(expected check.CaseWrite, bypass *check.Result) object {
 		if len(changedByUser(bypass.Object, expected.Result)) > 0 {
@@ -120,11 +131,12 @@ func contentOf(o object) object {
 	return edit.With(edit.Without(o, "status"), metadata, "metadata")
 }
 
-// otherContainer is the name of the container that a bypass adds.
+// otherContainer is the name of the container that the check adds to a pod to look for a bypass.
 const otherContainer = "gatehouse-other"
 
-// sameContainer compares the image and the security context of a container in a list. Among the main containers,
-// it also matters whether it is the first one.
+// sameContainer returns a sameChange that matches if the case has a container in the given list
+// with the same image and security context as the container that the bypass added. In the list
+// "containers", either both or neither must be the first item.
 func sameContainer(list edit.Path) sameChange {
 	return func(expected check.CaseWrite, bypass *check.Result) object {
 		containers, _ := list.Get(bypass.Object).([]any)

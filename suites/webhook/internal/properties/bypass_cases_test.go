@@ -30,7 +30,7 @@ func TestSettles(t *testing.T) {
 		"exempt in one form of its place":  {allowed, allowed, []*check.Result{denied, allowed}, false},
 		"denied only by the other webhook": {allowed, allowed, []*check.Result{response(other, false)}, false},
 	} {
-		if got := settles(denied.Calls[0], test.bypass, test.expected, test.asNew); got != test.want {
+		if got := isIntended(denied.Calls[0], test.bypass, test.expected, test.asNew); got != test.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

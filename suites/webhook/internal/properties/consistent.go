@@ -22,7 +22,7 @@ func consistentChecks() []*check.Check {
 	}}
 }
 
-// repetitions is how often an equal request is made.
+// repetitions is how often a request is repeated to see whether the decision changes.
 const repetitions = 5
 
 // dryAndReal creates the input as a dry run, and then for real.
@@ -64,7 +64,8 @@ func sameInVersion(p *check.Pass, stored object, version string) check.Outcome {
 		return withoutConversion(converted)
 	}
 	other := p.Do(check.Creation(converted.Object).Named("create-in-"+version, "CREATE in version "+version))
-	// The object may be denied because it already has the changes of the webhooks.
+	// Compare with the mutated object in its original version, not with the sample: it may be
+	// denied just because it already contains the webhooks' changes.
 	own := p.Do(check.Creation(stored).Named(ownResult, "CREATE of the webhook's own result"))
 	return agree(other, own, "in another version")
 }

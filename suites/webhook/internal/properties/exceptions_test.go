@@ -203,7 +203,7 @@ func nearlyWaivedBugs() []Bug {
 			Key: "validate.example.com update-annotation example.com/v1 Widget small", Want: "only adds an annotation",
 			Replace:  []string{"CREATE, UPDATE, DELETE", "UPDATE"},
 			Validate: func(r *Review) { r.DenyIf(!r.IsFixed || r.Get("spec", "size") == int64(-1), "spec.size is wrong") }},
-		{Rule: "harmless-update", Name: "denies the status only to its own account", Level: reports.LevelNote,
+		{Rule: "harmless-update", Name: "denies the status only to its own service account", Level: reports.LevelNote,
 			Key: "validate.example.com status-by-account example.com/v1 Widget small", Want: "own service account may not",
 			Replace: []string{"[widgets]", "[widgets, widgets/status]"},
 			Validate: func(r *Review) {
@@ -252,7 +252,7 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "answers.exceptions", Name: "allows a request after an exception, or denies a value with one",
 			Edit: "-spec.size",
-			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "prints the trace",
+			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "prints the stack trace",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative")
@@ -267,7 +267,7 @@ func nearlyWaivedBugs() []Bug {
 	}
 }
 
-func TestLateTraceGivesOneKey(t *testing.T) {
+func TestLateStackTraceGivesOneKey(t *testing.T) {
 	SkipIfShort(t, "it waits for the output of a process")
 	t.Parallel()
 	f := Named(bugs(), "has one message for an exception and for deliberate denials")

@@ -40,7 +40,8 @@ func applying(p *check.Pass, old object) check.Step {
 		Body: edit.With(edit.Without(p.Sample.Object, "status"), edit.Get(old, "metadata", "name"), "metadata", "name")}
 }
 
-// annotatingOlder returns an update of a sample that is older than the mutating webhooks.
+// annotatingOlder returns an UPDATE that adds an annotation to the sample as it would have been
+// stored before the mutating webhooks were installed, without their changes.
 func annotatingOlder(p *check.Pass) check.Step {
 	step := check.Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
 	if created := p.Created(); created.Allowed() && created.IsChanged() {
@@ -49,8 +50,9 @@ func annotatingOlder(p *check.Pass) check.Step {
 	return step
 }
 
-// allowsIfValid is like allows for an update of the input. A generated object may be invalid if the
-// webhook that denies the update has not seen its creation.
+// allowsIfValid is like allows for an update of the input, with one exception. If the object is
+// generated and the denying webhook was not called for its CREATE, the object may simply be
+// invalid, so the denial is not a finding.
 func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Outcome {
 	isWritten := !p.IsEdited() && p.Sample.Source == check.Admitted
 	switch {
@@ -131,7 +133,7 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 			Result: byController, Level: reports.LevelNote, KeyPart: "status-by-account",
 			Message: "some users may write the status, but the webhook's own service account may not: " +
 				byController.Reason(),
-			Fix: "Nothing, if the controller of the kind has another account.",
+			Fix: "Nothing, if the controller of the kind uses another service account.",
 		})
 	case p.Sample.Source == check.FromSchema:
 		return check.NotChecked(reports.Gap{

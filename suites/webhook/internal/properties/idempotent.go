@@ -29,7 +29,8 @@ func idempotentChecks() []*check.Check {
 	}}
 }
 
-// ownResult is the id of the step that only idempotent reports on.
+// ownResult is the id of the step that creates an object that the webhooks have already mutated.
+// validResult ignores this step, because idempotent reports its invalid patches.
 const ownResult = "create-result"
 
 func idempotent(p *check.Pass) check.Outcome {
@@ -45,8 +46,8 @@ func idempotent(p *check.Pass) check.Outcome {
 		f := check.Finding{Result: second, Message: "the webhook " + problem}
 		if !getsOwnResult(p, first.Patcher().Webhook) {
 			f.Level = reports.LevelWarning
-			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
-				"this reinvocationPolicy, that is the only way in which the webhook gets its own result."
+			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these webhook " +
+				"rules and this reinvocationPolicy, that is the only way in which the webhook gets its own result."
 		}
 		return f
 	}
@@ -71,7 +72,8 @@ func idempotent(p *check.Pass) check.Outcome {
 	return check.Passed(first)
 }
 
-// fieldOf returns the field that has changed, or that has gained or lost an entry, whose key may be random.
+// fieldOf returns the field to name in a finding about c. For an added or removed entry, it returns
+// the parent, because the entry's key may be random.
 func fieldOf(c edit.Change) string {
 	if c.Old == nil || c.New == nil {
 		return c.Path[:len(c.Path)-1].Field().String()
@@ -79,8 +81,9 @@ func fieldOf(c edit.Change) string {
 	return c.Path.Field().String()
 }
 
-// changedAgain returns what admission has changed in its own result. To find the fields that vary by
-// themselves, it sends the first object again, with the name that the second one has.
+// changedAgain returns the changes that the webhooks made in second, which sent the mutated object
+// of first. It ignores fields that differ between equal requests, such as timestamps. To find them,
+// it repeats first with the object name of second.
 func changedAgain(p *check.Pass, first, second *check.Result) []edit.Change {
 	// A webhook may remove again what the API server has added again, such as default tolerations.
 	// The API server drops the status of a new object.

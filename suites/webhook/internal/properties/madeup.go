@@ -17,24 +17,28 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// This file decides whether a request has failed only for a value that Gatehouse has made up. Many
-// CRDs embed a container or a volume without its validation, and an injector just copies it.
+// This file decides whether a request failed only because of an invalid value that Gatehouse made
+// up, which is not the webhook's bug. Many CRDs embed a container or a volume without validating
+// it, and an injector just copies it into a pod, which the API server then rejects.
 
 // variation is an edited object that a webhook reads.
 type variation struct {
 	check.Input
 	stored object
-	// values has the scalars and the keys that the edits have guessed, as texts.
+	// values holds the map keys and the scalars that the edits set, as strings, except for the
+	// scalars that are known to be valid.
 	values sets.Set[string]
-	// fields has the names of the edited fields, of the fields around them, and of all fields that
-	// the structs in their values may have.
+	// fields holds the field names that an error about the edits might mention: the edited fields,
+	// their parents, and all fields in the schemas of the structs that the edits add.
 	fields sets.Set[string]
 }
 
 func newVariation(in check.Input, stored object, schema *edit.Schema) variation {
 	v := variation{Input: in, stored: stored, values: sets.New[string](), fields: sets.New[string]()}
 	for _, e := range in.Edits {
-		if e.Op == edit.Remove && !slices.ContainsFunc(e.Path, edit.IsIndex) { // the patch needs a default for it
+		// A removed field does not explain an error, because the webhook should have a default for
+		// it. Record only its parents.
+		if e.Op == edit.Remove && !slices.ContainsFunc(e.Path, edit.IsIndex) {
 			v.fields.Insert(e.Path[:len(e.Path)-1]...)
 			continue
 		}
@@ -50,12 +54,12 @@ func newVariation(in check.Input, stored object, schema *edit.Schema) variation 
 			}
 		}
 	}
-	v.fields.Delete("spec") // each kind has one
+	v.fields.Delete("spec") // too common to link an error to an edit
 	return v
 }
 
-// isImplausible reports whether an edit sets an empty text, zero or a negative number. These find
-// crashes, but nobody expects a valid name or port to be computed from them.
+// isImplausible reports whether an edit sets an empty string, zero or a negative number. Such
+// values find crashes, but nobody expects a webhook to compute a valid name or port from them.
 func isImplausible(e edit.Edit) bool {
 	return slices.ContainsFunc(scalarsIn(e.Value), func(value any) bool {
 		number, isNumber := value.(int64)
@@ -65,8 +69,9 @@ func isImplausible(e edit.Edit) bool {
 
 func (v variation) hasImplausibleValue() bool { return slices.ContainsFunc(v.Edits, isImplausible) }
 
-// explainsDenial reports whether a denial quotes a generated word, such as the name of a Secret
-// that does not exist. With another name, the webhook may not find the object itself.
+// explainsDenial reports whether the edits justify a denial. They do if the message quotes a
+// generated word, such as the name of a Secret that does not exist; if they rename or move the
+// object, so that the webhook may not find it; or if they set an implausible value.
 func (v variation) explainsDenial(r *check.Result) bool {
 	words := sets.New(nameLike.FindAllString(r.Reason(), -1)...)
 	for _, e := range v.Edits {
@@ -81,7 +86,8 @@ func (v variation) explainsDenial(r *check.Result) bool {
 
 var nameLike = regexp.MustCompile(`\w+([-.]\w+)*`)
 
-// explainsDecodingError reports whether a patch has a generated text where a quantity belongs. The
+// explainsDecodingError reports whether the API server failed to parse a quantity and the patched
+// object contains a generated string that is not a quantity. This is only a guess, because the
 // error names neither the field nor the value.
 func (v variation) explainsDecodingError(r *check.Result) bool {
 	if !strings.Contains(r.Reason(), resource.ErrFormatWrong.Error()) {
@@ -111,8 +117,8 @@ func isMountOfInvalidVolume(cause metav1.StatusCause, patched object) bool {
 	return cause.Type == metav1.CauseTypeFieldValueNotFound && slices.ContainsFunc(edit.Leaves(patched), isVolume)
 }
 
-// explains reports whether a field of a patched object is invalid for what the patch has copied
-// from the edits.
+// explains reports whether a validation error for the patched object is due to a generated value
+// that the webhook merely copied from the variation.
 func (v variation) explains(cause metav1.StatusCause, patched object) bool {
 	path, value := edit.ParseField(patched, cause.Field), badValue(cause)
 	names := path.Field()
@@ -130,11 +136,13 @@ func (v variation) explains(cause metav1.StatusCause, patched object) bool {
 		return false
 	case cause.Type == metav1.CauseTypeFieldValueDuplicate:
 		return v.repeats(fmt.Sprint(value))
-	case name != "" && !generate.IsReference(path): // the name of an object is valid
+	case name != "" && !generate.IsReference(path):
+		// A valid object name does not explain the error: the webhook must adapt it before using it
+		// elsewhere, such as in the name of a volume.
 		return !isNameOfObject(name, v.stored) && !isNameOfObject(name, patched)
 	case value != nil && v.values.Has(fmt.Sprint(value)), generate.IsWord(strings.ToLower(text)):
 		return true
-	case text != "": // it conflicts with a copied field, as a request does with its limit
+	case text != "": // the value may conflict with a copied field, as a CPU request can with its limit
 		_, err := resource.ParseQuantity(text)
 		isQuantity := err == nil
 		return v.fields.Has(parent) && (isQuantity || v.hasAll(text))
@@ -155,8 +163,8 @@ func badValue(cause metav1.StatusCause) (value any) {
 	return value
 }
 
-// nameIn returns the edited name of the object or the generated name with dots that a text
-// contains, or "".
+// nameIn returns the generated name that text contains, or "". That is either the variation's
+// edited metadata.name or a name with dots, such as gatehouse-1.example.com.
 func (v variation) nameIn(text string) string {
 	for _, value := range sets.List(v.values) {
 		isName := value == edit.NameOf(v.stored) || strings.HasSuffix(value, generate.Domain)
@@ -167,14 +175,16 @@ func (v variation) nameIn(text string) string {
 	return ""
 }
 
-// isNameOfObject reports whether an object has a name, or refers to another object by it.
+// isNameOfObject reports whether name is the name of o, or the value of a field in o that refers to
+// another object, such as secretName.
 func isNameOfObject(name string, o object) bool {
 	return edit.NameOf(o) == name || slices.ContainsFunc(edit.Leaves(o), func(path edit.Path) bool {
 		return path.Get(o) == name && generate.IsReference(path)
 	})
 }
 
-// isLost reports whether the only edit gives a field a text that the patched object lacks.
+// isLost reports whether the variation's only edit sets the named field to a string that appears
+// nowhere in the patched object. The webhook then failed to copy the value.
 func (v variation) isLost(field string, patched object) bool {
 	if len(v.Edits) != 1 {
 		return false
@@ -185,12 +195,13 @@ func (v variation) isLost(field string, patched object) bool {
 	})
 }
 
-// hasAll reports whether the object has each scalar in a value.
+// hasAll reports whether every scalar in value also occurs somewhere in the stored variation.
 func (v variation) hasAll(value any) bool {
 	return sets.New(scalarsIn(v.stored)...).HasAll(scalarsIn(value)...)
 }
 
-// repeats reports whether a duplicate comes from a value that the object has more than once.
+// repeats reports whether the value in a "Duplicate value" error contains a generated value that
+// already occurs more than once in the stored variation.
 func (v variation) repeats(duplicate string) bool {
 	seen := sets.New[string]()
 	for _, scalar := range scalarsIn(v.stored) {

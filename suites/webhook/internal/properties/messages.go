@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// This file checks the texts in answers.
+// This file checks the messages, warnings and audit annotations in responses.
 
 func messageChecks() []*check.Check {
 	const source = "k8s.io/api admission/v1 AdmissionResponse."
@@ -69,8 +69,8 @@ func messageChecks() []*check.Check {
 	}
 }
 
-func problem(cause, format string, args ...any) check.Finding {
-	return check.Finding{KeyPart: cause, CausePart: cause, Message: fmt.Sprintf(format, args...)}
+func problem(id, format string, args ...any) check.Finding {
+	return check.Finding{KeyPart: id, CausePart: id, Message: fmt.Sprintf(format, args...)}
 }
 
 func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
@@ -83,9 +83,9 @@ func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		encoded, _ := data[key].(string)
 		value, _ := base64.StdEncoding.DecodeString(encoded)
-		const minBytes = 6 // a text may contain shorter values by chance
+		const minBytes = 6 // a text may contain shorter values by coincidence
 		if len(value) >= minBytes && (strings.Contains(texts, string(value)) || strings.Contains(texts, encoded)) {
-			return []check.Finding{problem("value", "the answer contains the value of data[%s]", key)}
+			return []check.Finding{problem("value", "the response contains the value of data[%s]", key)}
 		}
 	}
 	return nil

@@ -37,8 +37,8 @@ func reachesMutating(r *check.Result) bool {
 	return slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook.Mutating })
 }
 
-// inBothOrders returns a check that creates the input while another webhook changes it: before those
-// under test, and after them.
+// inBothOrders returns a check that creates the input twice while a simulated webhook also mutates
+// it: once before the webhooks under test, and once after them. compare evaluates the two results.
 func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check.Outcome) check.Func {
 	return func(p *check.Pass) check.Outcome {
 		created := p.Created()
@@ -68,7 +68,8 @@ func isReinvocation(r *check.Result, c *check.Call) bool {
 	return slices.ContainsFunc(earlier, func(other *check.Call) bool { return other.Webhook == c.Webhook })
 }
 
-// peerEdits returns the changes of another webhook.
+// peerEdits returns the changes that the simulated other webhook makes: it adds a label and an
+// annotation and, if the object has a pod spec, a container and an init container.
 func peerEdits(p *check.Pass, created *check.Result) edit.Edits {
 	edits := edit.Edits{
 		{Op: edit.Set, Path: edit.Path{"metadata", "labels", "peer.gatehouse.example.com/seen"}, Value: "yes"},
@@ -77,7 +78,9 @@ func peerEdits(p *check.Pass, created *check.Result) edit.Edits {
 	spec := podSpecPath(p.ResourceOf(created.Body))
 	if model := changedContainer(created, spec); model != nil {
 		added := object{"terminationMessagePolicy": "File"}
-		for _, name := range []string{ // so that policies allow it, and API servers add no defaults
+		// Copy these fields from an existing container, so that validating webhooks allow the new
+		// one and the API server adds no defaults to it.
+		for _, name := range []string{
 			"image", "resources", "securityContext", "imagePullPolicy", "terminationMessagePath",
 		} {
 			if model[name] != nil {

@@ -36,7 +36,8 @@ func preservesChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelNote,
 			Statement: "A mutating webhook does not replace a value that the user has set. The finding is a " +
-				"warning if it replaces a text by an empty one, or if it replaces 0 or false in a custom resource.",
+				"warning if it replaces a string with an empty one, or if it replaces 0 or false in a custom " +
+				"resource.",
 			Effect: "The stored value differs from the value that the user wrote.",
 			Fix:    "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
 			Source: GoodPractices,
@@ -46,7 +47,8 @@ func preservesChecks() []*check.Check {
 	}}
 }
 
-// ifPatched returns a check for the inputs that admission has changed and that are allowed.
+// ifPatched returns a check that calls run only if the input is allowed and a mutating webhook
+// changed it.
 func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) check.Func {
 	return func(p *check.Pass) check.Outcome {
 		created := p.Created()
@@ -81,7 +83,8 @@ func recordsUser(r *check.Result, path edit.Path) bool {
 	return false
 }
 
-// scalarsIn returns the strings, the numbers and the booleans in a value, also those in a string with JSON.
+// scalarsIn returns the strings, numbers and booleans in a value, including those inside strings
+// that contain JSON.
 func scalarsIn(value any) (scalars []any) {
 	switch value := value.(type) {
 	case object:
@@ -104,14 +107,18 @@ func scalarsIn(value any) (scalars []any) {
 type patchEffect struct {
 	*check.Result
 	schema *edit.Schema
-	// changes lead from the sent object to the mutated one, and written has their new values.
+	// changes is the difference between the sent object and the mutated one. written holds the
+	// scalars that the changes set.
 	changes []edit.Change
 	written sets.Set[any]
-	// removed has the pointers of the fields that a patch has removed, even if they have a default afterward.
+	// removed holds the JSON pointers of the fields that a patch removed, even if they got a
+	// default afterward.
 	removed sets.Set[string]
-	// emptied has the pointers of the fields that a patch has set to "", likewise.
+	// emptied holds the JSON pointers of the fields that a patch set to "", even if they got a
+	// default afterward.
 	emptied sets.Set[string]
-	// replaced has the old values in the changes of the patches themselves, whatever their versions are.
+	// replaced holds the scalars that the patches overwrote or removed, in whichever API version
+	// the webhooks got the object. Unlike changes, it excludes what a conversion lost.
 	replaced sets.Set[any]
 }
 
@@ -147,7 +154,8 @@ func (e patchEffect) isRemoved(change edit.Change) bool {
 	return change.IsRemoval()
 }
 
-// isEmptied reports whether a patch has replaced a text by "", even if the field has then got a default.
+// isEmptied reports whether a patch replaced a string with "", even if the field then got a
+// default.
 func (e patchEffect) isEmptied(change edit.Change) bool {
 	text, _ := change.Old.(string)
 	return strings.TrimSpace(text) != "" && (change.New == "" || e.emptied.Has(change.Path.Pointer()))
@@ -158,7 +166,8 @@ func (e patchEffect) isWrittenElsewhere(removed edit.Change) bool {
 	return e.written.HasAll(scalarsIn(removed.Old)...)
 }
 
-// isRenamed reports whether the patch adds a removed entry of a map under a new key. A struct is no map.
+// isRenamed reports whether the patch adds the value of a removed map entry under a new key of the
+// same map. It is false for the fields of a struct.
 func (e patchEffect) isRenamed(removed edit.Change) bool {
 	parent := removed.Path[:len(removed.Path)-1]
 	return edit.IsMap(edit.SchemaAt(e.schema, parent)) && slices.ContainsFunc(e.changes, func(c edit.Change) bool {
@@ -166,8 +175,9 @@ func (e patchEffect) isRenamed(removed edit.Change) bool {
 	})
 }
 
-// isDistinctive reports whether an equal value in another field shows a move. Booleans and small numbers are often
-// equal by chance, also as strings.
+// isDistinctive reports whether a value is unusual enough that finding it in another field shows
+// that it was moved there. Booleans and small numbers, even as strings, are often equal by
+// coincidence.
 func isDistinctive(scalar any) bool {
 	const maxSmall = 1024
 	text := fmt.Sprint(scalar)
@@ -180,8 +190,9 @@ func isDistinctive(scalar any) bool {
 // isExplicitZero reports whether a value is 0 or false, which programs often take for an absent one.
 func isExplicitZero(value any) bool { return value == false || value == int64(0) }
 
-// ofZero returns a finding about a lost zero value in a custom resource. Only the code of its controller says whether
-// an absent field means the same.
+// ofZero adjusts the level and the fix of a finding about a lost zero value. The finding becomes a
+// note, because only the controller's code shows whether an absent field means the same. It becomes
+// a warning if 0 or false was replaced by another value.
 func ofZero(f check.Finding, change edit.Change) check.Finding {
 	f.Level, f.KeyPart = reports.LevelNote, f.KeyPart+" zero"
 	f.Fix = "Nothing, if an absent field means the same. Otherwise, keep the value: in Go, make the field a pointer."
@@ -215,8 +226,9 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 	}))
 }
 
-// isMadeInvalidAt reports whether the edits of a field or of its counterpart alone make a valid sample invalid. No user
-// has set such a value on purpose.
+// isMadeInvalidAt reports whether the input's edits of a field are enough to make the API server
+// reject the otherwise valid sample. A webhook may drop such a value, because no user would set it
+// on purpose. For a resource limit, the edits of the matching request count too, and vice versa.
 func isMadeInvalidAt(p *check.Pass, field edit.Path) bool {
 	counterpart := slices.Clone(field)
 	for i, name := range counterpart {
@@ -293,7 +305,7 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 		if effect.isEmptied(change) {
 			f.Level, f.KeyPart = reports.LevelWarning, f.KeyPart+" emptied"
 			f.Effect = "The value that the user wrote is lost."
-			f.Fix = "Do not set the field to an empty text. If users must not set it, deny the request."
+			f.Fix = "Do not set the field to an empty string. If users must not set it, deny the request."
 		}
 		return check.Failed(f)
 	}))

@@ -1,13 +1,15 @@
-// Package properties has the checks that only send requests through the API server: one file for each
-// property that admission must have, and the checks of a webhook's samples.
+// Package properties contains the checks that only send requests through the API server: one file
+// for each property that admission must have, and the checks of a webhook's samples. Package check
+// defines the terms input, batch, step, setup and reader.
 //
-// The properties are: valid requests get valid answers; a mutated object is valid; a second
+// The properties are: valid requests get valid responses; a mutated object is valid; a second
 // mutation changes nothing; a mutation keeps what users have set; the order of webhooks does not
-// matter; equal requests get equal answers; an allowed object can be updated and removed; users
+// matter; equal requests get equal responses; an allowed object can be updated and removed; users
 // cannot bypass a denial; and conversions lose nothing.
 //
-// The checks do not depend on specific inputs. To find more faults, add a value to package
-// generate. The test beside each property has its faulty webhooks; see package checktest.
+// The checks do not depend on specific inputs. To find more bugs, add a value to package generate.
+// The test file beside each property defines faulty webhooks that violate it; see package
+// checktest.
 package properties
 
 import (
@@ -37,7 +39,7 @@ func All() []*check.Check {
 		check.Only(admission, slices.Concat(messageChecks(), referenceChecks())...))
 }
 
-// Sources that several checks have.
+// Pages of the Kubernetes documentation that several rules cite as their Source.
 const (
 	GoodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
 	Reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
@@ -46,8 +48,9 @@ const (
 
 type object = check.Object
 
-// notAllowed returns the outcome of a rule about allowed objects for an input that is not allowed.
-// Variations may be denied, but a sample is meant to be allowed.
+// notAllowed returns the outcome for a rule that needs an allowed object when the input is not
+// allowed. For a variation, the rule just does not apply. For a sample that should be allowed, the
+// outcome is a gap.
 func notAllowed(p *check.Pass) check.Outcome {
 	if p.IsEdited() {
 		return check.NotApplicable("the variation is not allowed")
@@ -55,7 +58,8 @@ func notAllowed(p *check.Pass) check.Outcome {
 	return sampleNotAllowed(p)
 }
 
-// sampleNotAllowed returns the outcome of a rule that needs the sample of the input to be allowed.
+// sampleNotAllowed returns the outcome for a rule that cannot be evaluated because the unedited
+// sample is not allowed.
 func sampleNotAllowed(p *check.Pass) check.Outcome {
 	if p.Base().HasCrashed() {
 		return check.Unanswered(p.Base())
@@ -72,10 +76,11 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 func notChanged() check.Outcome { return check.NotApplicable("admission does not change the object") }
 
 func notMatched(operations string) check.Outcome {
-	return check.NotApplicable("no rule matches " + operations)
+	return check.NotApplicable("no webhook rule matches " + operations)
 }
 
-// allows fails if a request is denied.
+// allows returns a failed outcome, whose message begins with problem, if a webhook denied the
+// request. Otherwise the rule passes.
 func allows(r *check.Result, problem string) check.Outcome {
 	if r.Denied() {
 		return check.Failedf(r, "%s: %s", problem, r.Reason())
@@ -83,8 +88,9 @@ func allows(r *check.Result, problem string) check.Outcome {
 	return check.Passed(r)
 }
 
-// deniesEach reports whether a request for a stored object is denied in some way for the input, for the other samples
-// of its kind, and for its variations.
+// deniesEach reports whether the webhook denies a type of request, such as a DELETE, whatever the
+// stored object is. It tries the input, the other samples of its kind, and variations of the input.
+// request builds the step for an object, and isSuchDenial says which denials count.
 func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial func(*check.Result) bool) bool {
 	const variations = 50
 	old := p.Created().Stored()
@@ -98,7 +104,7 @@ func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial
 	for _, s := range p.Samples {
 		isAlike := s != p.Sample && s.Source != check.Denied && p.ResourceOf(s.Object) == p.ResourceOf(old)
 		other := *s
-		other.User = cmp.Or(s.User, p.Environment().User) // not that of the input
+		other.User = cmp.Or(s.User, p.Environment().User) // nil would default to the user of p.Sample
 		if isAlike && differs(other.Complete(request(p.Do(other.Creation()).Stored()))) {
 			return false
 		}
@@ -108,7 +114,9 @@ func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial
 	})
 }
 
-// cannotDecode fails if a webhook denies each request of some sort with the code 400, and no case expects that.
+// cannotDecode returns a finding if a webhook denies the request with code 400 for every object,
+// which suggests that it cannot decode this type of request. There is no finding if a case expects
+// the denial.
 func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outcome {
 	isBadRequest := func(r *check.Result) bool { return r.Denied() && r.Denial.IsBadRequest() }
 	step := request(p.Created().Stored())
@@ -121,7 +129,7 @@ func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outc
 		Message: fmt.Sprintf("the webhook denies each %s with the code 400, so it probably cannot decode it: %s",
 			r.Title, r.Reason()),
 		Fix: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
-			"request.oldObject, because request.object is null. Or remove these requests from the rules.",
+			"request.oldObject, because request.object is null. Or remove these requests from the webhook rules.",
 	})
 }
 
@@ -138,10 +146,12 @@ func garbageCollector() *check.User {
 	return check.ServiceAccount("kube-system", "generic-garbage-collector")
 }
 
-// stored returns the input as it is stored, or nil if no cluster can have it.
+// stored returns the input as a cluster would store it (see [check.Result.Stored]), or nil if such
+// an object could not exist in a working cluster.
 func stored(p *check.Pass) object {
 	created := p.Created()
-	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
+	// Code 400 often means that the webhook cannot decode the object. Storing the object anyway
+	// would break the webhook's informers, which cannot decode it either.
 	if (p.IsEdited() && created.Denied() && created.Denial.IsBadRequest()) ||
 		(p.Edits.Touch("status") && !p.Do(p.Editing()).Allowed()) {
 		return nil
@@ -149,8 +159,9 @@ func stored(p *check.Pass) object {
 	return created.Stored()
 }
 
-// Lasting returns the changes from one object to another, except in the fields that vary by themselves, such
-// as a time or a token. A list or a map that grows or shrinks has changed, even if its entries vary.
+// Lasting returns the changes from one object to another, except in the fields of varying, which
+// differ even between equal requests (a timestamp or a token, for example). A list or a map that
+// grows or shrinks counts as changed, even if its entries vary.
 func Lasting(p *check.Pass, from, to object, varying []edit.Change) []edit.Change {
 	size := func(value any) int {
 		items, _ := value.([]any)
@@ -164,7 +175,8 @@ func Lasting(p *check.Pass, from, to object, varying []edit.Change) []edit.Chang
 	})
 }
 
-// podSpecPath returns the path of the spec of a pod, also in a workload. It is nil for other kinds.
+// podSpecPath returns the path of the pod spec in a Pod or a workload, such as spec.template.spec
+// for a Deployment. It returns nil for other kinds.
 func podSpecPath(r *check.Resource) edit.Path {
 	if template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: r.Group, Kind: r.Kind}); isWorkload {
 		return edit.Path(template).Child("spec")

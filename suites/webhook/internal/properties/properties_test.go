@@ -23,11 +23,11 @@ func TestChecks(t *testing.T) {
 	Run(t, bugs())
 }
 
-func TestEveryCheckHasAFault(t *testing.T) { ExpectABugForEach(t, properties.All(), bugs()) }
+func TestEveryCheckHasABug(t *testing.T) { ExpectABugForEach(t, properties.All(), bugs()) }
 
 type object = edit.Object
 
-// TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each fault.
+// TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each bug.
 func TestEditsAreGenerated(t *testing.T) {
 	all := bugs()
 	for _, shape := range shapes() {
@@ -40,7 +40,7 @@ func TestEditsAreGenerated(t *testing.T) {
 	}
 }
 
-// TestFindingsOccurAgain has a fault for each way in which a finding is confirmed.
+// TestFindingsOccurAgain has a bug for each way in which a finding is confirmed.
 func TestFindingsOccurAgain(t *testing.T) {
 	SkipIfShort(t, "it runs all checks")
 	t.Parallel()

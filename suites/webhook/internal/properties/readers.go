@@ -13,9 +13,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// This file checks webhooks that build their patch from another object. That object is the input.
+// This file checks webhooks that build their patch from another object, such as an injector that
+// reads a sidecar from a custom resource. Here the input is that custom resource, and the samples
+// that depend on it, such as pods, are its readers.
 
-// createReaders creates the samples that need the input while it is stored.
+// createReaders stores the input, an object that the webhook reads, and checks that the samples
+// that depend on it can still be created.
 func createReaders(p *check.Pass) check.Outcome {
 	if base := p.Base(); !p.IsEdited() && !base.Allowed() {
 		return check.Failed(check.Finding{
@@ -30,15 +33,18 @@ func createReaders(p *check.Pass) check.Outcome {
 	return check.Each(p.Sample.Readers, func(reader check.Reader) check.Outcome {
 		outcome := createReader(p, reader, p.Input)
 		isMixedBatch := plausible.IsEdited() && len(plausible.Edits) < len(p.Edits)
-		if isMixedBatch && outcome.IsNotChecked() { // a zero must not waive the bug of another field
+		// An implausible value, such as 0, waives the errors of the whole batch. Try again without
+		// such values, so that they do not hide a bug in another field.
+		if isMixedBatch && outcome.IsNotChecked() {
 			return check.Join(outcome, createReader(p, reader, plausible))
 		}
 		return outcome
 	})
 }
 
-// createReader creates a sample while an input is stored. After a bug, it does so again after the
-// full wait for caches, because the first response may be for the previous input.
+// createReader stores the input, an object that the webhook reads, and then creates a sample that
+// depends on it. If that shows a bug, it repeats the request after the full wait for caches,
+// because the webhook may still have had the previous input in its cache.
 func createReader(p *check.Pass, reader check.Reader, in check.Input) check.Outcome {
 	created := p.Do(check.Creation(in.Object()))
 	if !created.Allowed() {
@@ -51,7 +57,7 @@ func createReader(p *check.Pass, reader check.Reader, in check.Input) check.Outc
 	if first.MayBeWrong() && isFirstRemoval(in) && p.DoUnobserved(afterRemoval(confirmation, in.Edits)).MayBeWrong() {
 		return check.NotApplicable("other rules evaluate this request, as they do for varySetup")
 	}
-	if first.Broken != nil || first.HasStackTraces() { // other checks observe that
+	if first.Broken != nil || first.HasStackTraces() { // Do shows the crash to the checks that report it
 		return readerOutcome(reader, v, p.Do(confirmation))
 	}
 	outcome := readerOutcome(reader, v, first)
@@ -64,7 +70,7 @@ func createReader(p *check.Pass, reader check.Reader, in check.Input) check.Outc
 	case reader.MayBeStale(first):
 		return waived(v, first, "the webhook still used the variation before")
 	}
-	return outcome // it is a gap unless it occurs again
+	return outcome // check.Run turns the finding into a gap if it is not reproducible
 }
 
 func isFirstRemoval(in check.Input) bool {
@@ -72,13 +78,14 @@ func isFirstRemoval(in check.Input) bool {
 	return slices.ContainsFunc(generate.FirstRemovals(in.Sample.Object), isSame)
 }
 
-// readerOutcome fails for the first reason of an error that no generated value explains. A batch
-// then runs again without its cause.
+// readerOutcome evaluates r, the creation of a sample while the webhook reads the variation v. It
+// returns a finding for the first error that a made-up value in v does not explain. One finding is
+// enough, because check.Run repeats a batch without the edit that triggered it.
 func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outcome {
-	failed := func(webhook *manifests.Webhook, cause, reason string) check.Outcome {
-		cause = fmt.Sprint(r.Body["kind"], " ", cause)
+	failed := func(webhook *manifests.Webhook, problem, reason string) check.Outcome {
+		id := fmt.Sprint(r.Body["kind"], " ", problem)
 		return check.Failed(check.Finding{
-			Result: r, Webhook: webhook, KeyPart: cause, CausePart: cause,
+			Result: r, Webhook: webhook, KeyPart: id, CausePart: id,
 			Message: fmt.Sprintf("%s is allowed, but then the %s cannot be created: %s",
 				v.Input, r.Body["kind"], reason),
 		})
@@ -107,7 +114,8 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 	return waived(v, r, "the request fails for a made-up value in")
 }
 
-// waived counts a failed request in a note. The name of the variation completes the reason.
+// waived returns a NotChecked outcome for a failed request that the webhook is not to blame for, so
+// that a note counts it. In the message, the description of v directly follows reason.
 func waived(v variation, r *check.Result, reason string) check.Outcome {
 	return check.NotChecked(reports.Gap{
 		Reason: fmt.Sprintf("%s %s: %.300s", reason, v.Input, withoutName(r)),

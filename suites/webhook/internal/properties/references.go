@@ -26,7 +26,7 @@ func referenceChecks() []*check.Check {
 	}}
 }
 
-// AllowedSamples returns the samples that webhooks get and allow, grouped by their setups.
+// AllowedSamples returns the samples that reach a webhook and are allowed, grouped by their setups.
 func AllowedSamples(p *check.Pass) [][]*check.Sample {
 	return check.GroupBySetup(p.Samples, func(s *check.Sample) bool {
 		if s.Source == check.Denied {
@@ -70,13 +70,14 @@ func varySetup(p *check.Pass, samples []*check.Sample) {
 	}
 }
 
-// afterRemoval names a step in whose setup an object lacks a field.
+// afterRemoval gives a step an id and a title that say which field was removed from one of its
+// setup objects.
 func afterRemoval(step check.Step, removal edit.Edits) check.Step {
 	return step.Named("create-with-setup"+removal.Paths(), "CREATE with an object in the setup "+removal.String())
 }
 
-// asAdmitted returns an object with the defaults that admission gives it while some other objects
-// exist. It returns nil if no cluster can have the object.
+// asAdmitted returns o with the defaults that admission gives it while the objects in others exist.
+// It returns nil if o is not allowed.
 func asAdmitted(p *check.Pass, o object, others []object) object {
 	if !p.Matches(p.ResourceOf(o), "", "CREATE") {
 		return o
@@ -90,14 +91,15 @@ func asAdmitted(p *check.Pass, o object, others []object) object {
 	return r.Stored()
 }
 
-// removeLast removes a stored sample after those in the setup whose deletion the webhook allows while it exists.
+// removeLast checks that a stored sample can still be finalized and deleted after its setup objects
+// are gone. A setup object stays if the webhook protects it from deletion while the sample exists.
 func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
 	setup, old := s.Setup, p.Do(s.Creation()).Stored()
 	deletion := s.Complete(Deleting(old))
 	if p.Do(deletion).Denied() {
 		return check.NotApplicable("the object cannot be deleted")
 	}
-	var removals []check.Step // those that are allowed while the objects exist
+	var removals []check.Step // the steps that are allowed while the setup exists
 	for _, step := range []check.Step{s.Complete(finalizing(p, old)), deletion} {
 		if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
 			removals = append(removals, step)

@@ -84,7 +84,7 @@ func finalizingOne(p *check.Pass, old object) check.Step {
 	return step
 }
 
-// correcting returns the update that takes back the edits of a stored input.
+// correcting returns the UPDATE that reverts old, a stored variation, to the unedited sample.
 func correcting(p *check.Pass, old object) check.Step {
 	base := p.Base().Stored()
 	if base == nil || !p.IsEdited() || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
@@ -98,8 +98,8 @@ func isProtected(p *check.Pass, old object) bool {
 	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(Deleting(old)).Denied()
 }
 
-// finalize removes the finalizers of an object in two ways. It returns the result that is denied, or else
-// the last one.
+// finalize sends an update that removes all finalizers of a deleted object, and then one that
+// removes a single finalizer. It returns the first result that is denied, or else the last result.
 func finalize(p *check.Pass, old object) *check.Result {
 	if r := p.Do(finalizing(p, old)); r.Denied() {
 		return r
@@ -132,7 +132,8 @@ func deletable(p *check.Pass, old object) check.Outcome {
 	if !p.IsEdited() && byUser.Denied() {
 		return check.Join(check.Passed(byUser), cannotDecode(p, Deleting))
 	}
-	// The webhook may protect an object, but then its owner must not be the reason.
+	// A webhook may protect objects from deletion. But if users can delete the sample, controllers
+	// must be able to delete it too, even with different owner references.
 	if (p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences")) || !p.Do(Deleting(p.Base().Stored())).Allowed() {
 		return check.Passed(byUser)
 	}
@@ -172,7 +173,8 @@ func removableIfOlder(p *check.Pass) check.Outcome {
 	if !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE") {
 		return notMatched("UPDATE or DELETE")
 	}
-	// The webhook may deny a generated sample for each user, and for any reason.
+	// A denial shows that the object is invalid only if a case expects it or the edits cause it. A
+	// generated sample may be denied for any reason, such as the user who sends it.
 	isInvalid := p.Created().Denied() && (p.Sample.Source == check.Denied || (p.IsEdited() && p.Base().Allowed()))
 	if !isInvalid && !p.Edits.Touch("status") {
 		return updatableIfOlder(p)
@@ -187,10 +189,11 @@ func removableIfOlder(p *check.Pass) check.Outcome {
 	return check.Join(finalizableIfOlder(p, old), deletableIfOlder(p), correctableIfOlder(p, old))
 }
 
-// failedForKind returns a finding about a denied request that is the same for all objects of a kind.
+// failedForKind returns a finding for a denied request. Its key contains only the kind and the step
+// id, so all objects of a kind share one finding.
 func failedForKind(p *check.Pass, r *check.Result, problem string) check.Outcome {
-	cause := p.ResourceOf(r.Old).Kind + " " + r.ID
-	return check.Failed(check.Finding{Result: r, KeyPart: cause, Message: problem + ": " + r.Reason()})
+	keyPart := p.ResourceOf(r.Old).Kind + " " + r.ID
+	return check.Failed(check.Finding{Result: r, KeyPart: keyPart, Message: problem + ": " + r.Reason()})
 }
 
 func updatableIfOlder(p *check.Pass) check.Outcome {
@@ -252,7 +255,8 @@ func correctableIfOlder(p *check.Pass, old object) check.Outcome {
 	return check.Passed(r)
 }
 
-// deletableIfOlder checks that the deletion of a denied object is not denied for the same reason.
+// deletableIfOlder checks that an invalid object that was stored before the webhook was installed
+// can be deleted: its DELETE must not be denied to everyone for the same reason as its CREATE.
 func deletableIfOlder(p *check.Pass) check.Outcome {
 	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
 	if !created.Denied() || !p.Matches(resource, "", "DELETE") {

@@ -33,8 +33,8 @@ func responseChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.answers", Level: reports.LevelFailure,
-			Statement: "No valid request crashes the webhook or gets an answer that the API server rejects.",
-			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its answer.",
+			Statement: "No valid request crashes the webhook or gets a response that the API server rejects.",
+			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its response.",
 			Fix: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
 				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
 				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
@@ -47,7 +47,7 @@ func responseChecks() []*check.Check {
 			ID: "contract.answers.exceptions", Level: reports.LevelWarning,
 			Statement: "The webhook prints no stack trace when it allows a request, or when it denies an object " +
 				"that lacks a field.",
-			Effect: "Objects pass without a check or a change, or users are denied for a mistake of the webhook.",
+			Effect: "Objects pass without a check or a change, or users are denied because of a bug in the webhook.",
 			Fix: "Fix the line that the stack trace names: optional fields may be absent. If the webhook uses " +
 				"the exception to deny the request, add a case that expects the message.",
 			Source: Reference + "#response",
@@ -59,7 +59,9 @@ func responseChecks() []*check.Check {
 
 func isTrusted(_ *check.Pass, r *check.Result) check.Outcome {
 	if r.Defect == check.Untrusted {
-		return check.Failed(check.Finding{Result: r, KeyPart: "certificate", CausePart: "certificate", Message: r.Problem})
+		return check.Failed(check.Finding{
+			Result: r, KeyPart: "certificate", CausePart: "certificate", Message: r.Problem,
+		})
 	}
 	return check.Passed(r)
 }
@@ -96,16 +98,16 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 		}
 		return check.Failed(check.Finding{
 			Result: r, Webhook: c.Webhook, StackTraces: c.StackTraces, CausePart: c.Webhook.String(), IsCertain: true,
-			Message: "the webhook answers, but prints the trace of an exception for the request",
+			Message: "the webhook answers, but prints the stack trace of an exception for the request",
 		})
 	}))
 }
 
-// sendRequests makes the requests that users and controllers make for an object. It reports nothing
-// itself: checks observe the results.
+// sendRequests sends the requests that users and controllers make during the life of an object. It
+// reports nothing itself: the checks with an Observe function evaluate the results.
 func sendRequests(p *check.Pass) {
 	if p.Sample.Source == check.Referenced {
-		createReaders(p) // the rule for its outcome is not selected
+		createReaders(p) // ignore the outcome: contract.valid-result.references is not selected
 		return
 	}
 	created := p.Created()
@@ -135,7 +137,8 @@ func sendRequests(p *check.Pass) {
 	if p.Matches(resource, "", "DELETE") {
 		steps = append(steps, Deleting(old))
 	}
-	if isUpdated && (!p.IsEdited() || created.Denied() || p.Edits.Touch("status")) { // it takes five requests
+	// Removing the finalizers takes five requests, so most variations skip it.
+	if isUpdated && (!p.IsEdited() || created.Denied() || p.Edits.Touch("status")) {
 		steps = append(steps, finalizing(p, old))
 	}
 	if !p.IsEdited() {
@@ -148,7 +151,8 @@ func sendRequests(p *check.Pass) {
 	}
 }
 
-// otherRequests returns requests for a sample that do not depend much on its content.
+// otherRequests returns the requests that are sent only for an unedited sample, because their
+// results hardly depend on the object's content: creations by other users, for example.
 func otherRequests(p *check.Pass, old object) []check.Step {
 	resource := p.ResourceOf(old)
 	byUser := func(id, title string, user *check.User) check.Step {
@@ -170,7 +174,8 @@ func otherRequests(p *check.Pass, old object) []check.Step {
 	return append(steps, SubresourceSteps(p, old)...)
 }
 
-// SubresourceSteps returns a request for each subresource of a stored object that a rule matches.
+// SubresourceSteps returns a request for each subresource of a stored object that a webhook rule
+// matches.
 func SubresourceSteps(p *check.Pass, old object) (steps []check.Step) {
 	resource := p.ResourceOf(old)
 	for _, subresource := range resource.Subresources {
@@ -181,7 +186,8 @@ func SubresourceSteps(p *check.Pass, old object) (steps []check.Step) {
 	return steps
 }
 
-// subresourceStep returns the usual request for a subresource, or false if webhooks get none.
+// subresourceStep returns a typical request for a subresource. It returns false for log, whose
+// requests never reach admission.
 func subresourceStep(p *check.Pass, old object, subresource string) (check.Step, bool) {
 	step := check.Step{
 		ID: subresource, Title: "request for " + subresource, Verb: check.Post, Subresource: subresource, Old: old,
@@ -213,7 +219,8 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 	case "resize":
 		resources, _ := edit.Get(old, "spec", "containers", edit.Index(0), "resources").(object)
 		if edit.Get(resources, "requests", "cpu") != nil && edit.Get(resources, "limits") == nil {
-			// The QoS class must stay.
+			// Change the request only if there are no limits, because a resize must keep the QoS
+			// class.
 			resources = edit.With(resources, "150m", "requests", "cpu")
 		}
 		return resizing(old, resources), true
@@ -226,7 +233,8 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 	return step, true
 }
 
-// nodeName returns the name of the first Node in the setup, or any name.
+// nodeName returns the name of the first Node in the sample's setup, or a placeholder if there is
+// no Node.
 func nodeName(p *check.Pass) any {
 	for _, other := range cmp.Or(p.Sample, &check.Sample{}).Setup {
 		if other["kind"] == "Node" {

@@ -15,7 +15,7 @@ func responseBugs() []Bug {
 	return []Bug{
 		{Rule: "answers", Name: "crashes for a large number, unless the user is an administrator",
 			Edit: "spec.size: 100", IsIdleIfFixed: true,
-			Key: "validate.example.com create example.com/v1 Widget spec.size", Want: "without an answer",
+			Key: "validate.example.com create example.com/v1 Widget spec.size", Want: "without a response",
 			Validate: func(r *Review) {
 				size, _ := r.Get("spec", "size").(int64)
 				r.CrashIf(size > 10 && !slices.Contains(r.UserInfo.Groups, "system:masters"))
@@ -29,7 +29,7 @@ func responseBugs() []Bug {
 		{Rule: "answers", Name: "reads an optional field",
 			Edit: "-spec.size", IsIdleIfFixed: true,
 			Key:      "validate.example.com create example.com/v1 Widget -spec.size",
-			Want:     "ends without an answer",
+			Want:     "ends without a response",
 			Validate: func(r *Review) { r.CrashIf(r.Object != nil && r.Get("spec", "size") == nil) }},
 		{Rule: "answers", Name: "reads an optional field in an optional object",
 			Edit: "spec.lid: {}",
@@ -42,19 +42,19 @@ func responseBugs() []Bug {
 			}},
 		{Rule: "answers", Name: "expects a field beside an optional object", Replace: wideSchema(),
 			Edit: "spec.lid: {}",
-			Key:  "validate.example.com create example.com/v1 Widget spec.lid", Want: "ends without an answer",
+			Key:  "validate.example.com create example.com/v1 Widget spec.lid", Want: "ends without a response",
 			Validate: func(r *Review) {
 				lid, hasLid := r.Get("spec", "lid").(object)
 				r.CrashIf(hasLid && len(lid) == 0 && r.Get("spec", "replicas") == nil)
 			}},
 		{Rule: "answers", Name: "reads the object of a deletion",
 			IsIdleIfFixed: true,
-			Key:           "validate.example.com delete example.com/v1 Widget small", Want: "ends without an answer",
+			Key:           "validate.example.com delete example.com/v1 Widget small", Want: "ends without a response",
 			Validate: func(r *Review) { r.CrashIf(r.Object == nil) }},
 		{Rule: "answers", Name: "answers with capital letters",
 			IsIdleIfFixed: true,
 			Key:           "validate.example.com create example.com/v1 Widget small",
-			Want:          "the API server rejects the answer",
+			Want:          "the API server rejects the response",
 			Validate: func(r *Review) {
 				r.Respond = func(w http.ResponseWriter) {
 					fmt.Fprintf(w, `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {"UID": %q, "Allowed": true}}`, r.UID)
@@ -64,28 +64,28 @@ func responseBugs() []Bug {
 				}
 			}},
 		{Rule: "answers", Name: "takes a Scale for a widget",
-			Key: "validate.example.com scale example.com/v1 Widget small", Want: "ends without an answer",
+			Key: "validate.example.com scale example.com/v1 Widget small", Want: "ends without a response",
 			Replace:  []string{"[widgets]", "[widgets, widgets/scale]"},
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "scale") }},
 		{Rule: "answers", Name: "fails for kubectl debug",
-			Key: "validate.example.com ephemeralcontainers v1 Pod web", Want: "ends without an answer",
+			Key: "validate.example.com ephemeralcontainers v1 Pod web", Want: "ends without a response",
 			Admitted: Pod,
 			Replace:  []string{Widgets, subresourceRule("pods/ephemeralcontainers")},
 			Validate: func(r *Review) { r.CrashIf(r.Get("spec", "ephemeralContainers") != nil) }},
 		{Rule: "answers", Name: "fails for a resize",
-			Key: "validate.example.com resize v1 Pod web", Want: "ends without an answer",
+			Key: "validate.example.com resize v1 Pod web", Want: "ends without a response",
 			Admitted: Pod,
 			Replace:  []string{Widgets, subresourceRule("pods/resize")},
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "resize") }},
 		{Rule: "answers", Name: "fails when a namespace is finalized",
-			Key: "validate.example.com finalize v1 Namespace shop", Want: "ends without an answer",
+			Key: "validate.example.com finalize v1 Namespace shop", Want: "ends without a response",
 			Admitted: "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
 			Replace:  []string{Widgets, subresourceRule("namespaces/finalize")},
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "finalize") }},
 		{Rule: "answers", Name: "reads an optional field of the status",
 			Edit:     `status: {"conditions":[{"status":"True","type":"Complete"}]}`,
 			Key:      "validate.example.com update-status example.com/v1 Widget status",
-			Want:     "ends without an answer",
+			Want:     "ends without a response",
 			Replace:  []string{"[widgets]", "[widgets/status]"},
 			Validate: func(r *Review) { r.CrashIf(r.Get("status", "conditions", edit.Index(0), "type") == "Complete") }},
 		{Rule: "answers", Name: "ends its process",
@@ -100,7 +100,7 @@ func responseBugs() []Bug {
 			}},
 		{Rule: "answers", Name: "takes an int-or-string for an integer",
 			Edit: `spec.size: "25%"`,
-			Key:  "validate.example.com create example.com/v1 Widget spec.size", Want: "ends without an answer",
+			Key:  "validate.example.com create example.com/v1 Widget spec.size", Want: "ends without a response",
 			Replace:  []string{"size: {type: integer}", "size: {x-kubernetes-int-or-string: true}"},
 			Validate: func(r *Review) { r.CrashIf(r.Get("spec", "size") == "25%") }},
 	}

@@ -63,7 +63,9 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 	if created.Allowed() {
 		original = created.Stored()
 	}
-	if created.Allowed() && created.IsConvertedForPatch() { // the values that are lost by then count too
+	// The object was already converted for a mutating webhook. Restore the values that went
+	// missing, so that the round trip can show their loss.
+	if created.Allowed() && created.IsConvertedForPatch() {
 		for _, change := range p.Diff(created.Sent, original) {
 			if change.IsRemoval() && !edit.IsIndex(change.Path[len(change.Path)-1]) {
 				original = edit.With(original, change.Old, change.Path...)
@@ -116,11 +118,12 @@ func converts(p *check.Pass) check.Outcome {
 	})
 }
 
-// conversionProblem returns in which way a conversion has failed.
+// conversionProblem returns the category of a failed conversion, by which findings are grouped, and
+// a message for the user.
 func conversionProblem(r *check.Result) (kind, message string) {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
-			return "no answer", problem
+			return "no response", problem
 		}
 		var review apiextensionsv1.ConversionReview
 		_ = json.Unmarshal([]byte(c.Evidence().Response), &review) // otherwise, the API server says what is wrong
@@ -128,7 +131,7 @@ func conversionProblem(r *check.Result) (kind, message string) {
 			return "failure", "the conversion fails: " + response.Result.Message
 		}
 	}
-	return "invalid answer", strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
+	return "invalid response", strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
 }
 
 func roundTrip(p *check.Pass) check.Outcome {
@@ -148,8 +151,9 @@ func roundTrip(p *check.Pass) check.Outcome {
 	})
 }
 
-// invalidRoundTrip evaluates a conversion whose result the API server does not store. API servers do not validate
-// what a conversion returns, so users read such objects.
+// invalidRoundTrip evaluates a round trip whose intermediate object is invalid in the other
+// version, so that it cannot be stored for the way back. Its losses still matter: API servers do
+// not validate the result of a conversion, so users do read such objects.
 func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcome {
 	var lost []edit.Change
 	for _, field := range rejected.InvalidFields() {
@@ -188,7 +192,8 @@ func getsDefault(schema *edit.Schema, c edit.Change) bool {
 	return false
 }
 
-// losses returns a finding for each value that a round trip has lost. last is its last conversion.
+// losses returns a finding for each value that a round trip lost. there is the conversion to the
+// other version, and last is the last conversion that was made.
 func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.Change, added additions) check.Outcome {
 	from, to := p.ResourceOf(there.Old).Version, there.Version
 	last.Old = there.Old
@@ -230,8 +235,9 @@ func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, othe
 // additions are the values that a round trip has added outside of the metadata.
 type additions []edit.Change
 
-// take removes an addition with the value of a removal, and returns its path or nil. An addition that has the
-// name and the value of another lost field belongs to that one.
+// take returns the path to which a removed value seems to have moved, or nil. It looks for an
+// addition with the same value, and deletes it from a so that it is matched only once. It skips an
+// addition that matches another lost field in both name and value.
 func (a *additions) take(removal edit.Change, lost []edit.Change) edit.Path {
 	nameOf := func(c edit.Change) string { return c.Path.Field()[len(c.Path.Field())-1] }
 	for i, added := range *a {

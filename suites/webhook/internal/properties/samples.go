@@ -15,7 +15,7 @@ const SamplesRule = "contract.samples.admitted"
 const correctSample = "Allow the object. Or correct it, or add the objects that it needs to the samples, before it."
 
 func sampleChecks() []*check.Check {
-	const source = "suites/webhook/README.md"
+	const source = "suites/webhook/REFERENCE.md"
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.own-pods", Level: reports.LevelFailure,
@@ -49,7 +49,7 @@ func sampleChecks() []*check.Check {
 	}}
 }
 
-// admits returns a check that the samples of some sources can be created.
+// admits returns a check that the samples from the given sources can be created.
 func admits(sources ...check.Source) check.Func {
 	return func(p *check.Pass) check.Outcome {
 		if !slices.Contains(sources, p.Sample.Source) || p.Sample.IsFromCase {

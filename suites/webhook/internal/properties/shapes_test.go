@@ -11,7 +11,7 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// shape is an object with the containers app and other. Faults concern app, which has an environment
+// shape is an object with the containers app and other. The bugs concern app, which has an environment
 // variable and the image app:v1.
 type shape struct {
 	Name string
@@ -65,7 +65,7 @@ func (s shape) Rule(operations string) string {
 // Latest returns the sample with the image app:latest.
 func (s shape) Latest() string { return strings.Replace(s.Sample, "app:v1", "app:latest", 1) }
 
-// bugsFor returns textbook faults for each property that applies to built-in kinds.
+// bugsFor returns textbook bugs for each property that applies to built-in kinds.
 func bugsFor(shape shape) []Bug {
 	spec := edit.Path(shape.Spec)
 	// inApp returns a webhook that visits the containers with the image of app.
@@ -81,7 +81,7 @@ func bugsFor(shape shape) []Bug {
 	}
 	hasLatest := func(value any) bool { return strings.Contains(fmt.Sprint(value), "app:latest") }
 	app := spec.Child("containers", edit.Index(shape.App)).String()
-	// A sample with optional metadata shows one fault, and the other samples show the other.
+	// A sample with optional metadata shows one bug, and the other samples show the other.
 	var withoutAnnotations, withLabel string
 	if strings.Contains(shape.Sample, "annotations") {
 		withoutAnnotations = "-metadata.annotations"
@@ -144,7 +144,7 @@ func bugsFor(shape shape) []Bug {
 	return bugs
 }
 
-// TestShapes checks that a fault is found with a sample of each shape, and that its correction passes.
+// TestShapes checks that a bug is found with a sample of each shape, and that its correction passes.
 func TestShapes(t *testing.T) {
 	SkipIfShort(t, "it makes many whole runs")
 	t.Parallel()
@@ -158,7 +158,7 @@ func TestShapes(t *testing.T) {
 			t.Run(f.Rule+" "+f.Name+", "+shape.Name, func(t *testing.T) {
 				t.Parallel()
 				if faulty := f.Run(t, Options{}); len(WithoutNotes(faulty.Findings)) == 0 {
-					t.Errorf("the fault is not found: %s", faulty.Gap().Reason)
+					t.Errorf("the bug is not found: %s", faulty.Gap().Reason)
 				}
 				if !f.IsIdleIfFixed && f.Name != "ignores init containers" { // it has the correction of the one before
 					f.ExpectFixed(t, Options{IsWhole: true})

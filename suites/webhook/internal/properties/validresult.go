@@ -98,17 +98,19 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	return check.Failed(f)
 }
 
-// isMadeUpAndDenied reports whether Gatehouse has generated the sample, and a validating webhook denies the request
-// without the patch. Then nothing shows that users could make it.
+// isMadeUpAndDenied reports whether the sample was generated from a schema, and a validating
+// webhook denies the request when the mutating webhooks are skipped. Then there is no evidence that
+// the request would succeed with a correct patch.
 func isMadeUpAndDenied(p *check.Pass, r *check.Result) bool {
 	sample := r.Input.Sample // the pass of a check without inputs has none
 	return sample != nil && sample.Source == check.FromSchema && p.Control(r.Step, check.MutatingWebhooks).Denied()
 }
 
-// needsMadeUpStatus reports whether an object is valid without the status that Gatehouse has generated for it.
+// needsMadeUpStatus reports whether the patched object is rejected only with a status that
+// Gatehouse generated, which a real controller may never write.
 func needsMadeUpStatus(p *check.Pass, r *check.Result) bool {
 	if p.Edits.Touch("status") {
-		return true // or the finding would be that of the sample, or of the other edits
+		return true // a bug that does not need the status is also found with other inputs
 	}
 	empty := r.Step
 	empty.Body = object{"status": object{}}
@@ -158,7 +160,8 @@ func noUnknownFields(_ *check.Pass, r *check.Result) check.Outcome {
 	}))
 }
 
-// allowsDefaults reports an object that only lacks a field of its sample, and is denied for a default.
+// allowsDefaults checks a variation that only omits fields of an allowed sample. It fails if a
+// validating webhook denies a default that a mutating webhook sets.
 func allowsDefaults(p *check.Pass) check.Outcome {
 	if !p.IsEdited() || !p.OnlyOmits() || !p.Base().Allowed() {
 		return check.NotApplicable("the variation does not omit a field of an allowed sample")
@@ -192,8 +195,9 @@ func defaulterOf(sample, variation *check.Result) *manifests.Webhook {
 	return variation.Patcher().Webhook
 }
 
-// conflictsWithUser reports whether the input is allowed if it also omits a field beside the edited one. Then the
-// default is right, but does not fit that value.
+// conflictsWithUser reports whether the denied input becomes allowed when a sibling of the omitted
+// field is removed too. Then the default itself is valid, and only conflicts with the value that
+// the user gave that sibling.
 func conflictsWithUser(p *check.Pass) bool {
 	omitted, input := p.Edits[0].Path, p.Input.Object()
 	parent := omitted[:len(omitted)-1]
@@ -207,8 +211,9 @@ func conflictsWithUser(p *check.Pass) bool {
 	})
 }
 
-// hasOnlyInvalidZeros reports whether an object is invalid only where the patch fills an edited field with zero
-// values. Then the object may have been of no use anyway.
+// hasOnlyInvalidZeros reports whether the patched object is invalid only where the patch fills an
+// edited field with zero values, as a webhook does when it encodes an empty struct. Such an input
+// may have been unusable even without the patch.
 func hasOnlyInvalidZeros(p *check.Pass, r *check.Result) bool {
 	invalid := r.InvalidFields()
 	if r.Mutated == nil || len(invalid) == 0 {

@@ -1,6 +1,6 @@
-// Package reach counts which webhooks, resources and samples the requests of a run have reached,
-// and what the webhooks have decided. [Counts] owns these numbers. Package undertest reports what
-// no request has reached as a gap.
+// Package reach counts which webhooks, resources and samples the requests of a run reached, and
+// what the webhooks decided; see [Counts]. Package undertest reports a gap for each of them that no
+// request reached.
 package reach
 
 import (
@@ -24,25 +24,27 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// Counts has the calls of the webhooks under test.
+// Counts holds statistics about the calls of the webhooks under test.
 type Counts struct {
 	calls, responses map[*manifests.Webhook]int
 	decisions        map[*manifests.Webhook]reports.Decisions
-	// reactions has the denials and the changes.
+	// reactions records what the webhooks denied and changed.
 	reactions footprint.Responses
-	// requests is the number of steps that were made.
+	// requests is the number of requests that checks and cases sent to the API server.
 	requests int
-	// ofChecks is the number of all calls, without those for cases.
+	// ofChecks is the number of webhook calls that checks, not cases, caused.
 	ofChecks int
-	// resources has the calls of each webhook by resource, whose name may have a subresource.
+	// resources counts the calls of each webhook by resource. The name may include a subresource,
+	// as in pods/exec.
 	resources map[*manifests.Webhook]map[schema.GroupResource]int
-	// samples has the requests for an unedited sample that have reached a webhook.
+	// samples counts, for each unedited sample, the requests that reached a webhook.
 	samples map[*check.Sample]int
-	// withoutToken has the names of the added containers that have got no token mount.
+	// withoutToken holds the names of the containers that webhooks added to pods and that do not
+	// mount the service account token.
 	withoutToken sets.Set[string]
 }
 
-// NewCounts returns counts of zero.
+// NewCounts returns an empty Counts.
 func NewCounts() *Counts {
 	return &Counts{
 		calls: map[*manifests.Webhook]int{}, responses: map[*manifests.Webhook]int{},
@@ -69,7 +71,7 @@ func (n *Counts) countCalls(r *check.Result, origin footprint.Origin) {
 	}
 }
 
-// addDecision counts a valid answer.
+// addDecision counts the decision in a valid response.
 func (n *Counts) addDecision(c *check.Call, r *check.Result) {
 	d := n.decisions[c.Webhook]
 	switch {
@@ -88,13 +90,13 @@ func (n *Counts) addDecision(c *check.Call, r *check.Result) {
 	n.decisions[c.Webhook] = d
 }
 
-// HasAnswered reports whether a webhook has given a valid answer.
+// HasAnswered reports whether a webhook gave at least one valid response.
 func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.responses[h] > 0 }
 
-// addedWithoutToken returns the containers without a token mount that the webhooks have added to a
-// new pod.
+// addedWithoutToken returns the names of the containers that the webhooks added to a new pod and
+// that do not mount the service account token.
 func addedWithoutToken(r *check.Result) []string {
-	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // the check adds containers too
+	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // Before and After can add containers too
 		return nil
 	}
 	first, last := r.Calls[0].Request, r.Calls[len(r.Calls)-1].Request
@@ -103,11 +105,11 @@ func addedWithoutToken(r *check.Result) []string {
 		json.Unmarshal(first.Object.Raw, &sent) != nil || json.Unmarshal(last.Object.Raw, &lastSeen) != nil {
 		return nil
 	}
-	// A denied pod is only in the last call.
+	// If the pod was denied, r.Object does not contain it, so also look at the last review.
 	return append(workloads.AddedWithoutToken(sent, lastSeen), workloads.AddedWithoutToken(sent, r.Object)...)
 }
 
-// AddStep counts a step that was made.
+// AddStep counts a request that a check sent.
 func (n *Counts) AddStep() { n.requests++ }
 
 // AddForCase counts a request of a case, and its calls.
@@ -130,7 +132,7 @@ func (n *Counts) AddForInput(r *check.Result, in check.Input) {
 	n.countCalls(r, origin)
 }
 
-// Requests returns the number of steps and of the requests of cases.
+// Requests returns the number of requests that checks and cases sent to the API server.
 func (n *Counts) Requests() int { return n.requests }
 
 // RequestsFor returns the number of requests for an unedited sample that have reached a webhook.
@@ -157,9 +159,9 @@ func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum
 // Decisions counts the valid responses of a webhook.
 func (n *Counts) Decisions(h *manifests.Webhook) reports.Decisions { return n.decisions[h] }
 
-// Reactions returns the denials and the changes. The caller must not change them.
+// Reactions returns what the webhooks denied and changed. The caller must not modify the result.
 func (n *Counts) Reactions() footprint.Responses { return n.reactions }
 
-// ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and
-// that got no mount for the token.
+// ContainersWithoutToken returns the names of the containers that webhooks added to pods and that
+// do not mount the service account token.
 func (n *Counts) ContainersWithoutToken() []string { return sets.List(n.withoutToken) }

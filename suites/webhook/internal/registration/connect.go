@@ -10,8 +10,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 )
 
-// Connect makes the clients of the webhooks. A process that makes its own certificate gets some
-// seconds to write the issuer into its configurations.
+// Connect creates an HTTPS client for each webhook, and passes the clients to the forwarder. A
+// process that generates its own certificate gets some seconds to write its CA into the caBundles.
 func (m *Manager) Connect(ctx context.Context) (err error) {
 	var clients map[*manifests.Webhook]*deploy.Client
 	limit := m.project.Waits.Issuer
@@ -37,7 +37,8 @@ func (m *Manager) Connect(ctx context.Context) (err error) {
 	return nil
 }
 
-// newClients returns a client for each webhook, and whether all of them know the issuer of the server.
+// newClients returns a client for each webhook, and whether all clients trust the CA of the
+// server's certificate.
 func (m *Manager) newClients(
 	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
 ) (map[*manifests.Webhook]*deploy.Client, bool) {
@@ -52,7 +53,8 @@ func (m *Manager) newClients(
 		identity := server{endpoint.Address, h.ServerName(), string(caBundles[h])}
 		if shared[identity] == nil {
 			client := endpoint.NewClient(ctx, h.ServerName(), caBundles[h])
-			// A webhook may register any name later.
+			// Gatehouse's certificate cannot cover the Service names that the program registers
+			// later, so verify it for localhost.
 			if client.Certificate != nil && m.program.IsOwn(client.Certificate) {
 				client = endpoint.NewClient(ctx, "localhost", nil)
 			}
@@ -86,8 +88,8 @@ func (m *Manager) RestartAsInCluster(ctx context.Context) error {
 	return nil
 }
 
-// Recover starts the webhook's process again if it has ended, as Kubernetes does. It returns a sentence about
-// that end, or "" if the process still runs.
+// Recover restarts the webhook's process if it exited, as a kubelet would. It returns a description
+// of the exit for a finding, or "" if the process is still running.
 func (m *Manager) Recover(ctx context.Context) (ending string) {
 	exit := m.program.Endpoint().Exit(ctx)
 	if exit == nil {
@@ -99,12 +101,12 @@ func (m *Manager) Recover(ctx context.Context) (ending string) {
 	}
 	m.api.Fail(m.program.Lost())
 	if m.api.Err() == nil && m.program.MayRecover() {
-		_ = m.Restart(ctx) // later checks say that it has failed
+		_ = m.Restart(ctx) // Program.LacksServer reports a failed restart
 	}
 	return ending
 }
 
-// Stop ends the watches and the idle connections, for which the program would wait.
+// Stop ends the watches, and closes the idle connections that would delay the program's shutdown.
 func (m *Manager) Stop() error {
 	m.reader.stop()
 	m.forwarder.Disconnect()

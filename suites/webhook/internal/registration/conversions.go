@@ -19,8 +19,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
 )
 
-// heldConversions lets the conversion webhooks of CRDs lead to the forwarder, whatever is written there, and
-// remembers what was meant. It is safe for concurrent use.
+// heldConversions keeps the conversion webhooks of CRDs pointed at the forwarder. A mutating
+// webhook replaces the clientConfig in each write of such a CRD, and remembers the clientConfig
+// that the writer intended. It is safe for concurrent use.
 type heldConversions struct {
 	mu    sync.Mutex
 	byCRD map[string]*heldConversion
@@ -28,12 +29,14 @@ type heldConversions struct {
 
 type heldConversion struct {
 	name string // of the webhook
-	// held is in the stored CRD. meant would be there without the check; it is nil if the CRD has no webhook.
+	// held is the clientConfig in the stored CRD, which points at the forwarder. meant is the one
+	// that the CRD would have without Gatehouse; it is nil if the CRD has no conversion webhook.
 	held  clientConfig
 	meant *clientConfig
 }
 
-// hold adds a conversion webhook, which API servers reach at a URL of the forwarder.
+// hold pins the conversion webhook h to forwarded, a URL of the forwarder, which it rewrites as a
+// Service reference.
 func (c *heldConversions) hold(h *manifests.Webhook, forwarded clientConfig) {
 	address, _ := url.Parse(*forwarded.URL)             // the forwarder has made it
 	port, _ := strconv.ParseInt(address.Port(), 10, 32) // likewise
@@ -45,7 +48,8 @@ func (c *heldConversions) hold(h *manifests.Webhook, forwarded clientConfig) {
 	c.byCRD[h.Configuration] = &heldConversion{name: h.Name, held: forwarded, meant: h.ClientConfig.DeepCopy()}
 }
 
-// patchFor returns the patch for a write of a CRD, or nil.
+// patchFor records the conversion clientConfig in a write of a CRD, and returns a patch that points
+// it at the forwarder. It returns nil if the CRD has no conversion webhook to redirect.
 func (c *heldConversions) patchFor(request *admissionv1.AdmissionRequest) []Object {
 	var crd struct {
 		Spec struct {
@@ -71,7 +75,9 @@ func (c *heldConversions) patchFor(request *admissionv1.AdmissionRequest) []Obje
 	return []Object{{"op": "add", "path": "/spec/conversion/webhook/clientConfig", "value": conversion.held}}
 }
 
-// meantBy returns the address that a writer means. What it has left as it was held keeps its earlier value.
+// meantBy returns the clientConfig that the writer of a CRD intends. A program that reads, modifies
+// and writes the CRD sends the forwarder's values (held) back in the fields that it did not set.
+// These fields get their values from earlier, the last intended clientConfig.
 func meantBy(sent *clientConfig, held, earlier clientConfig) *clientConfig {
 	if sent == nil {
 		return nil
@@ -99,7 +105,8 @@ func meantBy(sent *clientConfig, held, earlier clientConfig) *clientConfig {
 	return sent
 }
 
-// written returns the conversion webhooks as they would be stored without the check.
+// written returns the conversion webhooks as they would be stored if Gatehouse did not redirect
+// them.
 func (c *heldConversions) written() (all []*manifests.Webhook) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,8 +119,9 @@ func (c *heldConversions) written() (all []*manifests.Webhook) {
 	return all
 }
 
-// HoldConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is
-// written there. Some operators keep writing their own issuer into their CRDs.
+// HoldConversions installs a mutating webhook that keeps the conversion webhooks of the manifests'
+// CRDs pointed at the forwarder. Changing the CRDs once is not enough, because some operators keep
+// writing their own caBundle into them.
 func (m *Manager) HoldConversions(ctx context.Context) error {
 	if len(m.project.Manifests.Conversions) == 0 {
 		return nil

@@ -15,16 +15,19 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// History has all webhooks that the API server has had in a run, except those of the check.
+// History lists all webhooks that existed on the API server during a run, except Gatehouse's own.
 type History struct {
-	// Rules has the rules that each webhook in Manifests and in Missed has had on the API server.
+	// Rules lists, for each webhook in the project's Manifests and in Missed, all webhook rules
+	// that it had on the API server.
 	Rules map[*manifests.Webhook][]webhookRule
-	// Missed are the admission webhooks that the check has never registered, because they were
-	// stored only for a while, or too late. MissedConversions are only in the stored CRDs.
+	// Missed are the admission webhooks that were never tested, because the program stored them
+	// only briefly, or too late. MissedConversions are the conversion webhooks that are in the
+	// stored CRDs but not in the manifests.
 	Missed, MissedConversions []*manifests.Webhook
 }
 
-// History returns the webhooks until now. After an error, it returns those that are known.
+// History returns the webhooks that were seen so far. If it also returns an error, the latest
+// changes may be missing.
 func (m *Manager) History(ctx context.Context) (History, error) {
 	registered, err := m.reader.history(ctx)
 	all := History{Rules: map[*manifests.Webhook][]webhookRule{}, MissedConversions: m.missedConversions(ctx)}
@@ -51,7 +54,7 @@ func (m *Manager) missedConversions(ctx context.Context) (missed []*manifests.We
 		return nil
 	}
 	const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-	crds, _ := m.api.List(ctx, path) // the lists of the configurations have the same error
+	crds, _ := m.api.List(ctx, path) // History already reports if the API server fails
 	for _, crd := range crds {
 		versions, _ := edit.Get(crd, "spec", "versions").([]any)
 		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == edit.NameOf(crd) }
@@ -63,16 +66,17 @@ func (m *Manager) missedConversions(ctx context.Context) (missed []*manifests.We
 	return missed
 }
 
-// Appearance is a webhook on the API server, or a resource in its webhook rules.
+// Appearance identifies something that a program can register during a run: a webhook, or one
+// resource in the webhook rules of a webhook.
 type Appearance struct {
 	webhook  webhookID
 	resource schema.GroupResource
 }
 
-// AppearanceOf returns the appearance of a webhook itself.
+// AppearanceOf returns the Appearance that identifies a webhook as a whole.
 func AppearanceOf(h *manifests.Webhook) Appearance { return Appearance{webhook: idOf(h)} }
 
-// For returns the appearance of a resource in the rules of the same webhook.
+// For returns the Appearance that identifies a resource in the webhook rules of a's webhook.
 func (a Appearance) For(resource schema.GroupResource) Appearance {
 	return Appearance{a.webhook, resource}
 }
@@ -88,8 +92,8 @@ func (s snapshot) appearances() sets.Set[Appearance] {
 	return all
 }
 
-// AddCandidate says that the old object of a step is about to be stored, so that it may be the
-// cause of the next Appearance.
+// AddCandidate records that step.Old is about to be stored. If the program registers a webhook soon
+// afterwards, [Manager.Candidates] returns the step as a possible cause.
 func (m *Manager) AddCandidate(step check.Step) {
 	r := m.api.ResourceOf(step.Old)
 	if r != nil && edit.NameOf(step.Old) != "" && m.program.Proxy().HasListed(r.GroupResource()) {

@@ -7,6 +7,10 @@
 // again. Package sender asks for that with [Manager.Recover] after a call without a response. The
 // checks in package contract ask for it too.
 //
+// The program is the server of the webhooks under test. A step is a test request, and its setup are
+// the objects that must exist for it. The lasting webhooks are those that the program stores while
+// no such objects exist.
+//
 // Start reading at [Manager.Activate]. [Manager.ObserveSetup] is for programs that store a webhook
 // only while an object exists, such as a policy.
 package registration
@@ -40,10 +44,10 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// Manager lets the API server call a program through the forwarder. It manages two sets of webhook
-// configurations. Those of the manifests exist for the webhook's process, which may change them,
-// and get no request. Those of the check are copies of what is stored there, and lead to the
-// forwarder.
+// Manager makes the API server call a program through the forwarder. It manages two sets of webhook
+// configurations. The originals from the manifests are turned off, and exist only so that the
+// program can read and change them. Gatehouse's own configurations are copies of the stored
+// originals, and point at the forwarder.
 type Manager struct {
 	project     *project.Project
 	api         *apiclient.Client
@@ -54,11 +58,12 @@ type Manager struct {
 	objects     *checkObjects
 	conversions *heldConversions
 
-	registered []Object // the configurations of the check
+	registered []Object // Gatehouse's own configurations
 	// lasting are the webhooks that the program stores without the objects of a case or a step.
 	// complete is what they were after Activate or the last AwaitComplete.
 	lasting, complete snapshot
-	// added has what the program has added to them since the last AwaitLasting.
+	// added holds the webhooks and webhook rules that the program added to lasting since the last
+	// AwaitLasting.
 	added  snapshot
 	setups setups
 	// unregistered says why the API server has rejected some webhooks, or is nil.
@@ -66,13 +71,14 @@ type Manager struct {
 }
 
 type (
-	entry        = admissionregistrationv1.MutatingWebhook // validating webhooks have a part of its fields
+	entry        = admissionregistrationv1.MutatingWebhook // validating webhooks have a subset of its fields
 	webhookRule  = admissionregistrationv1.RuleWithOperations
 	clientConfig = admissionregistrationv1.WebhookClientConfig
 	condition    = admissionregistrationv1.MatchCondition
 )
 
-// The beginnings of the names of the check's configurations, and of the target's probes.
+// Name prefixes of Gatehouse's own webhook configurations, and of the probe objects with which
+// package target finds out whether a configuration is in effect.
 const (
 	ownPrefix   = "gatehouse-check-"
 	probePrefix = "0-gatehouse-settle-"
@@ -96,30 +102,34 @@ func NewManager(
 	}
 }
 
-// Install creates the configurations of the manifests, turned off.
+// Install creates the webhook configurations of the manifests, with a match condition that is
+// always false.
 func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
 
-// Watch begins the History.
+// Watch starts to watch the webhook configurations, for [Manager.History].
 func (m *Manager) Watch(ctx context.Context) error { return m.reader.watch(ctx) }
 
-// Unregistered returns why the API server has rejected some webhooks, or nil. A check reports that
-// too.
+// Unregistered returns the errors of the API server for the webhooks that could not be registered,
+// or nil.
 func (m *Manager) Unregistered() error { return m.unregistered }
 
-// AddOfCase says that a case has created an object, so that it is no configuration of the program.
+// AddOfCase records that a case created a webhook configuration, so that it is not attributed to
+// the program.
 func (m *Manager) AddOfCase(object Object) { m.objects.addOfCase(object) }
 
-// Verify returns an error if anything has changed an object of the check, even if it has taken that
-// back.
+// Verify returns an error if the program or a policy changed one of Gatehouse's own webhook
+// configurations or its Service, even if the change was reverted.
 func (m *Manager) Verify(ctx context.Context) error { return m.objects.verify(ctx) }
 
-// Protection returns the objects of the check, which the program must not change.
+// Protection returns the settings that keep the program from changing Gatehouse's own webhook
+// configurations and its Service.
 func (m *Manager) Protection() program.Protection {
 	return program.Protection{Has: m.objects.has, OnWrite: m.objects.inspect}
 }
 
-// forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API
-// servers sort it between those of the two other webhooks of steps.
+// forwardedName returns the name of Gatehouse's configuration for the webhook with an index,
+// without ownPrefix. API servers call mutating webhooks in the order of these names, so it sorts
+// between "a" and "c", the configurations of the forwarder's FirstPeer and LastPeer.
 func forwardedName(index int) string { return fmt.Sprintf("b%04d", index) }
 
 func newConfiguration(name string, isMutating bool, entries ...entry) Object {
@@ -131,7 +141,8 @@ func newConfiguration(name string, isMutating bool, entries ...entry) Object {
 		"metadata": Object{"name": name}, "webhooks": entries}
 }
 
-// accepted returns a webhook with valid values in the fields that do not affect its answers.
+// accepted returns a copy of a webhook with valid values for sideEffects, admissionReviewVersions
+// and matchPolicy, so that it can be registered and tested even if the manifests have errors there.
 func accepted(h *manifests.Webhook) entry {
 	e := *h.MutatingWebhook.DeepCopy()
 	e.SideEffects, e.AdmissionReviewVersions = new(admissionregistrationv1.SideEffectClassNone), h.ReviewVersions()
@@ -162,7 +173,7 @@ func (m *Manager) connectAndRegister(ctx context.Context) error {
 	return m.register(ctx)
 }
 
-// Generation returns that of the webhooks as they were last read.
+// Generation returns the hash of the program's webhooks as they were last read.
 func (m *Manager) Generation() Generation { return m.stored.current.generation() }
 
 // Refresh registers the stored webhooks again if the program has changed them. It does not wait.
@@ -172,8 +183,9 @@ func (m *Manager) Refresh(ctx context.Context) error {
 	return err
 }
 
-// AwaitLasting returns the webhooks that the program stores without the objects of a case or a
-// step, which must be gone. If these objects can have caused a change, it waits for that to go too.
+// AwaitLasting registers the webhooks that the program stores while no objects of a case or a step
+// exist, and returns their Generation. The caller must have removed these objects. If the program
+// may have changed its webhooks for them, AwaitLasting gives it time to revert the change.
 func (m *Manager) AwaitLasting(ctx context.Context) Generation {
 	m.api.Fail(m.follow(ctx, func(ctx context.Context) (hasChanged bool, _ error) {
 		var limit time.Duration
@@ -211,7 +223,8 @@ func (m *Manager) AwaitComplete(ctx context.Context) (isRewritten bool, _ error)
 	return !before.encoded().IsSuperset(m.complete.encoded()), cmp.Or(m.api.Err(), err)
 }
 
-// follow looks for a change of the stored webhooks. After one, it registers them again.
+// follow calls look to find out whether the program changed its webhooks. If so, it reconnects the
+// forwarder and recreates Gatehouse's copies of the configurations.
 func (m *Manager) follow(ctx context.Context, look func(context.Context) (hasChanged bool, _ error)) error {
 	if m.program.LacksServer().Reason != "" {
 		return nil
@@ -227,7 +240,8 @@ func (m *Manager) follow(ctx context.Context, look func(context.Context) (hasCha
 	return errors.Join(err, m.api.Rediscover(ctx, m.project.Manifests.CRDs))
 }
 
-// adoptServices adds the Services of webhooks that the process has created itself.
+// adoptServices adds to the project's Manifests the Services that webhooks refer to and that exist
+// only on the API server, because the program created them.
 func (m *Manager) adoptServices(ctx context.Context) {
 	for _, h := range m.project.Manifests.Webhooks {
 		ref := h.ClientConfig.Service
@@ -242,8 +256,8 @@ func (m *Manager) adoptServices(ctx context.Context) {
 	}
 }
 
-// register creates the configurations of the check. The webhooks get failurePolicy Fail and the
-// longest timeout, so that no fault is hidden.
+// register creates Gatehouse's own webhook configurations, which point at the forwarder. The
+// webhooks get failurePolicy Fail and the longest timeout, so that no bug is hidden.
 func (m *Manager) register(ctx context.Context) error {
 	create := func(name string, isMutating bool, webhook entry) error {
 		webhook.FailurePolicy, webhook.TimeoutSeconds = new(admissionregistrationv1.Fail), new(int32(30))
@@ -289,8 +303,9 @@ func (m *Manager) register(ctx context.Context) error {
 	return errors.Join(err, create("c", true, peer), m.api.WaitUntilInEffect(ctx))
 }
 
-// OnlyNotFound returns a gap if the program has answered all reviews with 404, and a container of
-// its pod has not run, which may load what it serves. Otherwise, it returns the zero value.
+// OnlyNotFound returns a gap if the program answered all reviews with 404 and its pod has other
+// containers, which Gatehouse did not run. The 404 may then not be a bug: a sidecar may load the
+// policies that the server needs. Otherwise, it returns the zero value.
 func (m *Manager) OnlyNotFound() reports.Gap {
 	others := m.program.Info().Container.Others
 	if !m.forwarder.HasOnlyNotFound() || len(others) == 0 {
@@ -300,7 +315,8 @@ func (m *Manager) OnlyNotFound() reports.Gap {
 		Key: "containers",
 		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
 			strings.Join(others, ", "),
-		Fix: "If they load its rules, give it the rules in another way, such as a file. If not, correct the path.",
+		Fix: "If they load the server's policies, provide these in another way, such as a file. If not, correct " +
+			"the webhook's path.",
 	}
 }
 

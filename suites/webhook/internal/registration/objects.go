@@ -20,9 +20,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 )
 
-// checkObjects are the objects through which the check reaches the forwarder. They must stay as Gatehouse has
-// written them, or a program could choose which requests it gets. They are known by their paths, so no name hides a
-// configuration of the user. checkObjects is safe for concurrent use.
+// checkObjects tracks Gatehouse's own webhook configurations and Service, through which the API
+// server reaches the forwarder. They must stay as Gatehouse wrote them, or a program could choose
+// which requests it gets. They are identified by their URL paths, not by a name prefix, which a
+// user's configuration could have too. checkObjects is safe for concurrent use.
 type checkObjects struct {
 	api *apiclient.Client
 
@@ -40,7 +41,7 @@ func (c *checkObjects) locked(do func()) {
 	do()
 }
 
-// create creates an object of the check.
+// create creates one of Gatehouse's own objects, and remembers its stored form for verify.
 func (c *checkObjects) create(ctx context.Context, object Object) error {
 	path := c.api.PathOf(object)
 	c.locked(func() { c.byPath[path] = nil })
@@ -89,24 +90,25 @@ func withDefaults(e entry) entry {
 	return e
 }
 
-// delete deletes an object of the check.
+// delete deletes one of Gatehouse's own objects.
 func (c *checkObjects) delete(ctx context.Context, object Object) {
-	c.api.Do(ctx, http.MethodDelete, c.api.PathOf(object), nil) // the next creation has the error
+	c.api.Do(ctx, http.MethodDelete, c.api.PathOf(object), nil) // if this fails, the next create fails too
 	c.locked(func() { c.byPath[c.api.PathOf(object)] = nil })   // events for it may still come
 }
 
-// has reports whether a path is that of an object of the check.
+// has reports whether a URL path belongs to one of Gatehouse's own objects.
 func (c *checkObjects) has(path string) (isOwn bool) {
 	c.locked(func() { _, isOwn = c.byPath[path] })
 	return isOwn
 }
 
-// addOfCase says that a case has created an object.
+// addOfCase records that a case created a configuration, so that isOfProgram is false for it.
 func (c *checkObjects) addOfCase(object Object) {
 	c.locked(func() { c.ofCases = append(c.ofCases, [2]any{object["kind"], edit.NameOf(object)}) })
 }
 
-// isOfProgram reports whether a stored configuration belongs neither to the check, nor to a case, nor to a probe.
+// isOfProgram reports whether a stored webhook configuration belongs to the program: it is not one
+// of Gatehouse's own, not created by a case, and not a probe of package target.
 func (c *checkObjects) isOfProgram(configuration Object) bool {
 	isProbe := edit.Get(configuration, "metadata", "labels", cluster.RunLabel) != nil &&
 		strings.HasPrefix(edit.NameOf(configuration), probePrefix)
@@ -119,8 +121,9 @@ func (c *checkObjects) isOfProgram(configuration Object) bool {
 	return !isOwn && !isProbe && !slices.Contains(c.ofCases, [2]any{kind, edit.NameOf(configuration)})
 }
 
-// inspect gets the object that a write of the program would have stored. The write has had no effect. It is harmless
-// if it only changes the metadata or a caBundle, as injectors do for all configurations.
+// inspect is called when the program tries to write one of Gatehouse's own objects. The write has
+// no effect, but makes verify fail, unless it only changes the metadata or a caBundle, as CA
+// injectors do for all configurations.
 func (c *checkObjects) inspect(path string, written Object) {
 	c.locked(func() {
 		for _, change := range edit.Diff(nil, c.byPath[path], written) {
@@ -132,7 +135,8 @@ func (c *checkObjects) inspect(path string, written Object) {
 	})
 }
 
-// verify returns an error if anything has changed an object of the check, even if it has taken that back.
+// verify returns an error if anything changed one of Gatehouse's own objects, even if the change
+// was reverted.
 func (c *checkObjects) verify(ctx context.Context) error {
 	var stored map[string]Object
 	var changed string
@@ -151,5 +155,5 @@ func (c *checkObjects) verify(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("the program or a policy in the manifests changes %s, through which the check reaches the "+
-		"webhook, so the results say nothing: let it change only its own objects", changed)
+		"webhook, so the results are unreliable: let it change only its own objects", changed)
 }

@@ -36,21 +36,22 @@ func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.
 // reader reads the program's webhook configurations, and remembers all that it has seen. It is safe
 // for concurrent use.
 //
-// A list is up to date, but lacks a configuration that the program has removed again. A watch has
-// that one, but lags behind. So both feed decode.
+// It uses both LIST and WATCH. A list is up to date, but misses a configuration that existed only
+// briefly. A watch sees that configuration, but lags behind.
 type reader struct {
 	api     *apiclient.Client
 	objects *checkObjects
-	// file stands for the position of a stored webhook.
+	// file is the file name that reports show for a webhook that exists only on the API server.
 	file string
 
 	watchers []watch.Interface
 	watching sync.WaitGroup
 
 	mu sync.Mutex
-	// rules has each webhook rule that a webhook has had.
+	// rules lists, for each webhook, all webhook rules that it had at any time.
 	rules map[webhookID][]webhookRule
-	// recent has the objects that steps have stored last, and candidates those at each first appearance.
+	// recent are the last steps that stored an object. candidates holds the value of recent at the
+	// moment when each webhook or resource first appeared; one of these objects may be the cause.
 	recent     []check.Step
 	candidates map[Appearance][]check.Step
 }
@@ -114,7 +115,7 @@ func (r *reader) watch(ctx context.Context) error {
 			defer utilruntime.HandleCrash()
 			for event := range watcher.ResultChan() {
 				if event.Type != watch.Error {
-					_, _ = r.decode(event.Object.(*unstructured.Unstructured).Object) // list has the same error
+					_, _ = r.decode(event.Object.(*unstructured.Unstructured).Object) // list reports errors
 				}
 			}
 		})
@@ -150,7 +151,7 @@ func (r *reader) decode(object Object) ([]*manifests.Webhook, error) {
 	return webhooks, err
 }
 
-// addRecent adds the object of a step to the recent ones.
+// addRecent appends a step to r.recent, and drops the oldest step if the list is full.
 func (r *reader) addRecent(step check.Step) {
 	const maxRecent = 200
 	r.mu.Lock()
@@ -164,7 +165,8 @@ func (r *reader) candidatesFor(a Appearance) []check.Step {
 	return slices.Clone(r.candidates[a])
 }
 
-// history returns the webhook rules of all webhooks until now. It returns none before watch.
+// history returns all webhook rules that each of the program's webhooks had so far. It returns nil
+// if watch was not called.
 func (r *reader) history(ctx context.Context) (map[webhookID][]webhookRule, error) {
 	if r.watchers == nil {
 		return nil, nil
@@ -173,13 +175,14 @@ func (r *reader) history(ctx context.Context) (map[webhookID][]webhookRule, erro
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	rules := maps.Clone(r.rules)
-	maps.DeleteFunc(rules, func(id webhookID, _ []webhookRule) bool { // an event can come before the response to a case
+	// The watch can see a configuration before it is known that a case created it, so filter again.
+	maps.DeleteFunc(rules, func(id webhookID, _ []webhookRule) bool {
 		return !r.objects.isOfProgram(newConfiguration(id.configuration, id.isMutating))
 	})
 	return rules, err
 }
 
-// webhooksIn returns the webhooks of a stored configuration. file stands for their position.
+// webhooksIn returns the webhooks of a stored configuration, with file as their source position.
 func webhooksIn(configuration Object, file string) ([]*manifests.Webhook, error) {
 	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: configuration}}
 	o.File = file

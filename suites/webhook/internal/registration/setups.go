@@ -12,27 +12,28 @@ import (
 // This file is for programs that change their webhooks while some objects exist. For example, a
 // policy engine stores a webhook for pods only while it has a policy about pods.
 
-// setups are the setups of samples for which the program changes its webhooks.
+// setups tracks the setups (the objects that exist for a sample) that make the program change its
+// webhook configurations.
 type setups struct {
 	observed []observedSetup
-	// active are the objects of the current step that the observed setups have too.
+	// active are the objects in the current step's setup that also occur in an observed setup.
 	active []Object
 }
 
 type observedSetup struct {
 	objects []Object
-	// webhooks are stored while the objects exist.
+	// webhooks are the program's webhooks while the objects exist.
 	webhooks snapshot
 }
 
-// leadTo reports whether the program stores some webhooks for one of the setups.
+// leadTo reports whether stored equals the webhooks that were observed for one of the setups.
 func (s setups) leadTo(stored snapshot) bool {
 	return slices.ContainsFunc(s.observed, func(o observedSetup) bool {
 		return o.webhooks.generation() == stored.generation()
 	})
 }
 
-// among returns the objects that have the kind and the name of one in the setups, or nil.
+// among returns those of objects that also occur, by kind and name, in an observed setup.
 func (s setups) among(objects []Object) (found []Object) {
 	for _, object := range objects {
 		has := func(o observedSetup) bool { return slices.ContainsFunc(o.objects, edit.IsSameAs(object)) }
@@ -50,7 +51,7 @@ func consistsOf(objects []Object) func(observedSetup) bool {
 // ObserveSetup finds out how the program changes its webhooks while the objects of a setup exist,
 // and remembers that for FollowSetup. store must replace the objects of the step on the API server.
 //
-// It returns copies of the webhooks with only those webhook rules that come and go with the setup.
+// It returns copies of the webhooks, reduced to the webhook rules that exist only with the setup.
 func (m *Manager) ObserveSetup(ctx context.Context, setup []Object, store func([]Object)) []*manifests.Webhook {
 	if len(setup) == 0 || !m.program.ReadsObjects() || !m.program.MayWriteWebhooks(ctx) {
 		return nil
@@ -75,8 +76,9 @@ func (m *Manager) ObserveSetup(ctx context.Context, setup []Object, store func([
 	return webhooks.additionsTo(m.lasting)
 }
 
-// FollowSetup registers the webhooks that belong to the setup of a step, which must exist. It
-// takes time only if an object of an observed setup has come, gone or changed.
+// FollowSetup registers the webhooks that the program stores while the objects in setup exist. The
+// caller must have created these objects. FollowSetup returns at once unless an object that
+// ObserveSetup found to affect the webhooks was added, removed or changed.
 func (m *Manager) FollowSetup(ctx context.Context, setup []Object) {
 	active := m.setups.among(setup)
 	if reflect.DeepEqual(active, m.setups.active) {
@@ -89,8 +91,9 @@ func (m *Manager) FollowSetup(ctx context.Context, setup []Object) {
 	}))
 }
 
-// webhooksFor gives the program time to see that some objects exist, and returns its webhooks for
-// them. For an observed setup, they are the same each time, because checks compare requests.
+// webhooksFor gives the program time to see that the objects exist, and returns the webhooks that
+// it then stores. For a setup that ObserveSetup saw, it always returns the webhooks from that time,
+// so that checks can compare the results of requests.
 func (m *Manager) webhooksFor(ctx context.Context, objects []Object) (snapshot, error) {
 	if len(objects) == 0 {
 		_, err := m.stored.await(ctx, m.lasting, m.project.Waits.Caches)
@@ -102,13 +105,15 @@ func (m *Manager) webhooksFor(ctx context.Context, objects []Object) (snapshot, 
 		_, err := m.stored.await(ctx, observed, m.project.Waits.Quiet)
 		return observed, err
 	}
-	// A check has varied the setup. A webhook that is new for that is not the user's.
+	// A check edited the setup. Ignore new webhooks: they result from that edit, not from the
+	// user's objects.
 	isNew := func(h *manifests.Webhook) bool { return find(m.project.Manifests.AllWebhooks(), idOf(h)) == nil }
 	stored, err := m.stored.read(ctx)
 	return slices.DeleteFunc(stored, isNew), err
 }
 
-// snapshots returns the webhooks without a setup, and those with each observed one.
+// snapshots returns each known state of the webhooks: first without any setup objects, and then
+// with each observed setup.
 func (m *Manager) snapshots() []snapshot {
 	all := []snapshot{m.lasting}
 	for _, o := range m.setups.observed {
@@ -117,14 +122,15 @@ func (m *Manager) snapshots() []snapshot {
 	return all
 }
 
-// IsRegisteredForSamples reports whether a webhook or its resource is lasting, or comes with an
-// observed setup.
+// IsRegisteredForSamples reports whether a webhook, or a resource in its webhook rules, is
+// registered while samples are sent: either permanently, or while the setup of some sample exists.
 func (m *Manager) IsRegisteredForSamples(a Appearance) bool {
 	return slices.ContainsFunc(m.snapshots(), func(s snapshot) bool { return s.appearances().Has(a) })
 }
 
-// InEachState calls a function while the webhooks in the manifests are the lasting ones, and again
-// for each observed setup. It changes nothing on the API server.
+// InEachState calls do once for each known state of the webhooks (without setup objects, and with
+// each observed setup), with the project's Manifests set to that state. It changes nothing on the
+// API server.
 func (m *Manager) InEachState(do func()) {
 	if len(m.setups.observed) == 0 {
 		do()

@@ -12,11 +12,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// snapshot has the webhooks that the program has stored at one time. Nothing changes them.
+// snapshot is the list of the program's webhooks on the API server at one moment. It is immutable.
 type snapshot []*manifests.Webhook
 
-// Generation identifies a state of the stored webhooks. It is equal for equal sets of webhooks,
-// whatever their caBundles are. A change that is taken back leaves no new generation.
+// Generation is a hash of the stored webhooks, without their caBundles. Unlike metadata.generation,
+// it returns to its earlier value when a change is reverted.
 type Generation [sha256.Size]byte
 
 func (s snapshot) generation() Generation {
@@ -35,8 +35,9 @@ func (s snapshot) encoded() sets.Set[string] {
 	return texts
 }
 
-// additionsTo returns copies of the webhooks with only those webhook rules that other snapshots
-// lack. It leaves out a webhook that they have with all of its rules.
+// additionsTo returns what s adds to others: copies of the webhooks in s, each with only the
+// webhook rules that it lacks in others. It omits a webhook that others contain with all of its
+// webhook rules.
 func (s snapshot) additionsTo(others snapshot) (added snapshot) {
 	for _, h := range s {
 		h = new(*h)

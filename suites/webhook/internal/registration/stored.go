@@ -21,8 +21,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
-// This file keeps Manifests.Webhooks and Manifests.Conversions as they are stored. The manifests only give their
-// first state.
+// This file keeps Manifests.Webhooks and Manifests.Conversions in sync with the API server. The
+// manifest files only give their initial state.
 
 // storedWebhooks follows what a program writes into its configurations and CRDs.
 type storedWebhooks struct {
@@ -33,9 +33,10 @@ type storedWebhooks struct {
 
 	// last has each webhook as Gatehouse last wrote or read it.
 	last map[webhookID]entry
-	// current are the webhooks that were adopted last.
+	// current is the snapshot that was last passed to adopt.
 	current snapshot
-	// ofSetups are the webhooks that come and go with a setup.
+	// ofSetups are the webhooks that the program adds or extends only while the setup objects of a
+	// case or a sample exist.
 	ofSetups sets.Set[webhookID]
 	// changedAt is the time of the last change, or zero.
 	changedAt time.Time
@@ -104,7 +105,7 @@ func (s *storedWebhooks) keepTurnedOff(ctx context.Context, path string, webhook
 	return s.api.Do(ctx, http.MethodPatch, path, Object{"webhooks": entries}).Err()
 }
 
-// refresh adopts the webhooks that are stored now, and reports whether they have changed.
+// refresh reads the stored webhooks into the project's Manifests, and reports whether they changed.
 func (s *storedWebhooks) refresh(ctx context.Context) (hasChanged bool, _ error) {
 	stored, err := s.read(ctx)
 	if err != nil || !s.adopt(stored) {
@@ -114,8 +115,9 @@ func (s *storedWebhooks) refresh(ctx context.Context) (hasChanged bool, _ error)
 	return true, nil
 }
 
-// adopt takes over each field that has changed since Gatehouse last wrote or read it, and reports
-// whether there is one. A new caBundle is not a change.
+// adopt updates the webhooks in the project's Manifests from stored. It copies each field that
+// changed since Gatehouse last wrote or read it, and reports whether a webhook was changed, added
+// or deleted. A new caBundle does not count as a change.
 func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
 	s.current = stored
 	unseen := map[webhookID]*manifests.Webhook{}
@@ -151,8 +153,8 @@ func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
 	return hasChanged
 }
 
-// await reads the stored webhooks until they are like the wanted ones, or the time is over. It
-// adopts nothing.
+// await polls the stored webhooks until they equal wanted or the limit expires, and returns the
+// last state. It does not update the project's Manifests.
 func (s *storedWebhooks) await(ctx context.Context, wanted snapshot, limit time.Duration) (stored snapshot, err error) {
 	s.project.Waits.Until(ctx, limit, func() bool {
 		stored, err = s.read(ctx)
@@ -161,8 +163,8 @@ func (s *storedWebhooks) await(ctx context.Context, wanted snapshot, limit time.
 	return stored, err
 }
 
-// attributeToSetups records that some adopted webhooks and webhook rules came with a setup, except
-// for those that have lasted.
+// attributeToSetups records that the webhooks and webhook rules in added exist only while setup
+// objects do. It skips those in lasting, which remained after the objects were removed.
 func (s *storedWebhooks) attributeToSetups(added, lasting snapshot) {
 	for _, gone := range added.additionsTo(lasting) {
 		h := find(s.project.Manifests.AllWebhooks(), idOf(gone))
@@ -190,7 +192,8 @@ func takeOver(webhook *entry, last, now entry) (names []string) {
 	return names
 }
 
-// isIncomplete reports whether a webhook looks as if its program has still to write it.
+// isIncomplete reports whether the program probably still has to fill in a webhook: it is deleted,
+// has no webhook rules, or is a conversion webhook without a path.
 func isIncomplete(h *manifests.Webhook) bool {
 	if h.IsConversion {
 		return h.ClientConfig.Service != nil && h.ClientConfig.Service.Path == nil
@@ -198,8 +201,9 @@ func isIncomplete(h *manifests.Webhook) bool {
 	return h.Origin == manifests.Deleted || len(h.Rules) == 0
 }
 
-// waitUntilComplete adopts until there is a webhook, the program has stopped writing, and it has had its time for
-// the incomplete ones. It does not wait if all are complete and unchanged.
+// waitUntilComplete waits until the program has finished writing its webhook configurations: there
+// is at least one webhook, and nothing has changed for Waits.Quiet, or for Waits.Rules if a webhook
+// is incomplete. It does not wait if all webhooks are complete and unchanged.
 func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (hasChanged bool, err error) {
 	waits, limit := s.project.Waits, s.project.Waits.Quiet
 	if s.project.Config.Run != nil {
@@ -222,7 +226,7 @@ func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (hasChanged bool
 		"registered none within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", limit)}
 }
 
-// injectFromSecret is the annotation with which cert-manager copies the issuer in a Secret to caBundle.
+// injectFromSecret is the annotation with which cert-manager copies the CA in a Secret to caBundle.
 const injectFromSecret = "cert-manager.io/inject-ca-from-secret"
 
 // caBundles returns the caBundle of each webhook, as it is stored now.

@@ -15,10 +15,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
-// This file makes up the samples that the author has not written.
+// This file generates samples for the kinds for which the author wrote none.
 
-// generatedSamples returns a sample of each kind that a webhook needs and that has none. lasting are
-// the webhooks without a setup. The first group has the author's samples.
+// generatedSamples generates a sample for each resource that a webhook matches and that has no
+// sample yet. lasting are the webhooks that are registered while no setup objects exist. groups[0]
+// holds the author's samples.
 func (s *Sampler) generatedSamples(ctx context.Context, lasting []*manifests.Webhook, groups []group) []*check.Sample {
 	plain := plainSamples(s.project)
 	generated := s.missingSamples(ctx, s.needsOf(lasting, plain), groups[0].setup, s.usable)
@@ -26,7 +27,8 @@ func (s *Sampler) generatedSamples(ctx context.Context, lasting []*manifests.Web
 	for _, g := range groups {
 		var needs []need
 		for _, n := range s.needsOf(g.added, plain) {
-			// Many setups can bring the same webhook rule. One is enough to reach the resource.
+			// The program can add the same webhook rule for many setups. One sample is enough to
+			// cover the resource.
 			key := fmt.Sprint(n.Configuration, n.Title(), n.resource.GroupVersionResource)
 			if !met.Has(key) || g.mayHavePolicyFor(n.resource.Kind) {
 				needs = append(needs, n)
@@ -38,14 +40,16 @@ func (s *Sampler) generatedSamples(ctx context.Context, lasting []*manifests.Web
 	return generated
 }
 
-// need is a resource that a webhook gets, with a plain sample of it.
+// need is a webhook together with a resource that it matches or converts, and for which it
+// therefore needs a sample. plain is a generated object of that resource.
 type need struct {
 	project.Selection
 	resource *check.Resource
 	plain    *check.Sample
 }
 
-// needsOf returns the needs of those webhooks that the program serves.
+// needsOf pairs each webhook that the program serves with each of the plain samples whose resource
+// it matches or converts.
 func (s *Sampler) needsOf(webhooks []*manifests.Webhook, plain []*check.Sample) (needs []need) {
 	for _, sample := range plain {
 		for _, h := range webhooks {
@@ -58,7 +62,8 @@ func (s *Sampler) needsOf(webhooks []*manifests.Webhook, plain []*check.Sample) 
 	return needs
 }
 
-// missingSamples returns samples with a setup for the needs that no existing sample meets.
+// missingSamples generates a sample for each pair of webhook and resource in needs that no existing
+// sample covers. The new samples get the given setup.
 func (s *Sampler) missingSamples(
 	ctx context.Context, needs []need, setup []Object, existing []*check.Sample,
 ) (generated []*check.Sample) {
@@ -77,8 +82,8 @@ func (s *Sampler) missingSamples(
 	return generated
 }
 
-// selectedObject returns the plain sample of a need with a name, and with a namespace and labels
-// that the webhook selects. It creates that namespace.
+// selectedObject returns the object of n.plain with a name, and with a namespace and labels that
+// match the webhook's selectors. It creates that namespace.
 func (s *Sampler) selectedObject(ctx context.Context, n need) Object {
 	r := n.resource
 	named := n.WithLabels(edit.With(n.plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name"), r)

@@ -18,21 +18,24 @@ import (
 // CaseName is the value of ${case} in samples.
 const CaseName = "sample"
 
-// caseGroup has the objects that cases send in the same surroundings.
+// caseGroup holds the samples from cases that have the same namespace settings and the same setup
+// objects.
 type caseGroup struct {
-	// Namespace stands for the namespaces of the cases.
+	// Namespace is the Namespace that the samples use in place of each case's own namespace.
 	Namespace check.Object
 	// Objects are all objects that exist besides the manifests of the webhook.
 	Objects []check.Object
 	Samples []*check.Sample
-	// Labeled are the namespaces that the samples name, and that need the labels and annotations of Namespace.
+	// Labeled are the namespaces that the cases name explicitly, and that must get the labels and
+	// annotations of Namespace.
 	Labeled []string
-	// Moved are those that have other labels for other samples. Their objects are in Namespace instead.
+	// Moved are the explicitly named namespaces that cannot get these labels, because other samples
+	// need different ones. Their objects are moved to Namespace.
 	Moved []string
 }
 
-// groupsOf returns the groups of the cases. It omits cases that create policies or CRDs themselves.
-// The labels of the reserved namespaces must not change.
+// groupsOf groups the cases of all tables by namespace settings and setup. It omits cases that
+// create policies or CRDs themselves. reserved names the namespaces whose labels must not change.
 func groupsOf(all []*tables.Table, reserved []string) []*caseGroup {
 	named := settingsByName(all, reserved)
 	var groups []*caseGroup
@@ -62,8 +65,9 @@ func groupsOf(all []*tables.Table, reserved []string) []*caseGroup {
 	return groups
 }
 
-// settingsByName chooses the labels and annotations of each namespace that cases name, which stay for all checks.
-// A namespace gets none if it is reserved or a case has none, and otherwise those of its first case.
+// settingsByName chooses the labels and annotations for each namespace that cases name explicitly.
+// They stay the same during all checks. A namespace gets none if it is reserved, or if any case
+// uses it without labels and annotations. Otherwise it gets those of the first case that names it.
 func settingsByName(all []*tables.Table, reserved []string) map[string]format.Namespace {
 	named := map[string]format.Namespace{}
 	for _, name := range reserved {
@@ -89,7 +93,8 @@ func isEmpty(settings format.Namespace) bool {
 
 func (s *caseGroup) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
-// groupOf returns the group of one case, or nil.
+// groupOf returns a group with the samples of one case. It returns nil if the case is invalid, or
+// creates CRDs or admission configurations.
 func groupOf(
 	table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string,
 ) *caseGroup {
@@ -110,7 +115,7 @@ func groupOf(
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
-		if err != nil { // it refers to the answer of another step
+		if err != nil { // it refers to the response of another step
 			continue
 		}
 		for _, object := range []format.Object{step.Create, step.Update} {
@@ -145,7 +150,7 @@ func groupOf(
 	return s
 }
 
-// moveFrom moves the objects in a namespace to that of the group.
+// moveFrom moves the group's objects and samples from a namespace to s.Namespace.
 func (s *caseGroup) moveFrom(namespace string) {
 	s.Moved = append(s.Moved, namespace)
 	moved := func(object check.Object) check.Object {
@@ -162,7 +167,8 @@ func (s *caseGroup) moveFrom(namespace string) {
 	}
 }
 
-// add adds an object of a step. It gets another name if the setup of the table has it, so that a case can create it.
+// add adds the object of a step as a sample. If the table's shared setup contains an object with
+// the same name, the sample gets the suffix "-copy", so that creating it does not conflict.
 func (s *caseGroup) add(object format.Object, step format.Step, shared []format.Object) {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")

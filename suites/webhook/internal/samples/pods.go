@@ -54,8 +54,9 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 	return pods
 }
 
-// resolvePods adds the author's samples that the pods of their workloads need to the setups of these pods. The order
-// does not matter, because controllers try again.
+// resolvePods finds out which of the author's other samples the pod of each workload needs, and
+// adds them to the pod's setup. The order of the samples does not matter here, because controllers
+// retry creating a pod.
 func (s *Sampler) resolvePods(ctx context.Context, written []*check.Sample) {
 	stored := sync.OnceValue(func() (all []Object) {
 		for _, sample := range written {
@@ -73,7 +74,8 @@ func (s *Sampler) resolvePods(ctx context.Context, written []*check.Sample) {
 	}
 }
 
-// stopVaryingBarePods leaves the variations to the pods of workloads if a generated pod, which has no owner, is denied.
+// stopVaryingBarePods turns off the variations of a generated pod, which has no owner, if the
+// webhook denies it and the pods of workloads can be varied instead.
 func (s *Sampler) stopVaryingBarePods(ctx context.Context) {
 	if !slices.ContainsFunc(s.usable, func(sample *check.Sample) bool { return sample.Source == check.WorkloadPod }) {
 		return
@@ -91,8 +93,9 @@ func (s *Sampler) createsPods(object Object) bool {
 	return r != nil && r.Kind != "Pod" && workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind})
 }
 
-// podOf returns the first pod of a workload. Its setup has its owners and its claims, which therefore exist only
-// during its own steps. podOf returns nil for other objects, and if the API server rejects the workload.
+// podOf returns the first pod that controllers would create for a workload. The pod's owners and
+// PersistentVolumeClaims are in its setup, so they exist only during the requests for that pod.
+// podOf returns nil for other objects, and if the API server rejects the workload.
 func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 	if !s.createsPods(workload) {
 		return nil

@@ -1,6 +1,7 @@
 // Package samples finds the objects from which the checks make their inputs: the author's samples,
-// the objects of the cases, the pods of workloads, and generated ones. A [Sampler] owns these
-// samples with their setups and their namespaces.
+// the objects of the cases, the pods of workloads, and generated objects. A [Sampler] owns these
+// samples with their namespaces and their setups. The setup of a sample is the list of other
+// objects that must exist while it is sent.
 //
 // Start reading at [Sampler.Prepare], which returns a [Set].
 package samples
@@ -60,7 +61,7 @@ func NewSampler(p *project.Project, api *apiclient.Client, program *program.Prog
 // incomplete.
 //
 // Call it again if the webhooks have changed. The author's samples then keep their namespaces and
-// their identity, so that the requests of both passes count for them.
+// their *check.Sample pointers, so that the request counts of both passes add up.
 func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
 	set := Set{
@@ -77,7 +78,8 @@ func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 type group struct {
 	setup   []Object
 	samples []*check.Sample
-	// added has the webhooks and the webhook rules that come and go with the setup.
+	// added holds the webhooks and the webhook rules that the program stores only while the setup
+	// exists.
 	added []*manifests.Webhook
 }
 
@@ -86,7 +88,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 	s.unserved = sets.New[string]()
 	lasting := s.storedWebhooks()
 	written, err := s.writtenGroup(ctx)
-	if err == nil && len(written.added) > 0 { // these may get samples that were only setup
+	if err == nil && len(written.added) > 0 { // the added webhooks may match more samples
 		written, err = s.writtenGroup(ctx)
 	}
 	if err != nil {
@@ -159,7 +161,8 @@ func (s *Sampler) caseGroups(ctx context.Context) (groups []group) {
 	return groups
 }
 
-// chooseSeeds completes the setups in each group of samples, and chooses those of the cases that get variations.
+// chooseSeeds completes the setup of each sample, and decides which objects from cases get
+// variations: those that are allowed and exercise something new (see traits).
 func (s *Sampler) chooseSeeds(ctx context.Context, groups []group) {
 	seen := sets.New[string]()
 	for i, g := range groups {
@@ -181,13 +184,15 @@ func (s *Sampler) chooseSeeds(ctx context.Context, groups []group) {
 	}
 }
 
-// mayHavePolicyFor reports whether a case expects that an object of a kind is denied with the setup.
+// mayHavePolicyFor reports whether the group's setup may contain a policy for a kind. It assumes so
+// if there is a setup, and a case expects that an object of the kind is denied.
 func (g group) mayHavePolicyFor(kind any) bool {
 	isDenied := func(s *check.Sample) bool { return s.Source == check.Denied && s.Object["kind"] == kind }
 	return len(g.setup) > 0 && slices.ContainsFunc(g.samples, isDenied)
 }
 
-// mayReach reports whether a webhook has got a created object, or waits for other requests about it.
+// mayReach reports whether variations of a created object can reach a webhook: either the CREATE
+// reached one, or the webhooks match only other requests for the resource, such as UPDATE.
 func (s *Sampler) mayReach(created *check.Result) bool {
 	return created.HasReached() || !s.project.Matches(s.api.ResourceOf(created.Body), "", "CREATE")
 }

@@ -13,11 +13,11 @@ type Set struct {
 	Usable []*check.Sample
 	// Written has each of the author's samples, in their order.
 	Written []Written
-	// Moved are the namespaces whose samples are in another one, which has the labels of their
-	// case.
+	// Moved are the namespaces that cases name but whose samples were moved to another namespace,
+	// because other samples need different namespace labels.
 	Moved []string
-	// Unserved has the kind and the name of each object that a setup lacks, because the API server
-	// does not serve its kind.
+	// Unserved lists the kind and the name of each object that was left out of a setup, because the
+	// API server does not serve its kind.
 	Unserved []string
 
 	namespaces namespaces
@@ -27,9 +27,10 @@ type Set struct {
 type Written struct {
 	*check.Sample
 	Role Role
-	// Rejection says why the role is Rejected.
+	// Rejection is the error of the API server if Role is Rejected.
 	Rejection error
-	// EarlyRejection says why the object was rejected until a later sample existed, or is "".
+	// EarlyRejection is set if the sample is only accepted after a later sample was created. It is
+	// the message with which the sample was first rejected.
 	EarlyRejection string
 	// IsInvalid means that the API server has rejected a usable sample. A check reports that.
 	IsInvalid bool
@@ -41,13 +42,14 @@ type Role int
 const (
 	// Usable means that the checks send the sample.
 	Usable Role = iota
-	// OnlySetup means that no webhook gets its kind. The object exists for the other samples.
+	// OnlySetup means that no webhook matches the sample's kind. The object is only created,
+	// because other samples may refer to it.
 	OnlySetup
 	// Rejected means that the API server does not accept the object, so the run leaves it out.
 	Rejected
 )
 
-// Unprepared returns the set of a run that sends no samples. It has only Written.
+// Unprepared returns a Set in which only Written is filled in, for a run that sends no samples.
 func Unprepared(p *project.Project) (set Set) {
 	for _, sample := range p.Written {
 		set.Written = append(set.Written, Written{Sample: sample})
@@ -58,7 +60,8 @@ func Unprepared(p *project.Project) (set Set) {
 // Namespace returns the Namespace with a name, with the labels that it has for the samples.
 func (s Set) Namespace(name string) Object { return s.namespaces.get(name) }
 
-// AsSample returns an object of a setup as the author has written it.
+// AsSample returns the author's sample from which a setup object was created, without defaults and
+// mutations. If there is no such sample, it returns the object itself.
 func (s Set) AsSample(object Object) Object {
 	for _, sample := range s.Written {
 		if edit.IsSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {

@@ -29,9 +29,10 @@ func (s *Sampler) isNamed(object Object) bool {
 		(workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.project.Matches(pods, "", "CREATE"))
 }
 
-// placeWritten gives the author's samples their namespaces. It returns those that are only setup.
+// placeWritten assigns a namespace and a Role to each of the author's samples. It returns the
+// objects that no webhook matches, which become the setup of the other samples.
 func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
-	home := "" // of the first sample that names none
+	home := "" // the namespace chosen for the first sample that specifies none
 	for _, sample := range s.written {
 		sample.Role, sample.Rejection = OnlySetup, nil
 		if !s.isNamed(sample.Object) {
@@ -100,8 +101,9 @@ func repeatWhileAnySucceeds[S any](samples []S, try func(S) bool) {
 	}
 }
 
-// installNamespace creates the namespace of an object, unless it exists: as one of some objects has it, or
-// else with the labels that the selectors ask for.
+// installNamespace creates the namespace of an object, unless it exists. It uses the Namespace of
+// that name in known if there is one, or else a new one with the labels that the webhooks'
+// selectors require.
 func (s *Sampler) installNamespace(ctx context.Context, object Object, known []Object) {
 	name, _ := edit.Get(object, "metadata", "namespace").(string)
 	if name == "" || s.namespaces[name] != nil {
@@ -117,8 +119,9 @@ func (s *Sampler) installNamespace(ctx context.Context, object Object, known []O
 	s.api.Fail(s.api.AddDefaults(ctx, name)) // the server or the program may have created it
 }
 
-// addToSetup creates an object. It adds it to a setup, from which steps can remove it, unless it contains
-// other objects or belongs to the manifests.
+// addToSetup creates an object, and returns setup with the object appended. Setup objects are
+// removed between steps, so it does not append an object that must stay: one that already existed,
+// one without a name, or a Namespace that contains samples.
 func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object) ([]Object, error) {
 	path := s.api.PathOf(object)
 	isInside := func(sample *Written) bool {
@@ -137,7 +140,8 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 	return setup, s.sender.ReplaceSetup(ctx, setup)
 }
 
-// place returns an object of some cases in its namespace, which it creates.
+// place returns an object of a group of cases with its namespace filled in, and creates that
+// namespace.
 func (s *Sampler) place(ctx context.Context, set *caseGroup, object Object) Object {
 	object = s.api.InNamespace(object, edit.NameOf(set.Namespace))
 	name := edit.NamespaceOf(object)
@@ -148,14 +152,14 @@ func (s *Sampler) place(ctx context.Context, set *caseGroup, object Object) Obje
 	return object
 }
 
-// setupOf returns the objects that exist for the samples of some cases.
+// setupOf returns the objects that must exist while the samples of a group of cases are sent.
 func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup []Object) {
 	for _, object := range set.Objects {
 		switch {
 		case !s.isServedWith(ctx, setup, object):
 			s.unserved.Insert(fmt.Sprint(object["kind"], " ", edit.NameOf(object)))
 		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.ServiceAccount())(s.place(ctx, set, object)):
-			// Steps would remove it.
+			// Leave it out: setup objects are removed between steps, but this object must stay.
 		case object["kind"] == "Namespace":
 			_ = s.api.Install(ctx, object) // the case reports an error
 		default:
@@ -176,7 +180,8 @@ func (s *Sampler) isServedWith(ctx context.Context, setup []Object, object Objec
 	return s.api.ResourceOf(object) != nil && s.api.ServesNow(ctx, object)
 }
 
-// seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
+// seedsOf returns the samples of a group of cases whose kinds a webhook may receive. It gives each
+// sample its namespace and the setup.
 func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup, setup []Object) (seeds []*check.Sample) {
 	for _, sample := range set.Samples {
 		if s.isServedWith(ctx, setup, sample.Object) && s.isNamed(sample.Object) {
@@ -223,7 +228,7 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 		first, r := results[sample], s.findSetup(ctx, sample, others)
 		if !r.Allowed() {
 			results[sample] = cmp.Or(first, r)
-			return sample.IsFromCase || r.MayBeWrong() // no order excuses a crash
+			return sample.IsFromCase || r.MayBeWrong() // no retry, which could hide a crash
 		}
 		if written := s.writtenOf(sample); written != nil && first != nil {
 			written.EarlyRejection = cmp.Or(first.Reason(), deniedWithoutMessage)
@@ -257,7 +262,8 @@ func (s *Sampler) writtenOf(sample *check.Sample) *Written {
 	return nil
 }
 
-// tryWithoutLaterSetup sets EarlyRejection if a sample needs a later one that is only setup.
+// tryWithoutLaterSetup sets EarlyRejection if the webhook denies a sample without the setup objects
+// that come after it in the author's files. The first kubectl apply would then fail.
 func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *Written) {
 	later := objectsOf(s.written[slices.Index(s.written, sample)+1:])
 	step := sample.Creation().InMode(check.DryRun).Named("create-without-setup", "CREATE without the later samples")
@@ -274,8 +280,10 @@ func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *Written) {
 
 const deniedWithoutMessage = "the webhook denies the object"
 
-// findSetup creates a sample with its setup, and also with the earlier samples, as after kubectl apply. It keeps as few
-// of these as it needs to be allowed and changed in the same fields. If neither is allowed, it tries the sample alone.
+// findSetup finds out which of the earlier samples must exist for a sample, and returns the result
+// of a dry run with that setup. It tries the sample's own setup, and then adds all earlier samples,
+// as kubectl apply would. It keeps only those that are needed for the sample to be allowed and
+// mutated in the same fields. If neither attempt is allowed, it tries without any setup.
 func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier []Object) *check.Result {
 	with := func(setup ...[]Object) check.Step {
 		step := sample.Creation().Named("create-with-other-samples", "CREATE while only some other samples exist")
@@ -323,14 +331,16 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 	return complete
 }
 
-// sendPrepared makes a step when the caches of the webhook can have its setup, and have lost other objects.
+// sendPrepared stores the setup of a step, gives the webhook's caches time to catch up, and then
+// sends the request.
 func (s *Sampler) sendPrepared(ctx context.Context, step check.Step) *check.Result {
 	s.sender.Prepare(ctx, step)
 	return s.sender.Send(ctx, step)
 }
 
-// traits returns the fields of a created object, the webhooks that it has reached, and the fields that these
-// have changed. The variations of a case show little if other cases have all of its traits.
+// traits describes what a create request exercises: the fields of its object, the webhooks that it
+// reached, and the fields that they changed. The object of a case gets no variations if earlier
+// samples already have all of its traits.
 func traits(r *check.Result) (all []string) {
 	add := func(trait ...any) { all = append(all, fmt.Sprint(r.Body["apiVersion"], r.Body["kind"], trait)) }
 	for _, path := range edit.Leaves(r.Body) {

@@ -23,19 +23,20 @@ import (
 
 type object = check.Object
 
-// request is the request of a case.
+// request is a request that becomes a case of the table.
 type request struct {
 	check.Step
 	name string
 	// sample is the author's sample that the request is for, or nil.
 	sample object
-	// base is the object of which the request has a variation, or nil.
+	// base is the object from which the request's variation was derived, or nil.
 	base     object
 	isDenied bool // in the search
-	// varying are the fields that differ between the answers to equal reviews.
+	// varying are the patched fields whose values differ when the same review is sent again, such
+	// as timestamps.
 	varying        []edit.Change
-	hasVaryingText bool // in a denial
-	// problem says why one of these reviews has got no valid answer, or is "".
+	hasVaryingText bool // the message of the denial differs too
+	// problem says why a repetition of the review got no valid response, or is "".
 	problem string
 }
 
@@ -45,7 +46,8 @@ type searcher struct {
 	webhook  *undertest.Webhook
 	table    *Table
 	requests []request
-	// cases and omitted are the numbers of cases for each kind.
+	// cases and omitted count, for each kind, the cases that were added and those that were left
+	// out because of maxCases.
 	cases, omitted map[string]int
 	// denials has the smallest input for each distinct denial, and order has their keys.
 	denials map[string]denial
@@ -58,8 +60,8 @@ type denial struct {
 	isUpdate bool
 }
 
-// Search returns a table for a running webhook, with at most some variations of each sample. dir is the
-// directory of the table.
+// Search sends the samples and about o.Inputs variations of each to a running webhook, and returns
+// a table of the requests that are worth a case. dir is the directory of the table.
 func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Options) (*Table, error) {
 	s := &searcher{
 		ctx: ctx, webhook: w, table: &Table{dir: dir, webhook: w},
@@ -72,7 +74,7 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	for _, key := range s.order {
 		s.addDenial(s.denials[key])
 	}
-	if err := s.run(check.Options{}); err != nil { // for the answers to these requests
+	if err := s.run(check.Options{}); err != nil { // reports the calls that failed during addDenial
 		return nil, err
 	}
 	s.table.setRequests(s.requests)
@@ -91,7 +93,7 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	return s.table, cmp.Or(ctx.Err(), w.Err())
 }
 
-// run runs checks, and adds a remark for each webhook that has given a wrong answer.
+// run runs the checks in o, and adds a remark for each finding about a failed webhook call.
 func (s *searcher) run(o check.Options) error {
 	summaries, _, err := s.webhook.Check(s.ctx, o)
 	if err != nil {
@@ -117,7 +119,7 @@ func (s *searcher) visit(p *check.Pass) check.Outcome {
 	case !p.IsEdited():
 		s.addSample(p)
 	case !p.Base().Allowed(), p.Edits.Touch("status"), p.IsBatch:
-	case p.Edits.Touch("metadata", "namespace") && len(p.Sample.Setup) > 0: // the setup stays behind
+	case p.Edits.Touch("metadata", "namespace") && len(p.Sample.Setup) > 0: // the setup is in the old namespace
 	case p.Created().Denied():
 		s.remember(p.Created(), denial{Input: p.Input})
 	case p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE"):
@@ -126,7 +128,8 @@ func (s *searcher) visit(p *check.Pass) check.Outcome {
 	return check.Passed()
 }
 
-// addSample adds the creation of a sample, its conversions, and its deletion if that is denied.
+// addSample adds requests that create a sample, read it in other versions if it has a conversion
+// webhook, and delete it if a webhook receives the deletion.
 func (s *searcher) addSample(p *check.Pass) {
 	sample, created := p.Sample, p.Created()
 	resource := p.ResourceOf(sample.Object)
@@ -170,8 +173,9 @@ func (s *searcher) add(added request) {
 	}
 }
 
-// findVariance repeats the review that decides a request. Two runs of a case are too few to see the order of a small
-// map in Go, which is the same seven times out of eight.
+// findVariance finds the parts of a denial or a patch that vary, so that the case does not expect
+// them. It repeats the review many times, because two runs would often miss a dependency on Go's
+// map order: a small map has the same order seven times out of eight.
 func (s *searcher) findVariance(r *request) {
 	const repetitions = 40
 	step := r.Step
@@ -215,12 +219,13 @@ func (s *searcher) remember(r *check.Result, d denial) {
 	}
 }
 
-// denialKey returns what is the same for the denials with one reason. Only their messages can say that.
+// denialKey returns a key that is equal for the denials of one webhook for the same reason. It is
+// derived from the message, because nothing else in a response identifies the reason.
 func denialKey(r *check.Result) string {
 	return r.Denial.Webhook.String() + " " + r.Denial.DenialKey()
 }
 
-// addDenial adds a request with a denial, and the allowed request nearest to it.
+// addDenial adds a denied request and the most similar allowed one, such as 11 and 10 replicas.
 func (s *searcher) addDenial(d denial) {
 	if !s.hasRoom(fmt.Sprint(d.Sample.Object["kind"]), 2) {
 		return

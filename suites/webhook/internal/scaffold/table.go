@@ -26,19 +26,21 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// Table is a table whose expectations are not known yet.
+// Table holds the requests that Search found. [Table.Text] adds their expectations and formats them
+// as cases.
 type Table struct {
-	// Remarks say what the author should look at.
+	// Remarks are messages for the author, such as why a request was left out.
 	Remarks []string
 	// sent are the samples that have a case in Text.
 	sent []object
 
 	dir      string
-	webhook  *undertest.Webhook // that of the search
+	webhook  *undertest.Webhook // the instance that Search used
 	requests []request
 }
 
-// setRequests names the requests, and leaves out those that a table must not have.
+// setRequests gives the requests unique names, and leaves out those that would copy a Secret into
+// the table.
 func (t *Table) setRequests(requests []request) {
 	var names casetext.List
 	for _, r := range requests {
@@ -100,7 +102,8 @@ func (t *Table) caseOf(r request, expect any) string {
 		for _, path := range edit.Leaves(o) { // any field can refer to a namespace
 			name, _ := path.Get(o).(string)
 			namespace := edit.Without(set.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
-			// Tables add these themselves.
+			// A namespace without labels or annotations needs no setup: the table runner creates
+			// it.
 			isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"])
 			if !known.Has(name) && !isPlain {
 				c.Setup = append(c.Setup, namespace)
@@ -114,7 +117,8 @@ func (t *Table) caseOf(r request, expect any) string {
 	return c.Case(r.name, r.Step, expect)
 }
 
-// Draft returns the table with only the verdicts of the search, or "" if it has no case.
+// Draft returns a preliminary table, or "" if it has no case. Its cases expect little more than
+// allowed or denied. Running them gives the results that [Table.Text] needs.
 func (t *Table) Draft() string {
 	var cases string
 	for _, r := range t.requests {
@@ -133,8 +137,9 @@ func (t *Table) Draft() string {
 	return t.header() + cases
 }
 
-// Text returns the table, or "" if it has no case. first and second are the results of the cases in Draft,
-// from two runs. server is that of the second run.
+// Text returns the final table as YAML, or "" if it has no case. first and second are the results
+// of two runs of the cases in Draft. server is the webhook of the second run, which must still be
+// running.
 func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, second []cases.Result) string {
 	var list casetext.List
 	remark := func(r request, text string) {
@@ -151,7 +156,7 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 			remark(r, "is left out, because the webhook probably cannot decode it (code 400): "+a.Reason())
 			continue
 		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
-			remark(r, "is left out, because two runs have decided it differently")
+			remark(r, "is left out, because its outcome differed between two runs")
 			continue
 		case a.Denied() && r.sample != nil:
 			remark(r, "is a sample, but it is denied: "+a.reason)
@@ -174,10 +179,12 @@ func (t *Table) HasAllSamples() bool {
 	})
 }
 
-// response is the last result of a case, with check.Namespace instead of the namespace of the case.
+// response is the result of the last request of a case. The generated name of the case's namespace
+// is replaced with check.Namespace, so that two runs can be compared.
 type response struct {
 	check.Result
-	// reason and warning are those of a webhook. They are empty if they have the value of a Secret.
+	// reason is the message of a webhook's denial, and warning is one of its warnings. Each is
+	// empty if it contains the value of a Secret.
 	reason, warning string
 	// problem says why no case should expect the result, or is "".
 	problem string
@@ -208,7 +215,8 @@ func responseOf(c cases.Result) response {
 	return a
 }
 
-// expectation returns the field expect of a case, with what two answers agree on.
+// expectation returns the "expect" field of a case. It contains only what is equal in a and b, the
+// responses from two runs.
 func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b response) any {
 	switch {
 	case a.Denied() && a.reason == b.reason && a.reason != "" && !r.hasVaryingText:

@@ -8,8 +8,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// WithoutDefaults returns a result whose objects lack what the API server would add to them. Each
-// field costs a request, so those of the input stay unless they are empty.
+// WithoutDefaults returns a copy of a result without the fields that the API server sets by
+// default, so that a finding shows a short object. Testing a field costs a dry run, so the
+// non-empty fields of the input are kept without a test.
 func (s *Sender) WithoutDefaults(ctx context.Context, r check.Result, in check.Input) *check.Result {
 	var written Object
 	if in.Sample != nil {

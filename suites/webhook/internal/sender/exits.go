@@ -8,16 +8,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// exits remembers which steps end the webhook's process, because each restart takes seconds.
+// exits remembers which requests make the webhook's process exit, so that they are not sent over
+// and over. Each restart takes seconds.
 type exits struct {
 	results map[string][]*check.Result
-	// survived has the steps that have reached the process and have not ended it.
+	// survived contains the keys of the steps that reached the process without making it exit.
 	survived sets.Set[string]
 }
 
 func newExits() exits { return exits{map[string][]*check.Result{}, sets.New[string]()} }
 
-// confirmed returns the earlier result of a step that has ended the process twice, or nil.
+// confirmed returns the earlier result of a step that already made the process exit twice, or nil.
 func (e exits) confirmed(step check.Step) *check.Result {
 	earlier := e.results[e.key(step)]
 	if len(earlier) < 2 {
@@ -36,8 +37,9 @@ func (e exits) add(r *check.Result) {
 	}
 }
 
-// key returns what is the same for the steps for which one crash stands. Details such as the user count
-// only if the process has survived the same objects.
+// key returns a key that is equal for the steps that are assumed to crash in the same way: those
+// with the same verb and objects. If the process survived such a step, details such as the user
+// must matter, so the key then includes them.
 func (e exits) key(step check.Step) string {
 	parts := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Without}
 	key, _ := json.Marshal(parts) // plain data

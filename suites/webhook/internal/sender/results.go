@@ -15,7 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// fill adds a request and its answer to a result.
+// fill copies the request line and the API server's response into r, and redacts the messages.
 func (s *Sender) fill(r *check.Result, request string, response *client.Response) {
 	r.Request, r.Code, r.Object = request, response.Code, response.Fields()
 	r.Warnings = s.project.Redactor().Texts(response.Warnings)
@@ -33,8 +33,9 @@ func (s *Sender) fill(r *check.Result, request string, response *client.Response
 	}
 }
 
-// sortValidating sorts the calls of the validating webhooks among themselves. API servers make them
-// at the same time, and keys must not depend on which one ends first.
+// sortValidating sorts the calls of validating webhooks by name, and leaves the other calls in
+// place. API servers make these calls in parallel, and the keys of findings must not depend on
+// which call ends first.
 func sortValidating(calls []*check.Call) {
 	isOther := func(c *check.Call) bool { return c.Webhook.Mutating || c.Webhook.IsConversion }
 	sorted := slices.DeleteFunc(slices.Clone(calls), isOther)
@@ -49,7 +50,8 @@ func sortValidating(calls []*check.Call) {
 	}
 }
 
-// defectOf returns the special reason for which a call has no valid response. broken may be nil.
+// defectOf classifies a failed call as an untrusted certificate, a path that is not served, or a
+// hang. It returns 0 for other failures, and if broken is nil.
 func (s *Sender) defectOf(broken *check.Call) check.Defect {
 	switch {
 	case broken == nil:
@@ -63,8 +65,9 @@ func (s *Sender) defectOf(broken *check.Call) check.Defect {
 	return 0
 }
 
-// findCulprit returns the call that has ended the process. Other validating webhooks get no answer
-// either if they are called at the same time, so it sends their reviews one by one.
+// findCulprit returns the call that made the process exit. Validating webhooks are called in
+// parallel, so several calls can be left without a response. It sends their reviews again, one by
+// one.
 func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
 	for _, c := range unanswered {
@@ -75,8 +78,8 @@ func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	return r.Broken
 }
 
-// LateStackTraces waits for the output of the program. It returns and records a new result for each
-// earlier step whose stack trace came too late for the first one.
+// LateStackTraces waits for the remaining output of the program. It returns and records a corrected
+// result for each earlier step whose stack trace was printed only after Send returned.
 func (s *Sender) LateStackTraces(ctx context.Context) []*check.Result {
 	results := s.detector.FindLate(ctx, func(step check.Step) { s.arrangeFor(ctx, step) })
 	for _, r := range results {
@@ -86,8 +89,9 @@ func (s *Sender) LateStackTraces(ctx context.Context) []*check.Result {
 	return results
 }
 
-// findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields
-// exist, so a field must also be absent in what the API server has made of the object.
+// findDropped sets Call.Dropped to the fields that a patch sets but that the API server drops as
+// unknown. Schemas do not list all fields, so a field counts only if it is missing both from the
+// schema and from the resulting object.
 func (s *Sender) findDropped(r *check.Result) {
 	result := r.Object
 	if result == nil {

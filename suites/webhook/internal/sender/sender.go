@@ -1,5 +1,7 @@
-// Package sender sends the steps of the checks. A [Sender] owns the objects that exist on the API
-// server for the current step, and the list of the steps that have made the process exit.
+// Package sender sends the steps of the checks. A step is a request to the API server, together
+// with its setup: the other objects that must exist for it. A [Sender] owns the objects that exist
+// on the API server for the current step, and the list of the steps that made the webhook's process
+// exit.
 //
 // Start reading at [Sender.Send]. It stores the objects of the step, and sends the request while
 // the forwarder collects the calls. Package crash then says how each call has ended. If the process
@@ -41,7 +43,8 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// Sender makes steps, and records the calls of the webhooks.
+// Sender sends the requests of checks to the API server, and records the webhook calls that they
+// cause.
 type Sender struct {
 	project      *project.Project
 	api          *apiclient.Client
@@ -54,7 +57,7 @@ type Sender struct {
 	storage    *storage
 	exits      exits
 	reconnects int
-	// finalizes has the results of AddsFinalizer.
+	// finalizes caches the results of AddsFinalizer.
 	finalizes map[schema.GroupResource]bool
 }
 
@@ -74,7 +77,8 @@ func New(
 	return s
 }
 
-// Send makes a step, unless it is known to end the process.
+// Send stores the objects that a step needs, sends its request, and returns the result. If the step
+// is known to make the webhook's process exit, Send returns the earlier result instead.
 func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 	if known := s.exits.confirmed(step); known != nil {
 		return known
@@ -86,8 +90,8 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 	return r
 }
 
-// repeatWithNewIssuer makes a step again if the process may have replaced its certificate and its
-// caBundle.
+// repeatWithNewIssuer reconnects and repeats a step that failed because of an untrusted
+// certificate. The process may just have replaced its certificate and its caBundle.
 func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
 	const maxReconnects = 3
 	isUntrusted := (*check.Call).IsUntrusted
@@ -103,8 +107,8 @@ func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 	return second
 }
 
-// repeatWhileCachesFill makes a denied step again as long as the webhook may not have seen its
-// setup.
+// repeatWhileCachesFill retries a denied step for as long as the webhook's informers may not have
+// seen the step's setup objects.
 func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *check.Result {
 	for pause := s.project.Waits.Reaction; r.Denied() && s.mayLackSetup(r.Step) && ctx.Err() == nil; pause *= 2 {
 		s.project.Waits.Sleep(ctx, pause)
@@ -149,7 +153,7 @@ func (s *Sender) arrange(ctx context.Context, step check.Step) bool {
 	return isArranged
 }
 
-// arrangeFor is like arrange, but lets the informers of the webhook see the changes.
+// arrangeFor is like arrange, but also gives the webhook's informers time to see the changes.
 func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	waits := !s.storage.hasSetup(step) || (step.AwaitsInformers && !s.storage.isArranged(step))
 	isArranged := s.arrange(ctx, step)
@@ -162,8 +166,7 @@ func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	return isArranged
 }
 
-// Prepare gives the API server the state that a step needs, and waits until the caches of the
-// webhook can have it.
+// Prepare stores the objects that a step needs, and gives the webhook's caches time to see them.
 func (s *Sender) Prepare(ctx context.Context, step check.Step) {
 	s.arrange(ctx, step)
 	s.program.WaitForCaches(ctx)
@@ -178,8 +181,8 @@ func (s *Sender) Store(ctx context.Context, step check.Step) {
 	s.storage.arrange(ctx, step)
 }
 
-// ObserveSetup lets the steps with a setup have the webhooks that the program stores for it. It
-// returns what [registration.Manager.ObserveSetup] does.
+// ObserveSetup finds out which webhooks the program adds while the objects in setup exist, so that
+// later steps with this setup reach them. See [registration.Manager.ObserveSetup] for the result.
 func (s *Sender) ObserveSetup(ctx context.Context, setup []Object) []*manifests.Webhook {
 	store := func(objects []Object) { s.storage.arrange(ctx, check.Step{Setup: objects}) }
 	return s.registration.ObserveSetup(ctx, setup, store)
@@ -188,13 +191,13 @@ func (s *Sender) ObserveSetup(ctx context.Context, setup []Object) []*manifests.
 // Setup returns the objects that exist for the last step. The caller must not change them.
 func (s *Sender) Setup() []Object { return s.storage.state.setup }
 
-// ReplaceSetup replaces these objects. It returns the errors of the API server for those that it
-// rejects.
+// ReplaceSetup removes the current setup objects from the API server, and creates those in setup.
+// It returns the errors for the objects that the API server rejects.
 func (s *Sender) ReplaceSetup(ctx context.Context, setup []Object) error {
 	return s.storage.replaceSetup(ctx, setup)
 }
 
-// exchange sends a request, fills in its result, and adds that to the record.
+// exchange sends a request, fills in r, and adds r to the forwarder's recorded calls.
 func (s *Sender) exchange(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
 	p := crash.LearnedPatience
 	if r.AwaitsInformers {
@@ -207,8 +210,8 @@ func (s *Sender) exchange(ctx context.Context, r *check.Result, request *client.
 	return response
 }
 
-// SendForCase sends a request of a case, and fills in its result. It does not record that, because
-// the case fails for a wrong response.
+// SendForCase sends a request of a case, and fills in r. It does not add r to the forwarder's
+// recorded calls, because the case itself reports a wrong response.
 func (s *Sender) SendForCase(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
 	return s.roundTrip(ctx, r, request, crash.FullPatience)
 }
@@ -289,7 +292,7 @@ func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	c := s.forwarder.Post(ctx, &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{}}, review)
 
 	var response Object
-	_ = utiljson.Unmarshal(c.Body, &response) // another answer has no object
+	_ = utiljson.Unmarshal(c.Body, &response) // an invalid body leaves r.Object nil
 	r := &check.Result{Step: step, Calls: []*check.Call{c}}
 	r.Object, _ = edit.Get(response, "response", "convertedObjects", edit.Index(0)).(Object)
 	if c.Problem() == "" && r.Object != nil {
@@ -328,7 +331,7 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	resource := s.api.ResourceOf(object)
 	method, path := http.MethodPost, resource.ObjectPath(object)
 	subresource, options, _ := strings.Cut(step.Subresource, "?")
-	query, _ := url.ParseQuery(options) // the checks write it
+	query, _ := url.ParseQuery(options) // no error: the query comes from a check
 	switch step.Verb {
 	case check.Create:
 		defer s.api.RemoveDefault(ctx, path)()
@@ -371,14 +374,14 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	}
 }
 
-// canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to
-// try.
+// canSend reports whether a step can be sent: the environment has not failed, and a request other
+// than CREATE has an object. Some checks leave Old empty if they have nothing to try.
 func (s *Sender) canSend(step check.Step) bool {
 	return s.api.Err() == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
 }
 
-// ChooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and
-// the samples get the same result both ways.
+// ChooseWrites decides whether steps are dry runs or real writes by default. They are dry runs only
+// if no webhook declares side effects, and the samples get the same result both ways.
 func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
 	hasSideEffects := slices.ContainsFunc(s.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects)
 	s.storage.needsRealWrites = hasSideEffects ||
@@ -392,8 +395,8 @@ func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
 		})
 }
 
-// AddsFinalizer stores the old object of a step, and waits for a controller. It does so once for
-// each kind.
+// AddsFinalizer reports whether a controller in the webhook's process adds a finalizer to step.Old.
+// It stores the object and waits, so the result is cached for each resource.
 func (s *Sender) AddsFinalizer(ctx context.Context, step check.Step) bool {
 	kind := s.api.ResourceOf(step.Old).GroupResource()
 	hasNew := func() bool {

@@ -33,8 +33,8 @@ func TestSend(t *testing.T) {
 			t.Errorf("%s: the password is in %s", name, texts)
 		}
 	}
-	if got := w.Forwarder.TakeRecord(); len(got) != 1 || edit.NameOf(got[0].Body) != "crash" {
-		t.Errorf("the record has %d results, want the crash", len(got))
+	if got := w.Forwarder.TakeRecordedCalls(); len(got) != 1 || edit.NameOf(got[0].Body) != "crash" {
+		t.Errorf("got %d recorded results, want the crash", len(got))
 	}
 }
 

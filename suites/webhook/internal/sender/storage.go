@@ -30,9 +30,10 @@ type storage struct {
 	deleteAsUser    func(context.Context, Object)
 	needsRealWrites bool
 	state           state
-	setUpAt         time.Time // when the setup has last got an object
-	// uids has the uid that the API server has chosen for each one that is written in the setup. Only requests have
-	// the real ones, so that the results of a step stay the same when its setup is created again.
+	setUpAt         time.Time // when a setup object was last created
+	// uids maps each uid that is written in a setup object to the uid that the API server assigned.
+	// Requests use the assigned uids and results use the written ones, so that the results of a
+	// step stay the same when its setup is created again.
 	uids map[string]string
 }
 
@@ -40,10 +41,10 @@ type storage struct {
 type state struct {
 	setup      []Object
 	object     Object      // at most one, so that inputs do not affect each other
-	stored     Object      // as the API server has answered
+	stored     Object      // object as the API server returned it
 	user       *check.User // of the step, or nil
 	isDeleting bool
-	isChanged  bool // by a real request, so object is only good for its name
+	isChanged  bool // the stored object may differ from object, so it cannot be reused
 	// gap says why a valid object could not be stored.
 	gap reports.Gap
 }
@@ -162,8 +163,9 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	return errors.Join(errs...)
 }
 
-// keptFor returns the objects of the current setup that can stay for the next one. An object of a
-// late kind cannot stay if an earlier one goes, because its CRD may go with that.
+// keptFor returns the objects of the current setup that can stay for the next setup. An object
+// whose CRD the program created at run time cannot stay if an earlier object is removed, because
+// the program may then delete the CRD.
 func (s *storage) keptFor(next []Object) (kept []Object) {
 	for i, object := range s.state.setup {
 		mayLoseKind := len(kept) < i && s.api.IsLateKind(object)

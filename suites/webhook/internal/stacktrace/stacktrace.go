@@ -22,8 +22,9 @@ var frame = regexp.MustCompile(`(?m)^[^\t\n][^\n]*\n\t\S+\.(go|s):\d+[^\n]*\n?|`
 var libraryFrame = regexp.MustCompile(`@v\d|/vendor/|(\t|/src/)(runtime|net/http|reflect|sync|internal)/|` +
 	`/(site|dist)-packages/|/lib/python\d|node:|/node_modules/|at (java|jdk|sun|org\.(apache|springframework))\.`)
 
-// WithOwnFrames returns the output of a webhook whose stack traces have only the frames of its own code. It
-// returns the output as it is if there are no such frames.
+// WithOwnFrames shortens the stack traces in a webhook's output: it replaces the frames of
+// libraries and of the runtime with their number. It returns the output unchanged if no frame is in
+// the webhook's own code.
 func WithOwnFrames(output string) string {
 	// Structured logs have a stack trace in one line.
 	text := strings.ReplaceAll(output, `\n\t`, "\n\t")
@@ -59,13 +60,15 @@ func WithOwnFrames(output string) string {
 // lineInFrame matches the file and the line in a frame.
 var lineInFrame = regexp.MustCompile(`[^\s"(]*\w\.\w+(:|", line )\d+`)
 
-// panicFrame matches the frame of Go's panic function. Those inside it belong to the code that recovers.
+// panicFrame matches the frame of Go's panic function. The frames printed above it belong to the
+// code that recovers, not to the code that panicked.
 var panicFrame = regexp.MustCompile(`^(panic\(|runtime\.gopanic\b)`)
 
-// goPanic matches what only the trace of a panic has. Loggers also print the stack of a plain error.
+// goPanic matches text that occurs only in the stack trace of a Go panic. Frames alone do not prove
+// a panic, because loggers also print the stack for a plain error.
 var goPanic = regexp.MustCompile(`(?m)^(panic\(|runtime\.gopanic\b|panic: )|http2?: panic serving `)
 
-// exception matches the trace of an exception or a panic in other languages.
+// exception matches the stack trace of an exception or a panic in languages other than Go.
 var exception = regexp.MustCompile(`(?m)Traceback \(most recent call last\):` + // Python
 	`|^\s+at .*(\.\w+:(line )?\d+(:\d+)?\)?|\(Unknown Source\))\s*$` + // Java, Node.js and .NET
 	`|\.rb:\d+:in |^thread '.*panicked at |^Stack trace:\s+#0 `) // Ruby, Rust and PHP
@@ -73,10 +76,11 @@ var exception = regexp.MustCompile(`(?m)Traceback \(most recent call last\):` + 
 // loggedStack matches the field in which a structured logger says from where it was called.
 var loggedStack = regexp.MustCompile(`\bstacktrace"?[:=] ?"(\\.|[^"\\])*"`)
 
-// crashWords has a word of each text that goPanic or exception matches. These are slow for a long log.
+// crashWords are a quick filter: each match of goPanic or exception contains one of them. The
+// regular expressions themselves are slow for a long log.
 var crashWords = []string{"panic", "Traceback", "  at ", "\n at ", "\tat ", `\tat `, ".rb:", "Stack trace"}
 
-// HasCrash reports whether some output has the trace of an exception or a panic.
+// HasCrash reports whether output contains the stack trace of an exception or a panic.
 func HasCrash(output string) bool {
 	hasWord := func(word string) bool { return strings.Contains(output, word) }
 	if !slices.ContainsFunc(crashWords, hasWord) {
@@ -90,7 +94,8 @@ func HasCrash(output string) bool {
 type Trace struct {
 	// text has the message and the frames.
 	text string
-	// lines has the files and the lines of all frames, and place that of the crash.
+	// lines lists the file and line number of each frame. place is the file and line number of the
+	// innermost frame in the webhook's own code, if there is one.
 	lines, place string
 	// isPartial means that the program is still printing it.
 	isPartial bool
@@ -112,10 +117,10 @@ func newTrace(text string, frames []string) Trace {
 	return t
 }
 
-// List has distinct stack traces.
+// List is a list of stack traces without duplicates.
 type List []Trace
 
-// stack matches the frames of one trace.
+// stack matches the frames of one stack trace.
 var stack = regexp.MustCompile(`(?:` + frame.String() + `)+`)
 
 // Find returns the stack traces of exceptions and panics in some output. It finds one exactly if
@@ -183,7 +188,8 @@ func pythonTrace(text string) Trace {
 	return t
 }
 
-// messageIn returns the lines before some frames that belong to their stack trace.
+// messageIn returns the message of a stack trace, such as "panic: ...", from the output that
+// precedes its frames.
 func messageIn(before string) string {
 	const usualLines = 3
 	lines := slices.Collect(strings.Lines(process.End(before)))
@@ -243,7 +249,8 @@ func (l List) Place() string {
 	return strings.Join(sets.List(places.Delete("")), ", ")
 }
 
-// Excerpt returns some output if it is short, and else its stack traces or its end.
+// Excerpt returns output unchanged if it is short. Otherwise it returns the stack traces in it or,
+// if there are none, its end.
 func Excerpt(output string) string {
 	end := process.End(output)
 	if len(end) == len(output) {

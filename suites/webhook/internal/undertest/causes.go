@@ -15,21 +15,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 )
 
-// causeSearch finds the generated objects for which the program has stored a webhook for a while.
-// The checks store objects all the time, so only a repetition shows that one is the cause.
+// causeSearch finds out which generated object, such as a variation of a policy, made the program
+// register a webhook temporarily. The checks store objects all the time, so timing alone proves
+// nothing: the search creates and removes each candidate again.
 type causeSearch struct {
 	webhook *Webhook
 	// misses counts the candidates that were not the cause. Each takes a second.
 	misses int
-	// ofUser has the results of broughtByUser.
+	// ofUser caches the results of broughtByUser by API group.
 	ofUser map[string]sets.Set[registration.Appearance]
 }
 
 const maxMisses = 100
 
-// generatedCause returns the kind and the name of a generated object with which a webhook or its
-// resource comes and goes. It returns "" if it finds none, or if an object of the user has the same
-// effect.
+// generatedCause returns the kind and the name of a generated object that makes the program
+// register a webhook, or a resource of a webhook, for as long as the object exists. It returns ""
+// if it finds none, or if one of the user's objects has the same effect.
 func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appearance) string {
 	w := s.webhook
 	candidates := w.Registration.Candidates(a)
@@ -47,7 +48,7 @@ func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appeara
 			s.misses++
 		case !s.goesWithout(ctx, a, step):
 			return ""
-		case !brings(step) || !s.goesWithout(ctx, a, step): // it came late for the previous candidate
+		case !brings(step) || !s.goesWithout(ctx, a, step): // a late effect of the previous candidate
 			s.misses++
 		case s.broughtByUser(ctx, w.ResourceOf(step.Old).Group).Has(a):
 			return ""
@@ -58,15 +59,16 @@ func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appeara
 	return ""
 }
 
-// comesWith stores the objects of a step, and reports whether something appears.
+// comesWith stores the objects of a step, and reports whether the program then registers the
+// webhook or resource a.
 func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, step check.Step) bool {
 	w := s.webhook
 	w.Sender.Store(ctx, step)
 	return w.Waits.Until(ctx, w.Waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
 }
 
-// goesWithout stores only the setup of a step, and reports whether something disappears and stays
-// away.
+// goesWithout stores only the setup of a step, and reports whether the webhook or resource a then
+// disappears and stays away.
 func (s *causeSearch) goesWithout(ctx context.Context, a registration.Appearance, step check.Step) bool {
 	w, onlySetup := s.webhook, check.Step{Setup: step.Setup}
 	w.Sender.Store(ctx, onlySetup)
@@ -74,8 +76,9 @@ func (s *causeSearch) goesWithout(ctx context.Context, a registration.Appearance
 	return isGone && !s.comesWith(ctx, a, onlySetup)
 }
 
-// broughtByUser returns what the program stores for the user's objects in an API group. Each gets
-// the longest wait, because a policy of the user can take longer than a generated one.
+// broughtByUser returns the webhooks and resources that the program registers while the user's
+// objects in an API group exist. It waits the maximum time for each object, because the program can
+// take longer for a user's policy than for a generated one.
 func (s *causeSearch) broughtByUser(ctx context.Context, group string) sets.Set[registration.Appearance] {
 	if known := s.ofUser[group]; known != nil {
 		return known

@@ -16,7 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
-// Check is like check.Run, with the samples of the webhook. Those of o.Given must be in Written.
+// Check is like check.Run, with the samples of the webhook. The sample of each input in
+// o.ExtraInputs must be in w.Written.
 func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
 	sendsInputs := w.Program.Endpoint() != nil && o.NeedsInputs()
 	summaries, statistics, err := w.checkAsStored(ctx, o, sendsInputs)
@@ -67,7 +68,8 @@ func (w *Webhook) checkAsStored(
 	return summaries, statistics, err
 }
 
-// removeObjects removes the objects of the last step, because webhooks can come and go with them.
+// removeObjects removes the objects of the last step, because the program may register some
+// webhooks only while these objects exist.
 func (w *Webhook) removeObjects(ctx context.Context) {
 	if w.Program.LacksServer().Reason == "" && w.Program.MayWriteWebhooks(ctx) {
 		w.Sender.Store(ctx, check.Step{})
@@ -75,8 +77,9 @@ func (w *Webhook) removeObjects(ctx context.Context) {
 	}
 }
 
-// withLastingFailures adds the crashes and the rejected patches of the first pass to the summaries
-// of the second one. Its other findings may be those of a configuration that was not complete.
+// withLastingFailures adds the crashes and the rejected patches from the first pass of the checks
+// to the summaries of the second pass. It drops the other findings of the first pass, which may
+// result from a webhook configuration that the program had not completed yet.
 func withLastingFailures(second, first []check.Summary) []check.Summary {
 	if second == nil { // it has ended with an error
 		return first
@@ -92,7 +95,7 @@ func withLastingFailures(second, first []check.Summary) []check.Summary {
 	return second
 }
 
-// withoutNotFound replaces the findings about the answer 404 by a gap.
+// withoutNotFound replaces the findings about 404 responses with a gap.
 func withoutNotFound(summaries []check.Summary, gap reports.Gap) []check.Summary {
 	isNotFound := func(f check.Finding) bool { return f.Result != nil && f.Result.HasResponse(http.StatusNotFound) }
 	for i := range summaries {
@@ -151,13 +154,14 @@ func (w *Webhook) Environment() check.Environment {
 	serviceAccount := w.Manifests.WebhookServiceAccount()
 	return check.Environment{
 		Webhooks: w.Manifests.AllWebhooks(), Manifests: w.Manifests.All,
-		Controller: check.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name), AddsFinalizer: w.Sender.AddsFinalizer,
-		Managers: w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
+		Controller:    check.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name),
+		AddsFinalizer: w.Sender.AddsFinalizer,
+		Managers:      w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
 		User: w.API.User(),
 	}
 }
 
-// SkipReason returns why a check cannot run. The gap has no reason if it can.
+// SkipReason returns why a check with the given requirement cannot run, or the zero Gap if it can.
 func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	switch {
 	case need == check.NeedManifests, need == check.NeedServer:
@@ -168,7 +172,7 @@ func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	all := w.Manifests.Webhooks
 	isReached := w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached)
 	if isReached && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
-		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Fix: check.CorrectFirst}
+		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid response", Fix: check.CorrectFirst}
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
@@ -190,12 +194,12 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	return w.Sender.Send(ctx, step)
 }
 
-// TakeRecord implements check.UnderTest.
-func (w *Webhook) TakeRecord() []*check.Result {
+// TakeRecordedCalls implements check.UnderTest.
+func (w *Webhook) TakeRecordedCalls() []*check.Result {
 	if w.Forwarder == nil { // only the manifests are checked
 		return nil
 	}
-	return w.Forwarder.TakeRecord()
+	return w.Forwarder.TakeRecordedCalls()
 }
 
 // LateStackTraces implements check.UnderTest.
@@ -237,7 +241,8 @@ func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []
 	})
 }
 
-// Lint returns the findings of package lint, also for the webhooks as they are with each setup.
+// Lint returns the findings of package lint. If the program changes its webhooks while certain
+// objects exist, each of these states is linted too.
 func (w *Webhook) Lint() (findings []lint.Finding) {
 	add := func() { findings = append(findings, lint.Check(w.Manifests, w.Waits.Clock.Now())...) }
 	if w.Registration == nil { // only the manifests are checked

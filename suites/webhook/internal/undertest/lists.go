@@ -22,13 +22,14 @@ import (
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
 
-// Footprint says what the installation does to a cluster. It returns nil unless the manifests were
-// installed. The API server must still run.
+// Footprint returns the section of the report that describes how the installation affects a
+// cluster, such as which requests it intercepts and which permissions it has. It returns nil unless
+// the manifests were installed. The API server must still be running.
 func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 	if w.Program.Proxy() == nil {
 		return nil
 	}
-	history, _ := w.Registration.History(ctx) // without the last list, it still has the events of the watch
+	history, _ := w.Registration.History(ctx) // after an error, only the latest changes are missing
 	return footprint.Describe(footprint.Run{
 		Manifests: w.Manifests, History: history, Resources: w.API.Resources(), Permissions: w.permissions,
 		HasStarted: w.Program.Endpoint() != nil, Responses: w.Counts.Reactions(),
@@ -36,7 +37,8 @@ func (w *Webhook) Footprint(ctx context.Context) *reports.Section {
 	})
 }
 
-// Decisions counts the answers of each webhook that a request has reached.
+// Decisions returns how often each webhook allowed, denied or changed a request. It omits the
+// webhooks that no request reached.
 func (w *Webhook) Decisions() (all []reports.Decisions) {
 	for _, h := range w.Manifests.AllWebhooks() {
 		if d := w.Counts.Decisions(h); w.Reached(h) {
@@ -50,7 +52,8 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 // Reached reports whether a request of a check has reached a webhook.
 func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.Counts.Calls(h) > 0 }
 
-// ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
+// ListSamples puts the author's samples on the checklist, and marks those that reached a webhook as
+// checked.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
 	for _, s := range w.Samples().Written {
 		if s.Role != samples.Usable {
@@ -59,7 +62,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 		item := s.Item()
 		gap := reports.Gap{
 			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
-			Fix: "Check the rules, selectors and match conditions, and the namespace and the labels of the " +
+			Fix: "Check the webhook rules, selectors and match conditions, and the namespace and labels of the " +
 				"sample. If its namespace needs labels, add the Namespace to the samples.",
 		}
 		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
@@ -73,7 +76,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 	}
 }
 
-// SampleTests returns a test for each of the author's samples.
+// SampleTests returns a JUnit test for each of the author's samples.
 func (w *Webhook) SampleTests() (tests []reports.Test) {
 	for _, s := range w.Samples().Written {
 		t := reports.Test{Item: s.Item()}
@@ -87,17 +90,18 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 	return tests
 }
 
-// Omission is a webhook or a resource that needs no check.
+// Omission is a webhook, or a resource in its webhook rules, that was not checked but is reported
+// as a note instead of a gap.
 type Omission struct {
 	Item reports.Item
-	// Reason says why no request can reach it. Otherwise, Cause names the generated object with
-	// which it came and went.
+	// Only one of these is set. Reason says why no request can reach the item. Cause names an
+	// object that Gatehouse generated, if the item was registered only while that object existed.
 	Reason, Cause string
 }
 
-// ListWebhooks puts each webhook on a list that was registered at any time, and checks those that
-// have decided a request. Unless only cases have run, it also lists the resources that their rules
-// name. It returns what it leaves off the list.
+// ListWebhooks puts each webhook that was registered at any time on the checklist, and marks those
+// that denied, changed, converted or warned as checked. If variations were sent, it also lists the
+// resources in the webhook rules. It returns the items that it leaves off the checklist.
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (omitted []Omission, err error) {
 	var history registration.History
 	if w.Registration != nil {
@@ -108,7 +112,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 	for _, h := range w.Manifests.AllWebhooks() {
 		item := check.WebhookItem(h)
 		list.Add(item, w.whyUnreached(h))
-		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" { // an earlier webhook may have ended all requests
+		// An earlier webhook may have failed all requests before they reached this one.
+		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
 			list.Add(item, reports.Gap{Reason: skipReason.Reason, Fix: skipReason.Fix})
 		}
 		if !w.Serves(h) {
@@ -126,8 +131,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 		if d := w.Counts.Decisions(h); d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.Counts.HasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
-				Fix: "Add a case in which it does one of these (--tests). If it is only a stub, accept the " +
-					"gap in a baseline.",
+				Fix: "Add a case that the webhook denies, changes or converts (--tests). If it is only a stub, " +
+					"accept the gap in a baseline.",
 			})
 		}
 		if w.hasVaried {
@@ -151,13 +156,13 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 	case len(h.AllRules()) == 0 && !h.IsConversion:
 		return reports.Gap{
 			Reason: "the webhook has no rules",
-			Fix: "If the program writes them for an object, such as a policy, add a case with that object in its " +
-				"setup. If not, add them to the manifests.",
+			Fix: "If the program writes webhook rules for an object, such as a policy, add a case with that " +
+				"object in its setup. If not, add the webhook rules to the manifests.",
 		}
 	case h.IsConversion || slices.ContainsFunc(resources, w.API.Serves):
 		return reports.Gap{
 			Reason: "no request reaches the webhook",
-			Fix:    "Add a case that its rules, selectors and match conditions match.",
+			Fix:    "Add a case that matches the webhook rules, selectors and match conditions.",
 		}
 	case len(groups) > 0:
 		return reports.Gap{
@@ -173,7 +178,7 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 	}
 }
 
-// matchableResources returns the resources in some rules of a webhook that a request can match.
+// matchableResources returns the resources in the given webhook rules that a request can match.
 func (w *Webhook) matchableResources(h *manifests.Webhook, rules []webhookRule) (resources []schema.GroupResource) {
 	for _, rule := range rules {
 		resources = append(resources, lint.MatchableResources(w.Manifests, h, rule)...)
@@ -186,8 +191,8 @@ type webhookRule = admissionregistrationv1.RuleWithOperations
 // causeFunc is causeSearch.generatedCause with its context.
 type causeFunc func(registration.Appearance) string
 
-// listMissed adds a gap for each webhook that the check has never registered. It omits those
-// that belong to generated objects.
+// listMissed adds a gap for each webhook that the program stored but Gatehouse never tested. If a
+// webhook existed only because of a generated object, it is returned as an Omission instead.
 func listMissed(list *reports.Checklist, history registration.History, causeOf causeFunc) (omitted []Omission) {
 	for _, h := range history.Missed {
 		if cause := causeOf(registration.AppearanceOf(h)); cause != "" {
@@ -195,21 +200,21 @@ func listMissed(list *reports.Checklist, history registration.History, causeOf c
 			continue
 		}
 		list.Skip(check.WebhookItem(h), reports.Gap{
-			Reason: "the process has registered the webhook only for a while, or after the check",
+			Reason: "the process registered the webhook only for a while, or after the check",
 			Fix:    addToSetup + " If no object is the cause, add the configuration to the manifests.",
 		})
 	}
 	for _, h := range history.MissedConversions {
 		list.Skip(check.WebhookItem(h), reports.Gap{
-			Reason: "the process has registered the conversion webhook, and Gatehouse does not connect to it",
+			Reason: "the process registered the conversion webhook, and Gatehouse does not connect to it",
 			Fix:    "Add the CRD with its conversion to the manifests.",
 		})
 	}
 	return omitted
 }
 
-const addToSetup = "If the program stores it for an object, such as a policy, put that object into the setup of a " +
-	"case. If the program is slow to do so, also increase cacheWait in gatehouse.yaml."
+const addToSetup = "If the program registers the webhook for an object, such as a policy, put that object into " +
+	"the setup of a case. If the program is slow, also increase cacheWait in gatehouse.yaml."
 
 // whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or
 // the zero value.
@@ -220,14 +225,14 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 		return reports.Gap{}
 	case h.Origin == manifests.Deleted:
 		return reports.Gap{
-			Key: key, Reason: "the program has deleted the webhook from the API server",
+			Key: key, Reason: "the program deleted the webhook from the API server",
 			Fix: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
 				"the manifests.",
 		}
 	case h.Origin == manifests.AwaitsSetup && w.hasVaried &&
 		!w.Registration.IsRegisteredForSamples(registration.AppearanceOf(h)):
 		return reports.Gap{
-			Key: key, Reason: "the program has stored the webhook only during a case, so no property has reached it",
+			Key: key, Reason: "the program stored the webhook only during a case, so no generated request reached it",
 			Fix: addToSetup,
 		}
 	case w.keepsChanging && len(h.Rewritten) > 0:
@@ -239,17 +244,19 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 	return w.onlyNotFound()
 }
 
-// kindResource is the kind of the item for a resource in the rules of a webhook.
+// kindResource is the kind of checklist item for a resource in a webhook rule.
 const kindResource reports.ItemKind = "resource"
 
-// listResources lists the resources in the rules of a webhook, and in its earlier rules.
+// listResources puts the resources in the current and earlier webhook rules of h on the checklist,
+// and marks those for which h received a request as checked. It returns the resources that need no
+// check.
 func (w *Webhook) listResources(
 	list *reports.Checklist, h *manifests.Webhook, earlier []webhookRule, causeOf causeFunc,
 ) (omitted []Omission) {
 	rules := slices.Concat(h.AllRules(), earlier)
 	matchable := w.matchableResources(h, rules)
 	current, ofSetups := manifests.ResourcesIn(h.Rules...), manifests.ResourcesIn(h.SetupRules...)
-	shortLived := reports.Gap{Reason: "the program has stored the webhook rule only for a while", Fix: addToSetup}
+	shortLived := reports.Gap{Reason: "the program stored the webhook rule only for a while", Fix: addToSetup}
 	for _, named := range manifests.ResourcesIn(rules...) {
 		item := reports.Item{Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position}
 		item.Requests = w.Counts.CallsFor(h, named)

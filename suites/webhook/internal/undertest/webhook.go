@@ -1,5 +1,5 @@
 // Package undertest puts the parts of the webhook check together. A [Webhook] starts and stops
-// them, is the [check.UnderTest] of the engine, and lists what no request has reached.
+// them, implements [check.UnderTest], and lists the webhooks and samples that no request reached.
 //
 // Each part is a package that owns its state, and imports only the parts listed before it:
 //
@@ -18,7 +18,7 @@
 // must exist for it (its setup). A case is a test in one of the author's tables.
 //
 // A step goes from sender through the API server and the forwarder to the program. Package crash
-// decides how each call has ended. Package check decides whether the webhook is at fault.
+// decides how each call has ended. Package check decides whether the webhook is to blame.
 //
 // Start reading at [Webhook.Start] and [Webhook.Check].
 package undertest
@@ -56,8 +56,8 @@ type Object = edit.Object
 type Webhook struct {
 	*project.Project
 
-	// These are the parts. Before Start, API, Program and Cases have zero values, and Forwarder,
-	// Registration and Sender are nil.
+	// These are the parts that the package comment lists. Before Start, API, Program and Cases
+	// point to zero values, and Forwarder, Registration and Sender are nil.
 	API          *apiclient.Client
 	Program      *program.Program
 	Forwarder    *forwarder.Server
@@ -75,7 +75,8 @@ type Webhook struct {
 
 	sampler  *samples.Sampler
 	cleanups []func() error
-	// permissions are those right after the installation, before a check adds its own bindings.
+	// permissions are the permissions that the manifests grant, as reviewed right after the
+	// installation, before a check adds its own bindings.
 	permissions []permissions.Access
 	// samples is nil until Check has prepared them.
 	samples *samples.Set
@@ -86,7 +87,7 @@ type Webhook struct {
 	keepsChanging bool
 }
 
-// NewWebhook returns the webhook of a project, which must be complete before Start.
+// NewWebhook returns the webhook of a project. The project must be loaded before Start is called.
 func NewWebhook(p *project.Project) *Webhook {
 	return &Webhook{
 		Project: p, API: &apiclient.Client{}, Program: &program.Program{}, Counts: reach.NewCounts(),
@@ -94,8 +95,9 @@ func NewWebhook(p *project.Project) *Webhook {
 	}
 }
 
-// Start starts an API server, installs the manifests, starts the webhook and registers it. A
-// process that does not become ready is no error; see Program.Info. Call Close in any case.
+// Start starts an API server, installs the manifests, starts the webhook and registers it. If the
+// process does not become ready, Start returns nil, and Program.Info has the StartError. Always
+// call Close, even after an error.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 	if err := w.open(ctx, options); err != nil {
 		return err
@@ -149,7 +151,8 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 	return w.assemble(ctx, opened, authority, scripted)
 }
 
-// assemble makes the parts that need the API server. Each gets only those before it.
+// assemble creates the parts of w that need a running API server, in the order of their
+// dependencies.
 func (w *Webhook) assemble(
 	ctx context.Context, server target.Target, authority *certs.Authority, scripted *webhookserver.Pool,
 ) error {

@@ -47,11 +47,12 @@ type Request struct {
 	Method, Path string
 	// DryRun is true for a dry run, which writes nothing.
 	DryRun bool
-	// Manager is the name under which API servers list the fields that the request writes.
+	// Manager is the field manager of the request, as it appears in metadata.managedFields.
 	Manager string
-	// Code is the status code of the answer, or 0 before the answer.
+	// Code is the status code of the response, or 0 while there is no response yet.
 	Code int
-	// LacksPermission is true if authorization has rejected the request. Admission uses the same code.
+	// LacksPermission is true if authorization denied the request. Code does not show that, because
+	// admission can return 403 too.
 	LacksPermission bool
 }
 
@@ -85,7 +86,8 @@ var resolver = request.RequestInfoFactory{
 	APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api"),
 }
 
-// Info returns the parts of the path. It does not know the query, so most watches have the verb list.
+// Info parses the path into API group, resource, name and so on. The query is not recorded, so most
+// watches have the verb list.
 func (r Request) Info() *request.RequestInfo {
 	info, _ := resolver.NewRequestInfo(&http.Request{Method: r.Method, URL: &url.URL{Path: r.Path}})
 	return info // after an error, it has no resource
@@ -106,10 +108,12 @@ func (r Request) Resource() string {
 	return path.Join(r.Method, info.APIGroup, info.Resource, info.Subresource)
 }
 
-// Unserved returns what a program needs and the API server does not serve: the resource of a request for all its
-// objects, such as widgets.example.com, or the group version of a request for its resources, such as example.com/v1. It
-// returns "" for other requests, and if the output of the program does not name the group or end with the error of
-// client-go for them: programs may also ask for what they can do without.
+// Unserved returns the API that the webhook's program seems to need, if the request got a 404
+// because the API server does not serve it: a resource such as widgets.example.com for a request
+// for a collection, or a group version such as example.com/v1 for discovery.
+//
+// Programs also look for optional APIs. So output, the program's log, must name the group or end
+// with client-go's error for a missing resource. In all other cases, Unserved returns "".
 func (r Request) Unserved(output string) string {
 	info := r.Info()
 	if r.Code != http.StatusNotFound {
@@ -131,18 +135,21 @@ func (r Request) Unserved(output string) string {
 const (
 	// maxRecorded is the limit in bytes for the recorded requests.
 	maxRecorded = 64 << 20
-	// requestSize is the number of bytes that a request counts in addition to its texts.
+	// requestSize is the overhead in bytes that each recorded request counts toward maxRecorded, in
+	// addition to its strings.
 	requestSize = 128
 )
 
 // Proxy is a running proxy.
 type Proxy struct {
-	// OnWrite, if not nil, is called before a write is passed on. OnCreated, if not nil, gets the path of each new
-	// object before the webhook does. Set them before the first request.
+	// OnWrite, if not nil, is called before a write is forwarded. OnCreated, if not nil, is called
+	// with the URL path of each object that the webhook creates, before the webhook gets the
+	// response. Set them before the first request.
 	OnWrite   func(Request)
 	OnCreated func(path string)
-	// IsProtected, if not nil, reports whether an update of the object at a path must become a dry run. OnProtected
-	// then gets the object that it would have stored.
+	// IsProtected, if not nil, reports whether the webhook must not change the object at a URL
+	// path. The proxy turns an update of such an object into a dry run, and calls OnProtected with
+	// the object that would have been stored.
 	IsProtected func(path string) bool
 	OnProtected func(path string, object map[string]any)
 
@@ -208,8 +215,8 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 	return p, nil
 }
 
-// markVersion adds a plus sign to the minor version of the API server, as the large cloud providers do. Programs must
-// not take it for a number.
+// markVersion appends a plus sign to the minor version in a response from /version, as in "33+".
+// Large cloud providers do the same, so this exposes programs that parse the field as a number.
 func markVersion(response *http.Response) error {
 	if response.Request.URL.Path != "/version" || response.StatusCode != http.StatusOK {
 		return nil
@@ -230,7 +237,8 @@ func replaceBody(response *http.Response, value any) error {
 	return err
 }
 
-// reportCreated calls OnCreated if an answer has a new object. Only the answer has a generated name.
+// reportCreated calls OnCreated if a response says that an object was created. It takes the name
+// from the response, because a request with generateName does not contain it.
 func (p *Proxy) reportCreated(response *http.Response) error {
 	if p.OnCreated == nil || response.StatusCode != http.StatusCreated {
 		return nil
@@ -251,7 +259,8 @@ func (p *Proxy) protects(r *http.Request) bool {
 	return isUpdate && p.IsProtected != nil && p.IsProtected(r.URL.Path)
 }
 
-// reportProtected calls OnProtected if an answer is that to an update of a protected object.
+// reportProtected calls OnProtected with the result of a successful update of a protected object;
+// see Proxy.IsProtected.
 func (p *Proxy) reportProtected(response *http.Response) error {
 	if response.StatusCode != http.StatusOK || !p.protects(response.Request) {
 		return nil
@@ -264,7 +273,7 @@ func (p *Proxy) reportProtected(response *http.Response) error {
 	return err
 }
 
-// peek returns the body of an answer, and leaves it for the webhook.
+// peek returns the body of a response without consuming it, so that the webhook still receives it.
 func peek(response *http.Response) ([]byte, error) {
 	body, err := io.ReadAll(response.Body)
 	err = errors.Join(err, response.Body.Close())
@@ -392,14 +401,15 @@ func isDryRun(r *http.Request) bool {
 	return bytes.Contains(bodyOf(r), []byte(metav1.DryRunAll)) // only this field has such a value, in JSON and protobuf
 }
 
-// bodyOf returns the body of a request, which can still be read.
+// bodyOf returns the body of a request without consuming it.
 func bodyOf(r *http.Request) []byte {
 	body, _ := manifest.ReadAll(r.Body, manifest.MaxBody) // without the rest, the request fails
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return body
 }
 
-// responseWriter passes the status code of an answer to record, and each part of the body to write.
+// responseWriter passes the status code of a response to record, and each part of the body to
+// write.
 type responseWriter struct {
 	http.ResponseWriter
 	record func(code int)
@@ -422,7 +432,7 @@ func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter 
 // Requests returns all requests since the start, in order.
 func (p *Proxy) Requests() []Request { return p.since(0) }
 
-// IsUsed reports whether the proxy has got a request.
+// IsUsed reports whether the proxy has received any request.
 func (p *Proxy) IsUsed() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -435,7 +445,7 @@ func (p *Proxy) HasListed(resource schema.GroupResource) bool {
 	return isListed
 }
 
-// Follow returns a function that returns the requests after this call.
+// Follow returns a function that returns the requests received since Follow was called.
 func (p *Proxy) Follow() func() []Request {
 	p.mu.Lock()
 	defer p.mu.Unlock()

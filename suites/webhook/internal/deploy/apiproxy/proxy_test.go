@@ -232,7 +232,7 @@ func TestTooManyRequests(t *testing.T) {
 	proxy := startProxy(t, func(http.ResponseWriter, *http.Request) {})
 	client := kubernetes.NewForConfigOrDie(proxy.RESTConfig()).CoreV1().Pods("default")
 	for range 130 {
-		_, _ = client.Get(t.Context(), strings.Repeat("x", 512<<10), metav1.GetOptions{}) // the answer is empty
+		_, _ = client.Get(t.Context(), strings.Repeat("x", 512<<10), metav1.GetOptions{}) // the response is empty
 	}
 	if err := proxy.Stop(); len(proxy.Requests()) != 127 || !errors.As(err, new(manifest.TooLargeError)) {
 		t.Errorf("%d requests of 512 KiB are recorded, error %v", len(proxy.Requests()), err)

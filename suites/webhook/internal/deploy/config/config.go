@@ -23,14 +23,16 @@ type File struct {
 	Run *Run `json:"run,omitempty"`
 	// Tests are files and directories with tables of cases, as for gatehouse policy test.
 	Tests []string `json:"tests,omitempty"`
-	// Samples are files and directories with objects that the webhook must allow. A sample may need
-	// earlier ones. Objects of a kind that no rule names are only created for the others.
+	// Samples are files and directories with objects that the webhook must allow. A sample may
+	// depend on earlier ones. Objects of a kind that no webhook rule names are not checked: they
+	// are only created, because other samples may need them.
 	Samples []string `json:"samples,omitempty"`
 	// User sends the samples, the cases that name no user, and their variations. It has all permissions. The default
 	// is gatehouse-user, who is only in the group system:authenticated.
 	User *User `json:"user,omitempty"`
-	// CacheWait is how long a request of a case waits after a write of a kind that the webhook watches or lists,
-	// such as 3s. The default and the minimum is 1s.
+	// CacheWait is the time that the webhook's caches get to catch up, such as 3s. A request of a
+	// case waits that long after a write of a kind that the webhook watches or lists. The default
+	// and the minimum is 1s.
 	CacheWait string `json:"cacheWait,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target TargetName `json:"target,omitempty"`
@@ -61,10 +63,12 @@ type Run struct {
 	// Image runs the image that the manifests name, with docker or podman. Set either image or command. In an
 	// image, only the placeholders ${certDir} and ${port} exist.
 	Image bool `json:"image,omitempty"`
-	// Workload is NAME or NAME/CONTAINER. It chooses among several servers in the manifests.
+	// Workload is NAME or NAME/CONTAINER. It chooses the container to run if several in the
+	// manifests serve webhooks.
 	Workload string `json:"workload,omitempty"`
-	// Command replaces the program of the container. Its flags replace those with the same names. It does
-	// not run in a shell.
+	// Command is a local program, with its arguments, that runs instead of the container's program.
+	// The container's arguments are appended, except for flags that the command sets itself. It
+	// does not run in a shell.
 	Command []string `json:"command,omitempty"`
 	// Args replace all arguments of the container, also if the list is empty.
 	Args []string `json:"args,omitempty"`
@@ -80,7 +84,8 @@ type Run struct {
 	// ContainerPaths runs the command under bubblewrap, with the volumes and the token of the service account
 	// at their paths in the container. It is for programs that have these paths compiled in, and needs Linux.
 	ContainerPaths bool `json:"containerPaths,omitempty"`
-	// Ready replaces the probes of the container. Without both, the server is ready if it accepts connections.
+	// Ready replaces the probes of the container. If it is not set and the container has no probes,
+	// the server is ready as soon as it accepts connections.
 	Ready Ready `json:"ready,omitempty,omitzero"`
 }
 

@@ -29,8 +29,8 @@ func PathOf(path string) string {
 	return path
 }
 
-// Load reads a gatehouse.yaml, or the one in a directory. files may be nil. The error contains one line for each
-// mistake: FILE:LINE:COLUMN: MESSAGE.
+// Load reads a gatehouse.yaml. path is the file or its directory. files may be nil. The error
+// contains one line for each problem: FILE:LINE:COLUMN: MESSAGE.
 func Load(files *source.Sandbox, path string) (*File, error) {
 	path = PathOf(path)
 	data, err := files.ReadFile(path)
@@ -69,7 +69,8 @@ func Parse(files *source.Sandbox, path string, data []byte) (*File, error) {
 	return file, nil
 }
 
-// checker checks values for which the types are not enough.
+// checker validates what decoding gatehouse.yaml does not, such as port ranges and whether files
+// exist.
 type checker struct {
 	files    *source.Sandbox
 	file     *File
@@ -192,7 +193,7 @@ func (c *checker) paths() {
 	}
 }
 
-// items returns the items of a list, also if n is nil.
+// items returns the items of a list, or nil if n is nil.
 func items(n *tree.Node) []*tree.Node {
 	if n == nil {
 		return nil
@@ -210,8 +211,8 @@ func (c *checker) exists(n *tree.Node) {
 	}
 }
 
-// Resolve returns a path in the file relative to the working directory. It keeps "-" and absolute
-// paths.
+// Resolve converts a path that is relative to gatehouse.yaml into one that can be opened from the
+// working directory. It returns "-" and absolute paths unchanged.
 func (f *File) Resolve(path string) string {
 	if path == "-" || filepath.IsAbs(path) {
 		return path

@@ -14,12 +14,14 @@ import (
 	"reflect"
 )
 
-// agentFiles has the source of the agent. In a release, it also has the programs agent/linux-ARCH.
+// agentFiles holds the source of the agent. In a release, it also holds the compiled agents, as
+// agent/linux-ARCH.
 //
 //go:embed agent wire
 var agentFiles embed.FS
 
-// agentFor returns the agent for a processor. Unless it is built in, agentFor compiles it once for this user.
+// agentFor returns the agent's executable for an architecture, such as arm64. If it is not
+// embedded, agentFor compiles it, and keeps it in the user's cache directory.
 func (e *Engine) agentFor(ctx context.Context, arch string) ([]byte, error) {
 	if program, err := agentFiles.ReadFile("agent/linux-" + arch); err == nil {
 		return program, nil
@@ -40,7 +42,7 @@ func (e *Engine) agentFor(ctx context.Context, arch string) ([]byte, error) {
 	return program, nil
 }
 
-// agentVersion returns a hash of the source.
+// agentVersion returns a hash of the agent's source, which names the compiled agent in the cache.
 func agentVersion() string {
 	hash := sha256.New()
 	names, _ := fs.Glob(agentFiles, "*/*.go") // the pattern is valid

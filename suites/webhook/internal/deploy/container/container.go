@@ -30,7 +30,7 @@ const agentPath = "/.gatehouse-agent"
 type Options struct {
 	Image    *Image
 	Hostname string
-	// User is USER[:GROUP], or "" for that of the image. Groups are further groups.
+	// User is USER[:GROUP], or "" for the image's user. Groups are supplemental groups.
 	User   string
 	Groups []int64
 	// Dirs and Files are the absolute paths of empty directories and files that the agent can write.
@@ -45,15 +45,17 @@ type Options struct {
 type Container struct {
 	engine *Engine
 	name   string
-	// keeper creates and removes the container, and starter has the client. That is killed before the removal,
-	// because the files of an image can make it wait forever, with the container's lock.
+	// keeper runs the commands that create and remove the container, and starter runs client. They
+	// are separate groups so that client can be killed before the removal: files in a malicious
+	// image can make it hang while it holds the engine's lock on the container.
 	keeper, starter *process.Group
-	// client is the process of the engine that has the agent's input and output.
+	// client is the "docker start --attach" process (or podman's), which carries the agent's
+	// standard input and output.
 	client *process.Process
 	pipes  []io.Closer
 	agent  *http.ClientConn
 
-	// lifetime is the context of all streams. Its cause says why they have ended.
+	// lifetime is the context of all requests to the agent. Its cause says why they were canceled.
 	lifetime context.Context
 	end      context.CancelCauseFunc
 	streams  sync.WaitGroup
@@ -69,8 +71,9 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 	if c.keeper, err = process.NewGroup("container", e.program, "rm", "--force", "--volumes", c.name); err != nil {
 		return nil, err
 	}
-	// A client that is killed while it starts the container leaves processes that podman does not know. With a
-	// command for the cleanup, a group gets time to end by itself.
+	// If "podman start" is killed while it starts the container, it leaves processes that podman
+	// does not know about. A group with a cleanup command gets time to end by itself when Gatehouse
+	// is killed, so pass the no-op command "true".
 	if c.starter, err = process.NewGroup("container", "true"); err != nil {
 		return nil, errors.Join(err, c.keeper.Close())
 	}
@@ -107,7 +110,8 @@ func (c *Container) copyIn(ctx context.Context, archive io.Reader) error {
 	return errors.Join(runIn(ctx, group, cp), group.Close())
 }
 
-// CheckPath returns an error if a volume cannot be at a path. Engines would read a part of it as options.
+// CheckPath returns an error if a volume cannot be mounted at a path. For example, docker and
+// podman would read the text after a colon or a comma as mount options.
 func CheckPath(path string) error {
 	if path == "/" || path == agentPath || strings.ContainsAny(path, ":,") {
 		return fmt.Errorf("mountPath: got %q, want a path below / without colons and commas", path)
@@ -152,7 +156,8 @@ func (e *Engine) flagsFor(o Options) ([]string, error) {
 	return append(flags, o.Image.ID), nil
 }
 
-// archiveFor returns the files that a container needs before its start.
+// archiveFor returns a tar archive with the files that a container needs before it starts: the
+// agent, the mount points and the working directory.
 func archiveFor(o Options) io.Reader {
 	var buffer bytes.Buffer
 	archive := tar.NewWriter(&buffer)
@@ -174,13 +179,15 @@ func archiveFor(o Options) io.Reader {
 	return &buffer
 }
 
-// manage runs a command of the engine that no interruption ends: a daemon would go on, and could create the
-// container after its removal.
+// manage runs a docker or podman command, such as create or rm, and does not cancel it if the run
+// is interrupted. The engine's daemon would continue anyway, and could create the container after
+// Gatehouse has tried to remove it.
 func (c *Container) manage(args ...string) error {
 	return runIn(context.WithoutCancel(c.lifetime), c.keeper, exec.Command(c.engine.program, args...))
 }
 
-// runIn runs a command of the engine in a group. After an error, it may run until the group is closed.
+// runIn runs a docker or podman command in a process group, and waits for it. After a timeout or a
+// cancellation, the command may keep running until the group is closed.
 func runIn(ctx context.Context, group *process.Group, cmd *exec.Cmd) error {
 	p, err := group.Start(cmd)
 	if err != nil {
@@ -209,7 +216,8 @@ func endsWithin(p *process.Process, limit time.Duration) bool {
 	}
 }
 
-// startTimeout is how long the engine may go on with a start that is no longer wanted.
+// startTimeout is how long to wait for "docker start" to exit after connecting to the agent failed
+// or was canceled.
 const startTimeout = 20 * time.Second
 
 // attach starts the container, and waits until its agent answers.
@@ -255,10 +263,12 @@ func (c *Container) connect(ctx context.Context, stream net.Conn) (err error) {
 	return nil
 }
 
-// ErrLost means that the agent does not answer. That says nothing about the program.
+// ErrLost means that the agent in the container does not answer. That is a problem of the
+// environment, and does not show a bug in the webhook.
 var ErrLost = errors.New("the container does not answer")
 
-// lost returns ErrLost for the error of a stream, with what the engine says about it.
+// lost wraps ErrLost for a failed request to the agent. It gives the output of docker or podman as
+// the reason, if there is any.
 func (c *Container) lost(err error) error {
 	reason := cmp.Or(context.Cause(c.lifetime), err).Error()
 	if c.client != nil && c.lifetime.Err() == nil {
@@ -284,7 +294,9 @@ func (c *Container) Close() error {
 	return errors.Join(c.starter.Close(), c.remove(), c.keeper.Close())
 }
 
-// remove removes the container. That fails if it does not exist, or while the engine removes it by itself.
+// remove removes the container. "docker rm" can fail if the container is already gone, or while the
+// engine is removing it because of --rm. So remove retries until the container no longer exists,
+// for up to ten seconds.
 func (c *Container) remove() (err error) {
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
 		err = c.manage("rm", "--force", "--volumes", c.name)
@@ -293,5 +305,5 @@ func (c *Container) remove() (err error) {
 		}
 		time.Sleep(250 * time.Millisecond)
 	}
-	return fmt.Errorf("the container %s is left: %w", c.name, err)
+	return fmt.Errorf("cannot remove the container %s: %w", c.name, err)
 }

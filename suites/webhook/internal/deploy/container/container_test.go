@@ -147,12 +147,12 @@ func TestStreamThatIsNotHTTP(t *testing.T) {
 	}
 }
 
-func TestHostileAnswers(t *testing.T) {
+func TestHostileResponses(t *testing.T) {
 	for name, test := range map[string]struct {
 		response http.HandlerFunc
 		want     string
 	}{
-		"no answer":        {hang, "deadline exceeded"},
+		"no response":      {hang, "deadline exceeded"},
 		"an endless error": {flood(http.StatusInternalServerError, "x"), strings.Repeat("x", maxMessage)},
 		"endless entries":  {flood(http.StatusOK, "{}"), "more than 100000 files"},
 		"not JSON":         {flood(http.StatusOK, "x"), "invalid character"},
@@ -167,8 +167,8 @@ func TestHostileAnswers(t *testing.T) {
 	}
 }
 
-// TestDialWithoutAnAnswer checks that the container counts as lost only if the agent does not answer either.
-func TestDialWithoutAnAnswer(t *testing.T) {
+// TestDialWithoutAResponse checks that the container counts as lost only if the agent does not answer either.
+func TestDialWithoutAResponse(t *testing.T) {
 	for isFrozen, want := range map[bool]error{false: nil, true: ErrLost} {
 		synctest.Test(t, func(t *testing.T) {
 			c, s := withAgent(t, map[string]http.HandlerFunc{wire.Dial + "443": hang})

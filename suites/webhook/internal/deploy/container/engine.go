@@ -1,8 +1,11 @@
 // Package container runs programs from images, with the command line of docker or podman.
 //
-// A container has no network and mounts no files of the host. An agent in the container transfers
-// all data over standard input and output. A malicious image can control that agent, so all reads
-// from it have a size limit and a timeout.
+// The "engine" is docker or podman. The "agent" is a small program of Gatehouse that runs as
+// process 1 in each container, and starts the webhook's program there.
+//
+// A container has no network and mounts no files of the host. The agent transfers all data over
+// standard input and output. A malicious image can control the agent, so all reads from it have a
+// size limit and a timeout.
 //
 // Call [FindEngine], [Engine.Image], [Engine.Start] and [Container.Run].
 package container
@@ -25,10 +28,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// EngineVariable is the environment variable that names the engine's program. No file can do that.
+// EngineVariable is the environment variable that names the container engine's executable.
+// gatehouse.yaml has no such setting, because an untrusted file must not choose a program to run.
 const EngineVariable = "GATEHOUSE_ENGINE"
 
-// commandTimeout is the time for each command of the engine, except a pull.
+// commandTimeout is the timeout of each docker or podman command, except a pull.
 const commandTimeout = 2 * time.Minute
 
 // Engine is docker or podman.
@@ -92,7 +96,8 @@ func (e *Engine) query(ctx context.Context, into any, args ...string) error {
 	return json.Unmarshal(output, into)
 }
 
-// outputOf runs a command. Its error has what the command has printed as the reason.
+// outputOf runs a command and returns its standard output. If the command fails, the error is its
+// standard error, if it printed any.
 func outputOf(cmd *exec.Cmd) ([]byte, error) {
 	cmd.WaitDelay = time.Second
 	output, err := cmd.Output()
@@ -102,7 +107,7 @@ func outputOf(cmd *exec.Cmd) ([]byte, error) {
 	return output, err
 }
 
-// Image is an image that the engine has.
+// Image describes a local image, as "docker image inspect" reports it.
 type Image struct {
 	ID, OS, Architecture string
 	Config               struct {

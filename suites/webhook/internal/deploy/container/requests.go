@@ -21,9 +21,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
 )
 
-// This file has the requests to the agent.
+// This file contains the requests that Gatehouse sends to the agent in a container.
 
-// The limits for what comes from a container.
+// The limits of time and size for data from a container, whose image may be malicious.
 const (
 	agentTimeout      = 30 * time.Second
 	pingTimeout       = 10 * time.Second
@@ -34,8 +34,8 @@ const (
 	MaxEntryBytes = 256 << 20
 )
 
-// open sends a request, and waits for the header of its answer until ctx is done. The body lasts until it is
-// closed, or the container is.
+// open sends a request to the agent, and waits for the response header. ctx limits only that wait:
+// the response body can be read until it or the container is closed.
 func (c *Container) open(ctx context.Context, path string, body io.Reader) (*http.Response, error) {
 	streamCtx, cancel := context.WithCancel(c.lifetime)
 	defer context.AfterFunc(ctx, cancel)()
@@ -66,7 +66,7 @@ func (b cancelingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// send is like open, for a value in JSON and with a limit of time.
+// send is like open, but sends a value as JSON, and waits at most agentTimeout.
 func (c *Container) send(ctx context.Context, path string, value any) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
@@ -74,21 +74,22 @@ func (c *Container) send(ctx context.Context, path string, value any) (*http.Res
 	return c.open(ctx, path, bytes.NewReader(body))
 }
 
-// call sends a request whose answer has no content.
+// call sends a request to the agent, and discards the response body.
 func (c *Container) call(ctx context.Context, path string, value any) error {
 	response, err := c.send(ctx, path, value)
 	if err == nil {
-		_ = response.Body.Close() // the header has said all
+		_ = response.Body.Close() // only the status code matters
 	}
 	return err
 }
 
-// ping ends all streams unless the agent answers.
+// ping checks that the agent answers within pingTimeout. If it does not, ping cancels all requests
+// to the container.
 func (c *Container) ping() {
 	ctx, cancel := context.WithTimeout(c.lifetime, pingTimeout)
 	defer cancel()
 	if err := c.WriteEntries(ctx, nil); err != nil && ctx.Err() != nil {
-		c.end(fmt.Errorf("its stream stands still for %s", pingTimeout))
+		c.end(fmt.Errorf("its agent sent no response for %s", pingTimeout))
 	}
 }
 
@@ -97,12 +98,14 @@ func (c *Container) WriteVolume(ctx context.Context, v wire.Volume) error {
 	return c.call(ctx, wire.WriteVolume, v)
 }
 
-// WriteEntries writes entries with absolute paths.
+// WriteEntries creates files, directories and symbolic links in the container. Their paths must be
+// absolute.
 func (c *Container) WriteEntries(ctx context.Context, entries []wire.Entry) error {
 	return c.call(ctx, wire.WriteEntries, entries)
 }
 
-// ReadEntries returns what is at a path, relative to it. The entries must never be written on this machine.
+// ReadEntries returns the files, directories and symbolic links at or below a path in the
+// container, with relative paths. They are untrusted, so never write them to this machine's disk.
 func (c *Container) ReadEntries(ctx context.Context, path string) (entries []wire.Entry, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
@@ -127,8 +130,8 @@ func (c *Container) ReadEntries(ctx context.Context, path string) (entries []wir
 	return nil, err
 }
 
-// Dial connects to the port of an address on the container's loopback address. If that takes too long because the
-// agent does not answer, the Process ends with ErrLost.
+// Dial connects to a port on the container's loopback interface. It ignores the host in address. If
+// it times out because the agent does not answer, the running Process ends with ErrLost.
 func (c *Container) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
@@ -143,7 +146,8 @@ func (c *Container) Dial(ctx context.Context, network, address string) (net.Conn
 	return connection, nil
 }
 
-// tunnel returns the connection that a request carries.
+// tunnel sends a wire.Dial or wire.Accept request, and returns a connection that writes to the
+// request body and reads from the response body.
 func (c *Container) tunnel(ctx context.Context, path string) (net.Conn, error) {
 	body, writer := io.Pipe()
 	response, err := c.open(ctx, path, body)
@@ -165,7 +169,8 @@ func (w tunnelWriter) Close() error {
 	return w.PipeWriter.Close()
 }
 
-// accept returns the next connection to wire.APIPort. An error can be temporary, such as a lack of file descriptors.
+// accept waits for the next connection that the program opens to wire.APIPort. It retries after an
+// error, which can be temporary, such as too many open files.
 func (c *Container) accept() (inside net.Conn, err error) {
 	for pause := 10 * time.Millisecond; ; pause *= 2 {
 		inside, err = c.tunnel(c.lifetime, wire.Accept)
@@ -180,7 +185,8 @@ func (c *Container) accept() (inside net.Conn, err error) {
 	}
 }
 
-// offerAPI connects each connection to wire.APIPort with an address, until the container ends.
+// offerAPI makes the API server reachable from the container. It forwards each connection to
+// wire.APIPort in the container to address on this machine, until the container ends.
 func (c *Container) offerAPI(address string) {
 	var connections errgroup.Group
 	connections.SetLimit(maxAPIConnections)
@@ -253,7 +259,8 @@ func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, er
 // Output returns the end of the output so far.
 func (p *Process) Output() string { return p.output.String() }
 
-// Follow returns a function that returns the end of the output after this call.
+// Follow returns a function that returns what the process has printed since Follow was called. Of a
+// long output, only the end is kept.
 func (p *Process) Follow() func() string { return p.output.Follow() }
 
 // Done returns a channel that is closed when the process has ended, and all its output is there.

@@ -16,12 +16,14 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Image has the settings that only a program in its image gets.
+// Image holds the settings of a container that apply only if Gatehouse runs its image, rather than
+// a local program.
 type Image struct {
 	Name       string
 	PullPolicy corev1.PullPolicy
 	Hostname   string
-	// WorkingDir, User and Group replace those of the image, if they are set. Groups are further groups.
+	// WorkingDir, User and Group replace those of the image, if they are set. Groups are
+	// supplemental groups.
 	WorkingDir  string
 	User, Group *int64
 	Groups      []int64
@@ -40,7 +42,7 @@ func (i Image) UserFor(ofImage string) string {
 	return fmt.Sprint(cmp.Or(name, "0"), ":", *i.Group)
 }
 
-// WithInit returns the containers that run, in their order.
+// WithInit returns the init containers in c.Init, followed by c itself.
 func (c *Container) WithInit() []Container { return append(slices.Clone(c.Init), *c) }
 
 // ReadForImage is like Read, for a program that runs from its image.

@@ -10,9 +10,9 @@ import (
 
 // This file adapts a container to a process on this machine.
 
-// CommandLine returns the words of a command that stands for the entry point of a container, followed by the
-// container's arguments. The command replaces the program of the entry point, such as /manager or
-// python3 /app/main.py, and the flags that it has itself.
+// CommandLine returns a local command, followed by the container's arguments. The command replaces
+// the program in the container's entry point, such as /manager or python3 /app/main.py. If both
+// have a flag with the same name, the container's flag is dropped.
 func (c *Container) CommandLine(command []string) []string {
 	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
 	entryPoint := c.Command
@@ -42,14 +42,16 @@ func (c *Container) CommandLine(command []string) []string {
 }
 
 var (
-	// portInText matches a number that is a value, or the end of an address on the pod itself.
+	// portInText matches a number that may be a port of the pod: a whole value, as in --port=9443,
+	// or the end of a local address, as in :8080 or localhost:8080.
 	portInText = regexp.MustCompile(`((?:^|=)|(?:^|=|//)(?:localhost|0\.0\.0\.0|127\.0\.0\.1|\[::1?\])?:)(\d{2,5})($|[/,])`)
 	// nameOfPort matches the name of a flag or a variable whose number may be a port.
 	nameOfPort = regexp.MustCompile(`(?i)port|addr|listen|bind`)
 )
 
-// WithPorts returns an argument or the value of a variable with other ports. name is that of the variable, the flag
-// before the argument, or "". newPort returns the port for a number that may be one, or the same number.
+// WithPorts replaces the port numbers in text, which is an argument or the value of an environment
+// variable. name is the variable's name, the flag before the argument, or "". newPort is called for
+// each number that may be a port, and returns its replacement or the same number.
 func WithPorts(name, text string, newPort func(int) int) string {
 	if flag, _, hasValue := strings.Cut(text, "="); hasValue {
 		name = flag
@@ -70,7 +72,8 @@ func WithPorts(name, text string, newPort func(int) int) string {
 // pathInText matches an absolute path that is a value, or an item of a list.
 var pathInText = regexp.MustCompile(`(^|[=,\s]|file://)(/[^,\s]*)`)
 
-// WithRoot returns an argument or the value of a variable in which the paths in volumes begin with a directory.
+// WithRoot puts root before each path in text that is inside a mounted volume. For example,
+// --cert=/certs/tls.crt becomes --cert=ROOT/certs/tls.crt.
 func (c *Container) WithRoot(text, root string) string {
 	return pathInText.ReplaceAllStringFunc(text, func(match string) string {
 		parts := pathInText.FindStringSubmatch(match)

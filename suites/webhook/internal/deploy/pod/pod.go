@@ -25,34 +25,37 @@ type Container struct {
 	// Image and Init are set only by ReadForImage. Init are the init containers that must run first.
 	Image Image
 	Init  []Container
-	// Command is the entry point, which is empty if the image has it. Args follow it.
+	// Command is the entry point. It is empty if the container uses the image's entry point. Args
+	// follow it.
 	Command, Args []string
 	// Env is in the order of the manifest.
 	Env    []Variable
 	Mounts []Mount
-	// Port is the one on which the container serves the webhook, or 0 if it is not known. Ports are all
-	// that the manifests name.
+	// Port is the port on which the container serves the webhook, or 0 if it is not known. Ports
+	// lists all ports that the container, its probes and its Services name.
 	Port  int
 	Ports []int
 	// Probes must succeed one after the other before the pod is ready. Their ports are numbers.
 	Probes []corev1.Probe
-	// Omitted says what a kubelet would do in addition.
+	// Omitted describes, for the user, where Gatehouse does less than a kubelet, such as "the
+	// container proxy of the pod does not run".
 	Omitted []string
-	// Others are the names of the containers of the pod that do not run.
+	// Others are the names of the pod's containers that Gatehouse does not run.
 	Others []string
-	// Preparer is the name of an init container that shares a volume which is empty at first, or "".
+	// Preparer is the name of the last init container that shares an emptyDir with this container,
+	// or "". It does not run for a local program, so files such as a certificate may be missing.
 	Preparer string
 }
 
 // Variable is an environment variable.
 type Variable struct{ Name, Value string }
 
-// Source has the objects and the credentials that a pod can refer to.
+// Source provides the objects and the credentials that a pod can refer to.
 type Source struct {
 	// Data returns the content of the ConfigMap or the Secret with a name, and whether it exists. It must be
 	// safe for concurrent use.
 	Data func(ctx context.Context, kind, name string) (map[string][]byte, bool)
-	// Token and CA are those for the API server.
+	// Token is the service account token, and CA is the certificate that verifies the API server.
 	Token, CA []byte
 }
 
@@ -71,8 +74,8 @@ type reader struct {
 	values    map[string]string // of the variables so far
 }
 
-// Read returns a container of a pod, for a local program. ports are those to which Services send requests; the first
-// one is that of the webhook, or 0.
+// Read resolves a container of a pod, so that a local program can run in its place. ports are the
+// target ports of its Services. The first one is the webhook's port, or 0 if that is not known.
 func Read(ctx context.Context, p *corev1.Pod, container *corev1.Container, ports []int, source Source) *Container {
 	r := read(ctx, p, container, ports, source)
 	if isShell(r.out.Command) {
@@ -156,7 +159,8 @@ func (r *reader) readEnv(ctx context.Context) {
 	}
 }
 
-// valueFrom returns the value of a variable that refers to something else, and whether that exists.
+// valueFrom resolves the valueFrom of an environment variable, and reports whether it found a
+// value.
 func (r *reader) valueFrom(ctx context.Context, variable corev1.EnvVar) (string, bool) {
 	keyOf := func(kind, name, key string, optional *bool) (string, bool) {
 		data, _ := r.Data(ctx, kind, name)

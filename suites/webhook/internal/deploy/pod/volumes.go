@@ -28,11 +28,12 @@ type Files = map[string][]byte
 type Mount struct {
 	// Volume is the name of the volume.
 	Volume string
-	// Path is where the container has it.
+	// Path is the mount path in the container.
 	Path string
 	// SubPath is the file or the directory of the volume that is at Path, or "" for all of it.
 	SubPath string
-	// Files returns what the volume has now. It is nil for a directory that is empty at first.
+	// Files returns the current files of the volume. It is nil for a volume that starts empty, such
+	// as an emptyDir.
 	Files func(context.Context) Files
 	// IsExecutable means that some of these files are programs.
 	IsExecutable bool
@@ -62,7 +63,7 @@ func (r *reader) readMounts() {
 	}
 }
 
-// hasPrograms reports whether a volume gives some file a mode that lets it run.
+// hasPrograms reports whether a mode or the defaultMode of a volume makes a file executable.
 func hasPrograms(volume corev1.Volume) bool {
 	fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&volume) // no error for an API type
 	return slices.ContainsFunc(edit.Leaves(fields), func(field edit.Path) bool {
@@ -71,7 +72,8 @@ func hasPrograms(volume corev1.Volume) bool {
 	})
 }
 
-// Preparers returns the init containers that can write files for a container, also by way of another one.
+// Preparers returns the init containers that can write files for a container: those that share an
+// emptyDir with it, or with a later init container in the result. Sidecars are not included.
 func Preparers(p *corev1.Pod, container *corev1.Container) (preparers []*corev1.Container) {
 	needed := emptyVolumesOf(p, container)
 	for _, c := range slices.Backward(p.Spec.InitContainers) {
@@ -102,7 +104,7 @@ func ServiceAccountMount(namespace string, source Source) Mount {
 	}}
 }
 
-// project returns the files of some sources.
+// project returns the files that a kubelet would write for the sources of a projected volume.
 func (r *reader) project(ctx context.Context, sources []corev1.VolumeProjection) Files {
 	files := Files{}
 	add := func(kind, name string, items []corev1.KeyToPath) {
@@ -144,7 +146,8 @@ func (r *reader) project(ctx context.Context, sources []corev1.VolumeProjection)
 type MountedSecret struct {
 	Name       string
 	IsOptional bool
-	// Keys are those that the volume lists, or that arguments and variables name as files.
+	// Keys are the keys that the container seems to need: the volume's items, or else its subPath
+	// and the files below the mount path that arguments and environment variables name.
 	Keys []string
 }
 

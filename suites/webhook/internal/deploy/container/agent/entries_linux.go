@@ -15,7 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
 )
 
-// readEntries sends all that is at a path, except other volumes, devices and sockets.
+// readEntries sends a wire.Entry for each file, directory and symbolic link at or below root. It
+// skips other volumes that are mounted there, devices and sockets.
 func readEntries(w http.ResponseWriter, root string) error {
 	root, err := filepath.EvalSymlinks(root)
 	if err != nil {

@@ -25,7 +25,8 @@ import (
 )
 
 func main() {
-	// The program has the same user, but must not read the agent's streams in /proc.
+	// The webhook's program runs as the same user. Keep it from opening the agent's standard input
+	// and output through /proc.
 	_, _, _ = syscall.Syscall(syscall.SYS_PRCTL, syscall.PR_SET_DUMPABLE, 0, 0)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // as after "kill 0"
 	api, err := net.Listen("tcp", "127.0.0.1:"+wire.APIPort)
@@ -51,7 +52,7 @@ func main() {
 	log.Fatal(server.Serve(listener))
 }
 
-// stdioListener accepts one connection.
+// stdioListener accepts a single connection: the one over standard input and output.
 type stdioListener struct {
 	net.Listener
 	next chan net.Conn
@@ -59,7 +60,7 @@ type stdioListener struct {
 
 func (l stdioListener) Accept() (net.Conn, error) { return <-l.next, nil }
 
-// exitingWriter ends the container when it is closed.
+// exitingWriter exits the agent when it is closed, which ends the container.
 type exitingWriter struct{ io.Writer }
 
 func (exitingWriter) Close() error {
@@ -81,7 +82,8 @@ func handle[T any](mux *http.ServeMux, path string, serve func(http.ResponseWrit
 	})
 }
 
-// tunnel carries a connection in the bodies of a request and its answer.
+// tunnel returns a handler that forwards a TCP connection: it copies the request body to the
+// connection, and the data from the connection to the response body.
 func tunnel(connect func(*http.Request) (net.Conn, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		connection, err := connect(r)
@@ -115,7 +117,8 @@ func stream(w http.ResponseWriter, body io.Reader) {
 type supervisor struct{ process atomic.Pointer[os.Process] }
 
 func (s *supervisor) run(w http.ResponseWriter, p wire.Program) error {
-	// The engine has read HOME from the image's /etc/passwd. Its other variables are not for the program.
+	// Of the agent's own environment, the program gets only PATH and HOME, which the container
+	// engine took from the image's /etc/passwd.
 	env := append([]string{"HOME=" + os.Getenv("HOME"), "PATH=" + os.Getenv("PATH")}, p.Env...)
 	for _, variable := range env {
 		if path, isPath := strings.CutPrefix(variable, "PATH="); isPath {
@@ -153,8 +156,8 @@ func (s *supervisor) terminate(http.ResponseWriter, struct{}) error {
 	return s.process.Load().Signal(syscall.SIGTERM)
 }
 
-// reap collects orphans until the program ends, and returns how it has ended. As in a pod, all other processes
-// end with it.
+// reap reaps child processes, including orphans, until the program ends, and returns how it ended.
+// As in a pod, all other processes of the container are then killed.
 func reap(program int) string {
 	var status syscall.WaitStatus
 	for ended := 0; ended != program; {

@@ -17,7 +17,8 @@ type Files = map[string][]byte
 
 // Volume is the content of a volume whose files come from the API server.
 type Volume struct {
-	// Path is where the program has it. SubPath is the file or the directory that is there, or "" for all.
+	// Path is the mount path. SubPath is the file or directory of the volume that is mounted there,
+	// or "" for the whole volume.
 	Path, SubPath string
 	Files         Files
 	IsExecutable  bool
@@ -68,8 +69,9 @@ func writeFiles(dir string, files Files, mode fs.FileMode) error {
 // dataLink points to the directory with the current files of a volume.
 const dataLink = "..data"
 
-// writeVolume writes files to a directory as kubelets do: they are links into ..data, which is a link to a
-// directory that is replaced as a whole. Some servers wait for this.
+// writeVolume writes files to a directory as kubelets do: they are symbolic links into ..data,
+// which is a link to a directory that is replaced as a whole. Some servers reload their files only
+// when they see ..data change.
 func writeVolume(dir string, files Files, mode fs.FileMode) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -12,19 +12,22 @@ import (
 
 // The requests that the agent serves, all with the method POST.
 const (
-	// WriteVolume has a Volume.
+	// WriteVolume writes the files of the Volume in the request body.
 	WriteVolume = "/write-volume"
-	// WriteEntries has a list of Entry values with absolute paths.
+	// WriteEntries creates the list of Entry values in the request body. Their paths are absolute.
 	WriteEntries = "/write-entries"
-	// ReadEntries has a path. The answer has an Entry for all that is there, relative to that path.
+	// ReadEntries reads the path in the request body. The response contains an Entry, with a
+	// relative path, for each file, directory and link there.
 	ReadEntries = "/read-entries"
-	// Run has a Program. The answer is its output, with HeaderGo and TrailerExit.
+	// Run starts the Program in the request body. The response streams its output, and has the
+	// header HeaderGo and the trailer TrailerExit.
 	Run = "/run"
 	// Terminate sends SIGTERM to the program.
 	Terminate = "/terminate"
-	// Dial is followed by a port. The request and the answer carry a connection to it.
+	// Dial connects to a port in the container, as in /dial/9443. The bodies of the request and the
+	// response carry the two directions of the connection.
 	Dial = "/dial/"
-	// Accept is like Dial, for the next connection of the program to APIPort.
+	// Accept is like Dial, but waits for the next connection that the program opens to APIPort.
 	Accept = "/accept"
 )
 
@@ -53,7 +56,9 @@ type Entry struct {
 	Data []byte
 }
 
-// HTTP2 returns the settings of both sides. A connection whose reader waits must not hold up the others.
+// HTTP2 returns the HTTP/2 settings of both Gatehouse and the agent. The connection's buffer is as
+// large as those of all streams together, so that a stream with a slow reader cannot block the
+// others.
 func HTTP2() (*http.Protocols, *http.HTTP2Config) {
 	const streams, buffer = 2048, 128 << 10
 	var protocols http.Protocols
@@ -64,8 +69,8 @@ func HTTP2() (*http.Protocols, *http.HTTP2Config) {
 	}
 }
 
-// NewConn returns a connection that reads from r and writes to w. It ends when r does. After that, or after its
-// Close, it closes w.
+// NewConn returns a connection that reads from r and writes to w. When r ends or the connection is
+// closed, it closes w.
 func NewConn(r io.Reader, w io.WriteCloser) net.Conn {
 	near, far := net.Pipe()
 	go func() { // ends with r
@@ -74,7 +79,7 @@ func NewConn(r io.Reader, w io.WriteCloser) net.Conn {
 	}()
 	go func() { // ends when either side is closed
 		_, _ = io.Copy(w, far)
-		_, _ = io.Copy(io.Discard, far) // if w has failed, r may still have an answer
+		_, _ = io.Copy(io.Discard, far) // if w has failed, r may still have a response
 		_ = w.Close()
 	}()
 	return near

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestErrorNamesTheRemedy(t *testing.T) {
+func TestErrorNamesTheFix(t *testing.T) {
 	const example = "../../suites/webhook/example/"
 	junit := writeFile(t, t.TempDir(), "junit.xml", "<testsuites/>")
 	for line, want := range map[string]string{
