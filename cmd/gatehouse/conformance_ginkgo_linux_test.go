@@ -119,12 +119,12 @@ func TestGinkgoFlags(t *testing.T) {
 	}
 }
 
-// TestGinkgoWithoutMake runs the command in README.md.
+// TestGinkgoWithoutMake runs the command in the reference of the suite.
 func TestGinkgoWithoutMake(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../suites/admission/REFERENCE.md")
 	check(t, err)
-	line, dir := regexp.MustCompile(`hack/go tool ginkgo .*`).FindString(string(readme)), t.TempDir()
+	line, dir := regexp.MustCompile(`hack/go tool ginkgo .*`).FindString(string(page)), t.TempDir()
 	command := exec.Command("sh", "-c", strings.Replace(line, "$PWD", dir, 1))
 	command.Dir = "../.."
 	printed, err := command.CombinedOutput()
