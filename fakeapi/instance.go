@@ -34,8 +34,8 @@ type instance struct {
 	configurations *plugins.Configurations
 	// builtin are the controllers that always run.
 	builtin *controllers.Builtin
-	// cancel stops the goroutines in background, which watch the staticManifestsDir of admission
-	// plugins.
+	// cancel stops the goroutines of the field background, which watch the staticManifestsDir of
+	// admission plugins.
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 	// stopCollector stops the garbage collector, if it runs.

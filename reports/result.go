@@ -68,7 +68,7 @@ type Result struct {
 	// webhook's installation. It does not affect the verdict.
 	Section *Section `json:"section,omitempty"`
 	// Explanations describe the admission decisions on requests, if the user asked for them with
-	// --explain.
+	// --explain. For a webhook, they can also include the command line of its program.
 	Explanations []Evidence `json:"explanations,omitempty"`
 }
 

@@ -18,10 +18,11 @@ type Test struct {
 type TestState string
 
 const (
-	// TestNotChecked means that the test's rule could not be checked. If the rule has a gap, that
-	// gap gives the reason.
+	// TestNotChecked means that the test's rule or sample could not be checked. Its gap, if it has
+	// one, gives the reason.
 	TestNotChecked TestState = "not-checked"
-	// TestNotApplicable means that the test's rule did not apply to any request of the run.
+	// TestNotApplicable means that the test's rule did not apply to anything in the run, or that
+	// the run does not use the test's sample for requests.
 	TestNotApplicable TestState = "not-applicable"
 )
 

@@ -23,8 +23,8 @@ func serveBuilds() int {
 	return 0
 }
 
-// newSandbox returns the Sandbox through which a command reads files. It allows only the work tree
-// and paths, the files and directories on the command line.
+// newSandbox returns the Sandbox through which a command reads files. It allows only the Git work
+// tree (or else the working directory) and paths, the files and directories on the command line.
 func newSandbox(ctx context.Context, paths ...string) (*source.Sandbox, error) {
 	executable, err := os.Executable()
 	if err != nil {

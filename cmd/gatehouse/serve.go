@@ -152,7 +152,7 @@ func serve(ctx context.Context, flags serveFlags, stdout, stderr io.Writer) (err
 		Serving:          fakeapi.Serving{Address: net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port))},
 		Storage:          fakeapi.Storage{Dir: flags.data},
 		ServiceAddresses: flags.services,
-		History:          -1, // this command never reads past admission decisions
+		History:          -1, // this command never reads the history of decisions
 		Admission: fakeapi.Admission{
 			EnablePlugins:  flags.enablePlugins,
 			DisablePlugins: flags.disablePlugins,

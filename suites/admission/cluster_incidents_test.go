@@ -123,7 +123,7 @@ func TestOwnRequestsAreResent(t *testing.T) {
 		})
 		got := cluster.expect(t, "--strict --focus ^vap-params/several/all-must-pass$", reports.VerdictPassed,
 			"the suite sent 1 request of its own again")
-		gomega.NewWithT(t).Expect(got.stdout).NotTo(gomega.MatchRegexp(`case.retried|paused\s+instead`))
+		gomega.NewWithT(t).Expect(got.stdout).NotTo(gomega.MatchRegexp(`case.retried|fixed\s+time`))
 		cluster.expectNoLeftovers(t)
 	})
 }

@@ -14,8 +14,8 @@ import (
 
 // This file decides when a case runs again, and which outcome its runs add up to. Here, a run is
 // one execution of one case. Once a run has seen a wrong response, the case cannot pass: it ends as
-// a failure, a warning or a gap. Only an optional behavior, or a known fault of fakeapi, ends as a
-// note.
+// a failure, an error, a warning or a gap. Only an optional behavior, or a known fault of fakeapi,
+// ends as a note.
 
 const (
 	// passesAfterFailure is how many times a case must pass after a wrong response to count as

@@ -124,7 +124,7 @@ func TestDecide(t *testing.T) {
 		{"in its repetition", plain, cluster, runs{mismatch, noResponse, cutOff}, "not-run unconfirmed"},
 		{"  after the second mismatch", plain, cluster, runs{mismatch, mismatch, cutOff}, "fail"},
 
-		{"a rule of the owner", plain, cluster, runs{ofOwner}, "not-run cluster-rule"},
+		{"the cluster's own policy", plain, cluster, runs{ofOwner}, "not-run cluster-rule"},
 		{"  only in the second run", plain, cluster, runs{mismatch, ofOwner}, "fail"},
 
 		{"a known fault", faulty, own, runs{mismatch}, "known-fault"},

@@ -39,7 +39,7 @@ func Example() {
 	// This assertion fails, and says why.
 	g.Expect(server.DecisionsOn("ConfigMap", "default", "web")).To(HaveCalledWebhook("check.example.com"))
 	// Output:
-	// Expected a call of the webhook "check.example.com", but the server has decided:
+	// Expected a call of the webhook "check.example.com", but the server decided:
 	//     CREATE configmaps default/web (v1 ConfigMap) by admin: allowed
 	//       validating
 	//         policy team-label (binding team-label-everywhere): applied (every validation is true): allowed the request

@@ -27,7 +27,7 @@ type locator struct {
 }
 
 // locate returns the position that the user must edit to fix a finding. If a tool generated the
-// object, generated names the other end, such as the kustomization or the line in Helm's output.
+// object, generated names a related place, such as the kustomization or the line in Helm's output.
 func (l *locator) locate(o manifest.Object, f finding) (at manifest.Position, generated string) {
 	at = o.Position
 	if path := fieldOf(o, f); path != nil || source.Kustomization(o) != "" {

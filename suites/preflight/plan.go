@@ -63,8 +63,9 @@ func (p *plan) serverOptions() fakeapi.Options {
 		InMemory: true, History: 16, ServiceAddresses: p.options.ServiceAddresses,
 		Admission: fakeapi.Admission{
 			EnablePlugins: []string{"ServiceAccount"},
-			// This plugin adds a finalizer to PersistentVolumeClaims that no controller here
-			// removes, so a claim that is a Helm hook could not be deleted and created again.
+			// This plugin adds a finalizer to PersistentVolumeClaims. The controller that removes
+			// it is usually off here (see below), so a claim that is a Helm hook could not be
+			// deleted and created again.
 			DisablePlugins:       []string{"StorageObjectInUseProtection"},
 			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !p.options.Explain,
 			TraceExpressions: p.options.Explain,

@@ -194,7 +194,7 @@ func (o Options) chartName(dir string) (string, error) {
 	return chart.Name, err
 }
 
-// begin tells the sandbox which object is being processed, so that it can name the object if the
+// begin records which object is being processed, so that the sandbox can name the object if the
 // run exceeds its CPU time or memory limit.
 func (o Options) begin(object manifest.Object) (end func()) {
 	return o.Sandbox.Begin(fmt.Sprintf("%s (%s)", object.ID(), object.Position))

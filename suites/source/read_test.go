@@ -76,7 +76,8 @@ func TestReadKeepsVersionsOfAnObject(t *testing.T) {
 	}
 }
 
-// TestBrokenObjectInDirectory checks that an error in an object does not make it a file of another tool.
+// TestBrokenObjectInDirectory checks that an error in an object does not make it a file of another
+// tool.
 func TestBrokenObjectInDirectory(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("kind: Pod\nmetadata: {name: a}\n"), 0o600); err != nil {

@@ -27,7 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// This file tests that each wrong response is in the report, whichever part of the run has caused it.
+// This file tests that each wrong response is in the report, whichever part of the run caused it.
 
 // answering returns the options of the project with one webhook, whose manifests have some replacements.
 func answering(t *testing.T, handle admission.HandlerFunc, files map[string]string,

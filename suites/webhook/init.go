@@ -122,7 +122,7 @@ func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text st
 }
 
 func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text string, err error) {
-	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml") // paths in a table are relative to it
+	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml") // its paths are relative to i.dir
 	if err := casetext.CreateFile(draft, table.Draft()); err != nil {
 		return "", err
 	}

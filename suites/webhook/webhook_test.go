@@ -313,7 +313,8 @@ func TestUnusedEntryOfASelectedRule(t *testing.T) {
 	}
 }
 
-// TestNothingPassesWithoutResponses checks that no rule about a running webhook passes if it cannot be reached.
+// TestNothingPassesWithoutResponses checks that no rule about a running webhook passes if it cannot
+// be reached.
 func TestNothingPassesWithoutResponses(t *testing.T) {
 	t.Parallel()
 	wrongPath := project(t, nil, nil)

@@ -15,7 +15,7 @@ import (
 // This file repairs the default objects that users have edited, as each start of a kube-apiserver does.
 
 // reconcile repairs current, a stored default object such as a ClusterRole, from wanted, its
-// original content. It leaves an object alone whose autoupdate annotation turns this off.
+// original content. It changes nothing if the object's autoupdate annotation turns this off.
 func reconcile(current, wanted runtime.Object) error {
 	switch current := current.(type) {
 	case *rbac.ClusterRole:

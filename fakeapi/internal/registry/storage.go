@@ -93,8 +93,8 @@ type converted struct {
 }
 
 // GetList implements storage.Interface. It fails if the imitated watch cache is not ready, except
-// for the lists that a kube-apiserver then reads from etcd: pages, and lists at an exact resource
-// version.
+// for the lists that a kube-apiserver then reads from etcd: those with a limit and no selector,
+// with a continue token, or at an exact resource version.
 func (c *converted) GetList(ctx context.Context, key string, options storage.ListOptions, list runtime.Object) error {
 	p := options.Predicate
 	hasSelector := (p.Label != nil && !p.Label.Empty()) || (p.Field != nil && !p.Field.Empty())

@@ -1,5 +1,5 @@
 # A valid object of every kind that can be created. The test makes random changes to them.
-# They are stored in this order and not deleted: none may change the answers to requests about the others.
+# They are stored in this order and not deleted: none may change the responses to requests about the others.
 
 - apiVersion: v1
   kind: Pod

@@ -86,8 +86,8 @@ const (
 
 // Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has
 // the same suite, class and name whatever its outcome is, and tests on different targets have
-// different names. A warning, a gap or a finding that the baseline accepts marks its test as
-// skipped, unless it fails the run.
+// different suites and classes. A warning, a gap or a finding that the baseline accepts marks its
+// test as skipped, unless it fails the run.
 //
 // The first test is named "run". It has an error if the run ended early, or checked nothing and no
 // case reports an error.

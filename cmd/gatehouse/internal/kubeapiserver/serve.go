@@ -61,7 +61,7 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 		Storage: fakeapi.Storage{
 			URL: flags.Etcd.StorageConfig.Transport.ServerList[0] + flags.Etcd.StorageConfig.Prefix,
 		},
-		History: -1, // this command never reads past admission decisions
+		History: -1, // this command never reads the history of decisions
 		Logger:  klog.Background(),
 	}
 	server.Admission.EnablePlugins, server.Admission.DisablePlugins = admission.EnablePlugins, admission.DisablePlugins

@@ -132,7 +132,7 @@ func (t *tracer) isLogical(e celast.Expr) bool {
 }
 
 // isOperation reports whether the expression is an operator, a call or a macro, which a trace shows
-// as a separate part. Literals and field paths such as object.spec are not.
+// as a separate part. Literals and field paths such as object.spec are not operations.
 func (t *tracer) isOperation(e celast.Expr) bool {
 	if _, macro := t.macroCall(e); macro {
 		return true

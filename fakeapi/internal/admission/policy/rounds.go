@@ -28,9 +28,9 @@ type rounds struct {
 	// ran holds the invocations of the first round whose policy has reinvocationPolicy IfNeeded.
 	// due holds the invocations that the second round must repeat.
 	ran, due map[invocationKey]bool
-	// output is a copy of the object at the end of the first round. The second round uses it to
-	// detect changes by other plugins. It is nil if such changes cannot affect which policies run
-	// again.
+	// output is a copy of the object after the policies of the first round. The second round uses
+	// it to detect changes by other plugins. It is nil before that, and if such changes cannot
+	// affect which policies run again.
 	output runtime.Object
 }
 

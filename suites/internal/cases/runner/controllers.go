@@ -29,8 +29,8 @@ func (s *Runner) isFromController(ctx context.Context, review map[string]any, se
 	return own != "" && name != own, err
 }
 
-// findUsername returns the name of the suite's own user, or "" if the server does not support
-// SelfSubjectReviews.
+// findUsername returns the name of the suite's own user, or "" if the server rejects or does not
+// serve SelfSubjectReviews.
 func (s *Runner) findUsername(ctx context.Context) (string, error) {
 	reviews := client.Resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
 	got, err := s.client.Do(ctx, &client.Request{

@@ -309,7 +309,7 @@ func (r *run) addWrite(ctx context.Context, a *action, got *client.Response) err
 }
 
 // drain returns the admission and conversion webhook calls since the last drain, and adds them to
-// the transcript. It drops the calls that controllers caused, rather than sender, the step's user.
+// the transcript. It drops the calls that controllers caused. sender is the step's user.
 // Except in built-in cases, it returns an error if a webhook server could not respond as
 // configured.
 func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []compare.Call, err error) {

@@ -95,8 +95,8 @@ func idOf(object format.Object, namespace string) manifest.ID {
 }
 
 // labelNamespaces applies the labels and annotations in a case's field namespace to the other
-// namespaces that its requests use, if they exist by now. After the setup, it leaves a namespace
-// alone that it has already labeled, because a step may have changed the labels on purpose.
+// namespaces that its requests use, if they exist by now. After the setup, it skips any namespace
+// that it has already labeled, because a step may have changed the labels on purpose.
 func (u *userCase) labelNamespaces(ctx context.Context) error {
 	if !u.hasNamespaceSettings() {
 		return nil

@@ -36,11 +36,12 @@ type Loaded struct {
 	// directory of the file.
 	Cases []*format.LoadedCase
 	// Manifests lists the manifests of all files, in the order of file and line, even if no table
-	// uses them. If Options.Manifests is set, the unused ones are in Ignored instead.
+	// uses them. If Options.Manifests is set, it lists only the objects that a table uses, and the
+	// policies or CRDs selected from Options.Manifests with their dependencies.
 	Manifests []*manifest.Object
 	// Tables holds the same cases as Cases, grouped by table.
 	Tables []*Table
-	// Ignored are the objects in Options.Manifests that no table needs.
+	// Ignored lists the objects that Manifests leaves out if Options.Manifests is set.
 	Ignored []*manifest.Object
 	// Foreign lists the files that are neither tables nor Kubernetes objects, such as Helm values.
 	// Skipped lists the files and directories that were not read, with the reasons.

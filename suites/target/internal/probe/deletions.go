@@ -40,7 +40,7 @@ func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
 
 // TryDeletions creates and deletes an object of each kind, to find the kinds that the run could not
 // clean up. The run has not created a webhook or a policy yet, so any denial comes from the
-// cluster's own. It returns an error if the run cannot delete namespaces.
+// cluster's own webhooks and policies. It returns an error if the run cannot delete namespaces.
 func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], namespaceLabels labels.Set) error {
 	s := p.sentinels
 	s.namespaceLabels = namespaceLabels

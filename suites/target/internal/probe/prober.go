@@ -37,7 +37,7 @@ type Prober struct {
 	pools map[string]*workerPool // by the probe's name
 }
 
-// New returns a Prober that labels its objects with the id run. server describes the API server,
+// New returns a Prober that labels its objects with the run id. server describes the API server,
 // including the results of TryMechanisms and TryCluster if another Prober has already called them.
 // The caller must call Close.
 func New(config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo) (*Prober, error) {

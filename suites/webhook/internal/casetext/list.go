@@ -47,8 +47,9 @@ func (l *List) NewName(words ...string) string {
 // HasCases reports whether NewName was called.
 func (l *List) HasCases() bool { return len(l.names) > 0 }
 
-// Distinction describes the first field in which the object of differs from other, for use in a
-// case name: for example, "replicas 11" or "without image". It returns "" for equal objects.
+// Distinction describes the first field in which two objects differ, with its value in the first
+// object, for use in a case name: for example, "replicas 11" or "without image". It returns "" for
+// equal objects.
 func Distinction(of, other object) string {
 	const maxLength = 24
 	edits := edit.Between(other, of)

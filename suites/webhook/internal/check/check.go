@@ -16,7 +16,8 @@
 //     request that only finds out which variations are worth giving to the checks.
 //   - A step is a request to the API server. Its setup is the other objects that exist at the time.
 //   - A call is a review that is sent to a webhook, with its response.
-//   - A control request repeats a step without some webhooks, to show whether they cause its result.
+//   - A control request repeats a step without some webhooks, to show whether they cause its
+//     result.
 //   - An observer is a check that evaluates the requests of all checks; see [Check.Observe].
 //   - A reader is a sample whose result depends on an object in its setup; see [Reader].
 //   - The key of a finding identifies it in a baseline. Its cause groups it with the other findings
@@ -60,9 +61,9 @@ type UnderTest interface {
 	// Send sends the request of a step and returns its result. It does nothing once Err returns an
 	// error.
 	Send(context.Context, Step) *Result
-	// TakeRecordedCalls returns the results that were recorded since it was last called and for which
-	// [Result.MayBeWrong] is true. It omits the requests that made a case fail, because the case
-	// already reports them.
+	// TakeRecordedCalls returns the results that were recorded since it was last called and for
+	// which [Result.MayBeWrong] is true. It omits the requests that made a case fail, because the
+	// case already reports them.
 	TakeRecordedCalls() []*Result
 	// LateStackTraces waits for the webhook's buffered log output. It returns an updated result for
 	// each earlier step whose stack trace was printed only after Send had returned.

@@ -100,8 +100,8 @@ func (a *callLog) add(r *Result) {
 	}
 }
 
-// readRecordedCalls assesses the newly recorded results and adds them to r.callLog. It loops because an
-// assessment can send control requests, which are recorded too.
+// readRecordedCalls assesses the newly recorded results and adds them to r.callLog. It loops
+// because an assessment can send control requests, which are recorded too.
 func (r *run) readRecordedCalls() {
 	p := r.newPass(nil, Input{}, r.newAttempt())
 	for {

@@ -79,7 +79,8 @@ func (s Summary) testedWith(matches func(tally) bool) []string {
 }
 
 // Gap returns why the rule counts as not checked: the check was skipped, no input could be checked
-// for some webhook, or a finding was not reproducible. Otherwise, it returns the zero value.
+// for some webhook, or a finding other than a crash was not reproducible. Otherwise, it returns the
+// zero value.
 func (s Summary) Gap() reports.Gap {
 	const maxNames = 2
 	if s.SkipReason.Reason != "" {

@@ -32,7 +32,8 @@ func TestEveryCheckHasABug(t *testing.T) {
 
 type object = edit.Object
 
-// TestFindingsOccurAgain has a bug for each way of confirming that package properties does not have.
+// TestFindingsOccurAgain has a bug for each way of confirming that package properties does not
+// have.
 func TestFindingsOccurAgain(t *testing.T) {
 	SkipIfShort(t, "it runs all checks")
 	t.Parallel()

@@ -74,9 +74,9 @@ func (p *slowLogger) send(review string, wait Patience) (*check.Call, time.Durat
 	return r.Calls[0], time.Since(start)
 }
 
-// TestEachCallGetsItsOwnStackTrace sends random reviews to programs with random delays, of which half
-// have a controller that panics regularly. No two events have the same time, because their order
-// would be random.
+// TestEachCallGetsItsOwnStackTrace sends random reviews to programs with random delays, of which
+// half have a controller that panics regularly. No two events have the same time, because their
+// order would be random.
 func TestEachCallGetsItsOwnStackTrace(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {

@@ -30,8 +30,8 @@ func (d *recordedCalls) take() []*check.Result {
 	return results
 }
 
-// Record keeps the result of a request for TakeRecordedCalls if it may show a bug in a webhook. The server
-// itself records the calls that belong to no step.
+// Record keeps the result of a request for TakeRecordedCalls if it may show a bug in a webhook.
+// The server itself records the calls that belong to no step.
 func (s *Server) Record(r *check.Result) { s.recorded.add(r) }
 
 // TakeRecordedCalls returns the results that were recorded since its last call.

@@ -24,9 +24,9 @@ type (
 	Schema = edit.Schema
 )
 
-// Variations returns edits of an object, the most useful ones first: the entries of values.yaml, then
-// removals of fields and other values for them. [Additions] covers the fields that the object lacks.
-// The schema may be nil. API servers reject some of the results.
+// Variations returns edits of an object, the most useful ones first: the entries of values.yaml,
+// then removals of fields and other values for them. [Additions] covers the fields that the object
+// lacks. The schema may be nil. API servers reject some of the results.
 func Variations(object Object, schema *Schema) []edit.Edits {
 	root, v := cmp.Or(schema, &Schema{}), &variator{object: object}
 	for _, edits := range slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])]) {
@@ -277,8 +277,8 @@ func scalars(name string, like any, schema *Schema) []any {
 	return values
 }
 
-// comparedType extracts the condition type from a CRD validation rule such as conditions.exists(c,
-// c.type == 'Ready').
+// comparedType extracts the condition type from a CRD validation rule such as
+// conditions.exists(c, c.type == 'Ready').
 var comparedType = regexp.MustCompile(`conditions\.\w+\(\w+,\s*\w+\.type\s*==\s*['"](\w+)`)
 
 // addConditions adds a variation that sets a status condition, for each type in values.yaml and

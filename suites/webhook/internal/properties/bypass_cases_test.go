@@ -9,7 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-func TestSettles(t *testing.T) {
+func TestIsIntended(t *testing.T) {
 	guard, other := &manifests.Webhook{}, &manifests.Webhook{}
 	response := func(h *manifests.Webhook, isAllowed bool) *check.Result {
 		response := admissionv1.AdmissionResponse{Allowed: isAllowed}

@@ -190,9 +190,9 @@ func isDistinctive(scalar any) bool {
 // isExplicitZero reports whether a value is 0 or false, which programs often take for an absent one.
 func isExplicitZero(value any) bool { return value == false || value == int64(0) }
 
-// ofZero adjusts the level and the fix of a finding about a lost zero value. The finding becomes a
-// note, because only the controller's code shows whether an absent field means the same. It becomes
-// a warning if 0 or false was replaced by another value.
+// ofZero adjusts the level and the fix of a finding about a lost zero value in a custom resource or
+// in metadata. The finding becomes a note, because only the controller's code shows whether an
+// absent field means the same. It becomes a warning if 0 or false was replaced by another value.
 func ofZero(f check.Finding, change edit.Change) check.Finding {
 	f.Level, f.KeyPart = reports.LevelNote, f.KeyPart+" zero"
 	f.Fix = "Nothing, if an absent field means the same. Otherwise, keep the value: in Go, make the field a pointer."

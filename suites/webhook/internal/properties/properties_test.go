@@ -27,7 +27,8 @@ func TestEveryCheckHasABug(t *testing.T) { ExpectABugForEach(t, properties.All()
 
 type object = edit.Object
 
-// TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each bug.
+// TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each
+// bug.
 func TestEditsAreGenerated(t *testing.T) {
 	all := bugs()
 	for _, shape := range shapes() {

@@ -11,8 +11,8 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// shape is an object with the containers app and other. The bugs concern app, which has an environment
-// variable and the image app:v1.
+// shape is an object with the containers app and other. The bugs concern app, which has an
+// environment variable and the image app:v1.
 type shape struct {
 	Name string
 	// Sample is the object, as one line of YAML.
@@ -144,7 +144,8 @@ func bugsFor(shape shape) []Bug {
 	return bugs
 }
 
-// TestShapes checks that a bug is found with a sample of each shape, and that its correction passes.
+// TestShapes checks that a bug is found with a sample of each shape, and that its correction
+// passes.
 func TestShapes(t *testing.T) {
 	SkipIfShort(t, "it makes many whole runs")
 	t.Parallel()

@@ -7,9 +7,9 @@
 // again. Package sender asks for that with [Manager.Recover] after a call without a response. The
 // checks in package contract ask for it too.
 //
-// The program is the server of the webhooks under test. A step is a test request, and its setup are
-// the objects that must exist for it. The lasting webhooks are those that the program stores while
-// no such objects exist.
+// The program is the server of the webhooks under test. A step is a test request, and its setup is
+// the list of objects that must exist for it. The lasting webhooks are those that the program
+// stores while no such objects exist.
 //
 // Start reading at [Manager.Activate]. [Manager.ObserveSetup] is for programs that store a webhook
 // only while an object exists, such as a policy.
@@ -110,7 +110,7 @@ func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
 func (m *Manager) Watch(ctx context.Context) error { return m.reader.watch(ctx) }
 
 // Unregistered returns the errors of the API server for the webhooks that could not be registered,
-// or nil.
+// or nil. A check reports them too.
 func (m *Manager) Unregistered() error { return m.unregistered }
 
 // AddOfCase records that a case created a webhook configuration, so that it is not attributed to

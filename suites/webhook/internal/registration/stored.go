@@ -203,7 +203,8 @@ func isIncomplete(h *manifests.Webhook) bool {
 
 // waitUntilComplete waits until the program has finished writing its webhook configurations: there
 // is at least one webhook, and nothing has changed for Waits.Quiet, or for Waits.Rules if a webhook
-// is incomplete. It does not wait if all webhooks are complete and unchanged.
+// is incomplete. It does not wait if all webhooks are complete and unchanged. Like refresh, it
+// updates the project's Manifests.
 func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (hasChanged bool, err error) {
 	waits, limit := s.project.Waits, s.project.Waits.Quiet
 	if s.project.Config.Run != nil {

@@ -27,7 +27,7 @@ type Set struct {
 type Written struct {
 	*check.Sample
 	Role Role
-	// Rejection is the error of the API server if Role is Rejected.
+	// Rejection says why the API server does not accept the sample, if Role is Rejected.
 	Rejection error
 	// EarlyRejection is set if the sample is only accepted after a later sample was created. It is
 	// the message with which the sample was first rejected.

@@ -95,7 +95,7 @@ type Trace struct {
 	// text has the message and the frames.
 	text string
 	// lines lists the file and line number of each frame. place is the file and line number of the
-	// innermost frame in the webhook's own code, if there is one.
+	// innermost frame in the webhook's own code. Without such a frame, it lists all frames too.
 	lines, place string
 	// isPartial means that the program is still printing it.
 	isPartial bool

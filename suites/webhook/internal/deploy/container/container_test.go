@@ -167,7 +167,8 @@ func TestHostileResponses(t *testing.T) {
 	}
 }
 
-// TestDialWithoutAResponse checks that the container counts as lost only if the agent does not answer either.
+// TestDialWithoutAResponse checks that the container counts as lost only if the agent does not
+// answer either.
 func TestDialWithoutAResponse(t *testing.T) {
 	for isFrozen, want := range map[bool]error{false: nil, true: ErrLost} {
 		synctest.Test(t, func(t *testing.T) {

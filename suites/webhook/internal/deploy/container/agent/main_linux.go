@@ -117,8 +117,8 @@ func stream(w http.ResponseWriter, body io.Reader) {
 type supervisor struct{ process atomic.Pointer[os.Process] }
 
 func (s *supervisor) run(w http.ResponseWriter, p wire.Program) error {
-	// Of the agent's own environment, the program gets only PATH and HOME, which the container
-	// engine took from the image's /etc/passwd.
+	// Of the agent's own environment, the program gets only PATH and HOME. The container engine
+	// took HOME from the image's /etc/passwd.
 	env := append([]string{"HOME=" + os.Getenv("HOME"), "PATH=" + os.Getenv("PATH")}, p.Env...)
 	for _, variable := range env {
 		if path, isPath := strings.CutPrefix(variable, "PATH="); isPath {
