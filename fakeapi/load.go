@@ -48,7 +48,7 @@ func (s *Server) load(ctx context.Context) error {
 			s.loadWarnings = append(s.loadWarnings, fmt.Sprintf("%s:%d: %s: %s", o.File, o.Line, o.ID(), warning))
 		}
 		if err == nil && files[o.ID()] == o.File && o.GetName() != "" && !o.IsReplaced {
-			err = errors.New("an earlier object has the same name")
+			err = errors.New("an earlier object in this file has the same name")
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", o.ID(), err)

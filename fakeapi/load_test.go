@@ -174,7 +174,7 @@ func TestLoadErrors(t *testing.T) {
 		"two errors": {"apiVersion: v1\nkind: Nada\n---\napiVersion: v1\nkind: Nope\nmetadata: {name: b}\n",
 			":4: document 2: Nope b: v1 Nope is not served"},
 		"twice": {first + "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: default}\n",
-			`:5: document 2: ConfigMap default/a: an earlier object has the same name`},
+			`:5: document 2: ConfigMap default/a: an earlier object in this file has the same name`},
 		"invalid": {
 			"apiVersion: admissionregistration.k8s.io/v1\nkind: ValidatingWebhookConfiguration\nmetadata: {name: w}\nwebhooks:\n- {name: short}\n",
 			`:1: document 1: ValidatingWebhookConfiguration w: `},

@@ -282,7 +282,7 @@ func (r *Result) AddCases(cases []Case) {
 			note(wordingRule(), f.Line, fmt.Sprintf("got %s, want %s", f.Actual, f.Expected))
 		}
 		for _, f := range c.Retries {
-			note(retryRule(), f.Line, "it was retried after a request without a response: "+f.Message)
+			note(retryRule(), f.Line, "Gatehouse retried the case because a request got no response: "+f.Message)
 		}
 		if len(c.LeftOut) > 0 {
 			note(stepsRule(), 0, "left out: "+strings.Join(c.LeftOut, "; "))

@@ -117,13 +117,13 @@ func (l *Checklist) Check(item Item) {
 
 // AddCases puts the selected cases on the list. A case is checked if it was executed.
 func (l *Checklist) AddCases(cases []Case) {
-	const fix = "Remove the cause, and run the case again."
+	const fix = "Fix what kept the case from completing, and run it again."
 	for _, c := range cases {
 		switch {
 		case c.Outcome.IsExecuted():
 			l.Check(c.Item())
 		case c.Outcome == Error:
-			l.Add(c.Item(), Gap{Reason: "it ended in an error", Fix: fix})
+			l.Add(c.Item(), Gap{Reason: "the case ended in an error", Fix: fix})
 		case c.Cause != CauseDeselected:
 			l.Add(c.Item(), Gap{Reason: c.NotRunReason(), Fix: fix})
 		}

@@ -262,12 +262,12 @@ func waivers() []waiver {
 			fix: "Look for the cause in the log of the API server. With --out, failures/ has the requests.",
 		},
 		{
-			cause: CauseShortWaits, reason: "the server is flaky: it passed only with long waits, after: ",
+			cause: CauseShortWaits, reason: "the server is flaky: it passed only with long waits, and first failed with: ",
 			fix: "Add --long-waits if the cluster has several API servers, or applies changes late. Fewer --procs " +
 				"help a busy server. If neither helps, the server is sometimes wrong.",
 		},
 		{
-			cause: CauseUnconfirmed, reason: "the run ended before it could confirm a wrong response: ",
+			cause: CauseUnconfirmed, reason: "the run ended before Gatehouse could reproduce a wrong response: ",
 			fix: "Run these cases again.",
 		},
 	}
@@ -483,7 +483,7 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 	mightHaveFailed := func(c Case) bool { return c.isWaived() && c.Cause != CauseKind }
 	switch {
 	case len(covering) == 0:
-		return NotChecked, "it has no case"
+		return NotChecked, "no case covers this behavior"
 	case count.Fail > 0:
 		return Failed, ""
 	case slices.ContainsFunc(covering, mightHaveFailed):

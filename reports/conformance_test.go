@@ -16,7 +16,7 @@ func TestBehaviorVerdict(t *testing.T) {
 		want     BehaviorVerdict
 		reason   string
 	}{
-		"no case":                       {nil, NotChecked, "it has no case"},
+		"no case":                       {nil, NotChecked, "no case covers this behavior"},
 		"one pass":                      {[]Case{of(Pass)}, Passed, ""},
 		"a fail outweighs passes":       {[]Case{of(Pass), of(Fail), of(Pass)}, Failed, ""},
 		"a fail outweighs an error":     {[]Case{of(Error), of(Fail)}, Failed, ""},

@@ -109,7 +109,7 @@ func (r *Result) addFaults() {
 			r.Add(FaultRule(fault.Fault), f)
 		} else if !r.Selection.Partial() {
 			f.Level = LevelNote
-			f.Message += " This follows from the version alone; see " + fault.Issue
+			f.Message += " Gatehouse infers this from the version alone; see " + fault.Issue
 			r.Add(FaultRule(fault.Fault), f)
 		}
 	}

@@ -50,10 +50,11 @@ func (r *Result) AddIncidents(incidents []Incident) {
 			r.Add(rule, Finding{Message: fmt.Sprintf(format, Count(len(all), noun), all[0])})
 		}
 	}
-	note(outageRule(), "the run waited %s until the cluster was ready; first after: %s", "time")
-	note(resentRule(), "the suite sent %s of its own again; first: %s", "request")
-	note(lostUpdateRule(), "probes repeated %s that had no effect in time; first for %s", "write")
-	note(eventuallyRule(), "steps with eventually got %s with the code 500; first in %s", "response")
+	note(outageRule(), "Gatehouse waited %s until the cluster was ready again; first error: %s", "time")
+	note(resentRule(), "Gatehouse retried %s for setup or cleanup; first: %s", "request")
+	note(lostUpdateRule(),
+		"Gatehouse repeated %s of its own configurations that had no effect in time; first for %s", "update")
+	note(eventuallyRule(), `steps that set "eventually" got %s with the code 500; first in %s`, "response")
 	r.addPanics(incidents)
 }
 
@@ -83,6 +84,6 @@ func (r *Result) addPanics(incidents []Incident) {
 // cluster denied its deletion.
 func (r *Result) AddUndeletable() {
 	for _, left := range r.Target.Cluster.Undeletable {
-		r.Add(undeletableRule(), Finding{Key: left.Kind, Message: left.Path + " is left: " + left.Reason()})
+		r.Add(undeletableRule(), Finding{Key: left.Kind, Message: left.Path + " remains in the cluster: " + left.Reason()})
 	}
 }

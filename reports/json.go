@@ -125,12 +125,12 @@ func checkWord[W word](path string, w W) error {
 func checkVerdict(r Report) error {
 	want := New(r.Result)
 	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus || want.Summary != r.Summary {
-		return fmt.Errorf("the verdict is %q with exit status %d, but the result gives %q with %d",
+		return fmt.Errorf("the verdict is %q with exit status %d, but the report's contents imply %q with %d",
 			r.Summary, r.ExitStatus, want.Summary, want.ExitStatus)
 	}
 	for _, c := range r.Cases {
 		if c.Outcome == Fail && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Case == c.ID }) {
-			return fmt.Errorf("the case %s failed, but no finding says so", c.ID)
+			return fmt.Errorf("the case %s failed, but the report has no finding for it", c.ID)
 		}
 	}
 	for _, f := range cmp.Or(r.Conformance, &Conformance{}).Faults {
@@ -140,7 +140,7 @@ func checkVerdict(r Report) error {
 	}
 	if r.Conformance != nil && !reflect.DeepEqual(r.Conformance,
 		newConformance(r.Conformance.source(), r.Target, r.Cases)) {
-		return errors.New("the verdicts on behaviors do not follow from the cases")
+		return errors.New("the report's verdicts on behaviors do not follow from the cases")
 	}
 	return nil
 }

@@ -81,12 +81,12 @@ func TestReadJSONRejects(t *testing.T) {
 			`cases[2].cause: "moon" is not supported: use one of ["version" "target" "cluster-rule" "unstable" "short-waits" "unconfirmed" "kind" "users" "route" "deselected" "manifest" "interrupted"]`},
 		"an unknown level": {`"level": "failure"`, `"level": "fatal"`,
 			`findings[0].level: "fatal" is not supported: use one of ["failure" "warning" "note"]`},
-		"an edited verdict":     {`"verdict": "not conformant"`, `"verdict": "conformant"`, "but the result gives"},
-		"an edited exit status": {`"exitStatus": 1`, `"exitStatus": 0`, "with exit status 0, but the result gives"},
-		"an edited behavior":    {`"verdict": "failed"`, `"verdict": "passed"`, "the verdicts on behaviors do not follow from the cases"},
+		"an edited verdict":     {`"verdict": "not conformant"`, `"verdict": "conformant"`, "but the report's contents imply"},
+		"an edited exit status": {`"exitStatus": 1`, `"exitStatus": 0`, "with exit status 0, but the report's contents imply"},
+		"an edited behavior":    {`"verdict": "failed"`, `"verdict": "passed"`, "the report's verdicts on behaviors do not follow from the cases"},
 		"a case without its finding": {`"case": "matching-rules/operations/update"`, `"case": "other"`,
-			"the case matching-rules/operations/update failed, but no finding says so"},
-		"an edited count": {`"pass": 1`, `"pass": 2`, "the verdicts on behaviors do not follow from the cases"},
+			"the case matching-rules/operations/update failed, but the report has no finding for it"},
+		"an edited count": {`"pass": 1`, `"pass": 2`, "the report's verdicts on behaviors do not follow from the cases"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data := tc.new

@@ -89,7 +89,8 @@ func (c Case) countsFor(m model.Mechanism) bool {
 func (r *Result) warnOfPlainProbes() {
 	for _, m := range model.Mechanisms() {
 		if probe := r.Target.Probes[m]; probe.Effect == EffectPlain {
-			message := fmt.Sprintf("%s work for a ConfigMap, but not for the usual probe: %s", m, probe.Evidence)
+			message := fmt.Sprintf("%s work for a ConfigMap, but not for the dry-run Lease with which "+
+				"Gatehouse detects that a configuration is in effect: %s", m, probe.Evidence)
 			r.Add(probeRule(), Finding{Key: string(m), Message: message})
 		}
 	}

@@ -26,7 +26,7 @@ func wordingRule() Rule {
 	return Rule{
 		ID: "case.wording", Level: LevelNote, Source: reportsSource,
 		Statement: "Messages are worded as in the newest Kubernetes.",
-		Effect:    "Kubernetes does not promise these texts, so they fail only with --exact.",
+		Effect:    "Kubernetes does not guarantee this wording, so a difference fails a case only with --exact.",
 	}
 }
 
@@ -64,7 +64,7 @@ func optionalRule() Rule {
 	return Rule{
 		ID: "case.optional", Level: LevelNote, Source: tablesSource,
 		Statement: "The API server also has the optional behaviors (level: may).",
-		Effect:    "Clients must not rely on these, so their cases fail only with --exact.",
+		Effect:    "Clients must not rely on optional behaviors, so their cases fail only with --exact.",
 	}
 }
 
@@ -80,12 +80,12 @@ func newerRule() Rule {
 func probeRule() Rule {
 	return Rule{
 		ID: "server.probe", Level: LevelWarning, Source: suiteSource,
-		Statement: "The suite can detect when a configuration is in effect. Its probe creates a Lease as a dry " +
+		Statement: "The suite can detect when a configuration is in effect. To do so, it creates a Lease as a dry " +
 			"run, and expects a rejection from a webhook or policy whose match condition fails.",
-		Effect: "The suite waits for configurations with a simpler probe, which creates ConfigMaps.",
-		Fix: "Check these in the API server: admission for Leases and for dry runs, updates of " +
-			"configurations, the name of the webhook or the expression in errors, and objectSelector. Until " +
-			"selectors work, add --procs 1, or the cases disturb each other.",
+		Effect: "Gatehouse creates ConfigMaps instead of Leases to detect when a configuration is in effect.",
+		Fix: "Check that the API server runs admission for Leases and dry runs, applies updates of configurations, " +
+			"names the webhook or the expression in its errors, and honors objectSelector. If it ignores selectors, " +
+			"add --procs 1, so that the cases do not disturb each other.",
 	}
 }
 
@@ -93,15 +93,15 @@ func outageRule() Rule {
 	return Rule{
 		ID: string(Outage), Level: LevelNote, Source: suiteSource,
 		Statement: "The cluster is ready during the whole run.",
-		Effect:    "Each process of the run waits up to a minute, and repeats the cases that were interrupted.",
+		Effect:    "Gatehouse waits up to a minute for the cluster, and repeats the cases that were interrupted.",
 	}
 }
 
 func resentRule() Rule {
 	return Rule{
 		ID: string(Resent), Level: LevelNote, Source: suiteSource,
-		Statement: "The requests with which the suite prepares cases and cleans up work at the first attempt.",
-		Effect:    "The suite sends them again after a lost connection, a 429 or an unexpected 5xx.",
+		Statement: "Gatehouse's setup and cleanup requests succeed at the first attempt.",
+		Effect:    "Gatehouse retries such requests after a lost connection, a 429 or an unexpected 5xx.",
 	}
 }
 
@@ -109,7 +109,7 @@ func eventuallyRule() Rule {
 	return Rule{
 		ID: string(Eventually), Level: LevelNote, Source: suiteSource,
 		Statement: `A step that sets "eventually" gets no response with the code 500 while it waits for its result.`,
-		Effect:    "The step is repeated, and passes if it gets its result in time.",
+		Effect:    "Gatehouse repeats the request, and the step passes if the expected result arrives in time.",
 	}
 }
 
@@ -117,7 +117,7 @@ func lostUpdateRule() Rule {
 	return Rule{
 		ID: string(LostUpdate), Level: LevelNote, Source: suiteSource,
 		Statement: "An update of the suite's own webhook configuration takes effect within two seconds.",
-		Effect: "The server is slow, or has lost the update. kube-apiserver has such a race. It was seen only when " +
+		Effect: "The server is slow, or lost the update. kube-apiserver has such a race. It was seen only when " +
 			"several configurations changed at once, and the informer's resync repairs it within ten minutes.",
 	}
 }
@@ -125,7 +125,7 @@ func lostUpdateRule() Rule {
 func panicRule() Rule {
 	return Rule{
 		ID: string(Panic), Level: LevelWarning, Source: suiteSource,
-		Statement: "The API server does not panic for any request, even if all cases pass.",
+		Statement: "The API server does not panic on any request, including those of cases that pass.",
 		Effect:    "A client gets the error 500 for a valid request.",
 		Fix:       "Look for the stack trace in the log of the API server.",
 	}
@@ -134,10 +134,11 @@ func panicRule() Rule {
 func undeletableRule() Rule {
 	return Rule{
 		ID: "server.undeletable", Level: LevelNote, Source: suiteSource,
-		Statement: "The cluster lets the run delete the cluster-scoped kinds that it creates.",
+		Statement: "The cluster lets Gatehouse delete the cluster-scoped objects that the run creates.",
 		Effect: "One harmless object stays in the cluster. The cases that need its kind do not " +
 			"run, and are a gap.",
-		Fix: "Exempt objects with the label gatehouse.dev/run, and then run gatehouse conformance cleanup.",
+		Fix: "Exempt objects with the label gatehouse.dev/run from the webhook or policy that denies the " +
+			"deletion, and then run gatehouse conformance cleanup.",
 	}
 }
 
@@ -158,7 +159,7 @@ func ValidRule() Rule {
 		ID: "input.valid", Level: LevelFailure, Source: reportsSource,
 		Statement: "Each manifest and each kustomization can be read, and the API server accepts the objects " +
 			"that the run must install.",
-		Effect: "It cannot be installed in a cluster.",
+		Effect: "The manifest cannot be installed in a cluster.",
 	}
 }
 
@@ -167,7 +168,7 @@ func ValidRule() Rule {
 func UniqueKeysRule() Rule {
 	return Rule{
 		ID: "input.unique-keys", Level: LevelWarning, Source: reportsSource,
-		Statement: "No mapping in a manifest has a key twice.",
+		Statement: "No YAML mapping in a manifest has a duplicate key.",
 		Fix:       "Remove one of the duplicate keys.",
 	}
 }
@@ -186,7 +187,7 @@ func ExpiredRule() Rule {
 	return Rule{
 		ID: "baseline.expired", Level: LevelNote, Source: reportsSource,
 		Statement: "No entry of the baseline has expired.",
-		Fix:       "Fix the cause, or set a later date.",
+		Fix:       "Fix the finding or gap, or give its baseline entry a later expiry date.",
 	}
 }
 
@@ -195,6 +196,6 @@ func StaleRule() Rule {
 	return Rule{
 		ID: "baseline.unused", Level: LevelNote, Source: reportsSource,
 		Statement: "Each entry of the baseline accepts a finding or a gap.",
-		Fix:       "Remove the entry, or run the command with --write-baseline.",
+		Fix:       "Remove the entry from the baseline, or run the command with --write-baseline.",
 	}
 }

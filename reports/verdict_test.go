@@ -129,7 +129,7 @@ func TestBehaviors(t *testing.T) {
 		"webhook.match.later not-applicable only in Kubernetes 1.40 and later",
 		"webhook.order.by-name not-checked a case ended in an error",
 		"webhook.order.parallel not-checked target cannot: nodes",
-		"metrics.rejections not-checked it has no case",
+		"metrics.rejections not-checked no case covers this behavior",
 	}
 	if diff := gocmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

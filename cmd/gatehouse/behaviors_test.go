@@ -107,7 +107,7 @@ Cases:       rules/create/one (dir/rules/create.yaml:6)
   No entry of the baseline has expired.
 
 Level:   note
-Fix:     Fix the cause, or set a later date.
+Fix:     Fix the finding or gap, or give its baseline entry a later expiry date.
 Source:  reports/README.md
 `},
 	} {
@@ -116,7 +116,7 @@ Source:  reports/README.md
 			if err := behaviors(set, behaviorsFlags{area: test.area}, test.id, &out); err != nil {
 				t.Fatal(err)
 			}
-			got, _, hasRules := strings.Cut(out.String(), "\nrules of the commands:\n  case ")
+			got, _, hasRules := strings.Cut(out.String(), "\nrules that Gatehouse checks:\n  case ")
 			if got != test.want || hasRules != (test.area+test.id == "") {
 				t.Errorf("got:\n%s\nwant:\n%s", got, test.want)
 			}

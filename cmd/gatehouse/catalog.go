@@ -40,7 +40,7 @@ func idsOf(rules []reports.Rule) []string {
 func listRules(rules []reports.Rule, hasHeading bool, out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if hasHeading && len(rules) > 0 {
-		fmt.Fprintln(w, "\nrules of the commands:")
+		fmt.Fprintln(w, "\nrules that Gatehouse checks:")
 	}
 	for _, rule := range rules {
 		fmt.Fprintf(w, "  %s\t%s\t%s\n", rule.ID, rule.Level, rule.Statement)

@@ -211,7 +211,7 @@ func TestRetryIsInAllReports(t *testing.T) {
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0: %s", got.status, got.stdout)
 	}
-	const retry = "it was retried after"
+	const retry = "Gatehouse retried the case"
 	expectTexts(t, "the output", got.stdout, retry)
 	for _, file := range reportFiles {
 		expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), retry)

@@ -49,6 +49,7 @@ func TestConformanceUsage(t *testing.T) {
 			`--target kubeconfig: context "d" does not exist`},
 		"nothing selected": {[]string{"--focus", "^no such case$"},
 			"--focus ^no such case$ selects 0 of the "},
+		"a new table":      {[]string{"--focus", "^no such case$"}, "add --builtin fixtures"},
 		"missing fixtures": {[]string{"--fixtures", "/nonexistent"}, "/nonexistent"},
 	} {
 		t.Run(name, func(t *testing.T) {

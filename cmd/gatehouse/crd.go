@@ -9,7 +9,7 @@ import (
 func crdCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "crd",
-		Short:   "Test custom resources",
+		Short:   "Test CustomResourceDefinitions",
 		Long:    `Tests the schemas and the validation rules of CustomResourceDefinitions, without a cluster.`,
 		Example: `  gatehouse crd test config/crd`,
 	}
@@ -21,8 +21,8 @@ func crdTestCommand() *cobra.Command {
 	flags := tableFlags{Options: policy.Options{CRDs: true}}
 	command := &cobra.Command{
 		Use:   "test DIR|FILE...",
-		Short: "Send valid and invalid objects to custom resources",
-		Long: `Sends objects to custom resources, and checks that the API server accepts or rejects them. Reports
+		Short: "Test CRDs with valid and invalid custom resources",
+		Long: `Installs CRDs, sends custom resources, and checks that the API server accepts or rejects them. Reports
 which x-kubernetes-validations rules were never true or never false, with their lines and estimated costs.
 
 A DIR contains CustomResourceDefinitions and, in the directories valid and invalid, objects. For updates, and
@@ -43,7 +43,7 @@ report the results of individual validation rules.
   gatehouse crd test --crds config/crd/bases --coverage-min 90 test/crd`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usageError("want at least one directory or file with objects or tables")
+				return usageError("want at least one directory or file with custom resources or tables")
 			}
 			return nil
 		},

@@ -26,7 +26,7 @@ func etcdCommand() *cobra.Command {
 	var directory, address string
 	command := &cobra.Command{
 		Use:   "etcd",
-		Short: "Keep the objects of kube-apiserver in a file",
+		Short: "Act as etcd for the fake API server, and keep its objects in a file",
 		Long: `Keeps the objects of kube-apiserver in a file, until the process that started it ends.
 
 This is gatehouse, which acts as etcd for test environments that start an etcd and a kube-apiserver. It works only

@@ -30,7 +30,7 @@ func TestLimitsOfInputs(t *testing.T) {
 	writeFile(t, "resource", "a.yaml", aliases)
 	writeFile(t, "resource", "kustomization.yaml", "resources: [a.yaml]")
 	writeFile(t, "patch", "kustomization.yaml", "patches:\n- patch: "+strconv.Quote(aliases))
-	const tooMany, tooLarge = ": alias *a: the aliases of this file stand for more than 32 MiB",
+	const tooMany, tooLarge = ": alias *a: the aliases of this file expand to more than 32 MiB",
 		"read /dev/zero: the content is larger than the limit of 256 MiB"
 	for command, want := range map[string]string{
 		"serve --load second.yaml":                           "second.yaml:39:3" + tooMany,

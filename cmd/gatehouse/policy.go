@@ -93,7 +93,7 @@ other and without coverage and warnings.
 		"test the policies in this `FILE|DIR` instead of those beside the tables; - is standard input, and a "+
 			"directory with a kustomization is built; may be repeated")
 	command.Flags().BoolVar(&flags.Bind, "bind", false,
-		"bind policies that have no binding, so that they apply to all requests; without it, they are an error")
+		"bind policies that have no binding, so that they apply to all requests; otherwise they are an error")
 	groupFlags(command)
 	return command
 }

@@ -89,6 +89,6 @@ func TestPreflightSnapshot(t *testing.T) {
 		<-process.status
 		return string(process.stdout.Contents())
 	}
-	expectTexts(t, "1.31", inProcess(), "MutatingAdmissionPolicyBinding is not served", "v1.31.2, but was checked as 1.34")
-	expectTexts(t, "1.36", inProcess("--kubernetes-version", "1.36"), "checked as 1.36", "passed")
+	expectTexts(t, "1.31", inProcess(), "MutatingAdmissionPolicyBinding is not served", "v1.31.2, but Gatehouse simulated 1.34")
+	expectTexts(t, "1.36", inProcess("--kubernetes-version", "1.36"), "simulated 1.36", "passed")
 }

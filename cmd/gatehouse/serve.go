@@ -103,7 +103,7 @@ is removed when the server stops. If the file has other clusters, users or conte
 	set.StringSliceVar(&flags.serviceRanges, "service-cluster-ip-range", []string{"10.0.0.0/16"},
 		"give Services cluster IPs from this `CIDR`; for dual stack, one for IPv4 and one for IPv6")
 	set.BoolVar(&flags.skipUnreachable, "skip-unreachable-webhooks", false,
-		"skip admission webhooks whose Service has only a cluster IP and no --service, and name each of them once")
+		"skip admission webhooks whose Service has only a cluster IP and no --service, and log each of them once")
 	set.StringVar(&flags.auditLog, "audit-log", "",
 		"append audit events as lines of JSON to this `FILE`; - is standard output")
 	set.StringVar(&flags.auditPolicy, "audit-policy", "",
@@ -243,7 +243,7 @@ func serve(ctx context.Context, flags serveFlags, stdout, stderr io.Writer) (err
 		fmt.Fprintln(stdout, "gatehouse: warning:", warning)
 	}
 	if omitted := server.NotLoaded(); len(omitted) > 0 {
-		fmt.Fprintf(stdout, "gatehouse: not loaded, because their kinds are not served: %s\n", strings.Join(omitted, ", "))
+		fmt.Fprintf(stdout, "gatehouse: not loaded, because their CRDs are missing: %s\n", strings.Join(omitted, ", "))
 	}
 	fmt.Fprintf(stdout, "export KUBECONFIG=%s\n", shellescape.Quote(path))
 	<-ctx.Done()

@@ -248,7 +248,7 @@ func checkWebhooksOfTables(t *testing.T, target string) {
 `, strings.TrimSpace(plainObject), fmt.Sprintf(configuration, "setup", "{url: '"+url+"'}", "Ignore"),
 			fmt.Sprintf(configuration, "own", `"${webhook.own}"`, "Fail"), url),
 	})
-	c.expect(t, "policy test . --target "+target, 0, "NOT CHECKED", "beside", "not called")
+	c.expect(t, "policy test . --target "+target, 0, "NOT CHECKED", "beside", "does not call it")
 }
 
 func TestPathsStayInTheWorkTree(t *testing.T) {

@@ -106,7 +106,7 @@ func onlyProgram(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q: %s", args[0], ifProgram)
 }
 
-const imageHasNoName = "--image takes no name: it runs the image that the manifests name, so set it there"
+const imageHasNoName = "--image takes no name: to run another image, change the image in the manifests"
 
 // warnOfOwnFlags warns if the arguments of the webhook's program include a flag of gatehouse, such
 // as --out. The user probably meant to put it before "--".
@@ -124,14 +124,15 @@ func warnOfOwnFlags(cmd *cobra.Command, program []string) {
 func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 	set := command.Flags()
 	set.StringVar(&flags.ConfigFile, "config", "gatehouse.yaml",
-		"the configuration, as a `FILE|DIR`; with a program, or --image and --manifests, only a file that you name is read")
+		"the `FILE|DIR` of gatehouse.yaml; the default is not read if you give a program, or --image and --manifests")
 	set.StringArrayVar(&flags.Manifests, "manifests", nil,
 		"the webhook's manifests: a `FILE|DIR`, a kustomization, or - for standard input; may be repeated")
 	set.StringArrayVar(&flags.Tests, "tests", nil, "a `FILE|DIR` with tables of cases; may be repeated")
 	set.StringArrayVar(&flags.Samples, "samples", nil,
 		"a `FILE|DIR` with objects that the webhook must allow; may be repeated")
 	set.BoolVar(&flags.Image, "image", false, "run the image that the manifests name, with docker or podman")
-	set.StringVar(&flags.Workload, "workload", "", "the `NAME[/CONTAINER]` of the server, if the manifests have several")
+	set.StringVar(&flags.Workload, "workload", "",
+		"the `NAME[/CONTAINER]` of the workload that runs the webhook, if the manifests have several")
 	set.BoolVar(&flags.ContainerPaths, "container-paths", false,
 		"run the program under bubblewrap, with the volumes and the token at their paths in the container")
 	addTargetFlags(command, &flags.Target, ", or url in gatehouse.yaml for a webhook that runs elsewhere",

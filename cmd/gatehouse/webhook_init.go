@@ -16,7 +16,7 @@ func webhookInitCommand() *cobra.Command {
 	confined := confinement{startsProgram: true}
 	command := &cobra.Command{
 		Use:   "init [-- PROGRAM [ARGUMENT...]]",
-		Short: "Write gatehouse.yaml and a first table",
+		Short: "Generate gatehouse.yaml and a first table of test cases",
 		Long: `Starts the webhook as gatehouse webhook does, and writes a table of what it does now: a case for each sample, with
 the fields that the webhook sets, and the smallest request for each distinct denial, together with the most similar
 allowed request. The cases expect only results that were the same in two runs, and contain no values of Secrets.

@@ -65,7 +65,7 @@ func (a *Aliases) Add(n *yaml.Node) *AliasError { return a.add(n, nil) }
 func (a *Aliases) add(n, outer *yaml.Node) *AliasError {
 	if outer != nil {
 		if a.size += ValueSize + len(n.Value); a.size > MaxExpansion {
-			return &AliasError{outer.Line, outer.Column, fmt.Sprintf("alias *%s: the aliases of this file stand for "+
+			return &AliasError{outer.Line, outer.Column, fmt.Sprintf("alias *%s: the aliases of this file expand to "+
 				"more than %d MiB: use fewer aliases, or smaller values", outer.Value, MaxExpansion>>20)}
 		}
 	}

@@ -95,7 +95,7 @@ func (d *document) checkMetadata(encoded []byte) error {
 	}
 	mistyped, isMistyped := errors.AsType[*json.UnmarshalTypeError](err)
 	if !isMistyped {
-		return d.invalid(d.firstContent, "metadata: a time is invalid: want one such as 2026-01-02T15:04:05Z")
+		return d.invalid(d.firstContent, "metadata: a timestamp is invalid: want a value such as 2026-01-02T15:04:05Z")
 	}
 	got, _, _ := strings.Cut(mistyped.Value, " ") // Value can be "number 1.5"
 	at := d.locate(strings.Split(mistyped.Field, "."))
@@ -117,7 +117,7 @@ func (d *document) itemsOf(list Object, encoded []byte) (objects []Object, _ err
 		item := list
 		item.Unstructured, item.Line, item.item = &decoded.Items[i], line, i+1
 		if item.IsList() {
-			return nil, d.invalid(line, "the item of a List is a List: want an object")
+			return nil, d.invalid(line, "a List contains another List: want only objects in items")
 		}
 		if err := d.checkKind(item); err != nil {
 			return nil, err

@@ -30,7 +30,7 @@ func TestCheckYAML(t *testing.T) {
 	for _, unit := range utf16.Encode([]rune(nested)) {
 		inUTF16 = append(inUTF16, 0, byte(unit))
 	}
-	const tooLarge = ": the aliases of this file stand for more than 32 MiB: use fewer aliases, or smaller values"
+	const tooLarge = ": the aliases of this file expand to more than 32 MiB: use fewer aliases, or smaller values"
 	for name, test := range map[string]struct{ text, want string }{
 		"below the limit":   {megabytes(31), "<nil>"},
 		"a long string":     {megabytes(32), "f.yaml:34:3: alias *a" + tooLarge},

@@ -25,7 +25,7 @@ var syntaxErrorPatterns = sync.OnceValue(func() []errorPattern {
 	return []errorPattern{
 		{like(`unknown anchor|alphabetic or numeric`), "a value that begins with * or & needs quotes"},
 		{like(`(invalid|unsupported) map key`), "a key is not a string: put a value that begins with { in quotes, or render the template"},
-		{like(`cannot decode|!!binary|\btag\b`), "a tag is invalid: a value that begins with ! needs quotes"},
+		{like(`cannot decode|!!binary|\btag\b`), "a YAML tag is invalid: a value that begins with ! needs quotes"},
 		{like(`tab character`), "the indentation has a tab: use spaces"},
 		{like(`cannot start any token`), "the indentation has a tab, or a value that begins with @, % or ` needs quotes"},
 		{like(`not allowed in this context`), `the indentation is wrong, or a value with ": " or "- " needs quotes`},
@@ -38,7 +38,7 @@ var syntaxErrorPatterns = sync.OnceValue(func() []errorPattern {
 		{like(`escape|hexdecimal`), `a value in double quotes has an invalid escape: write \\ for a backslash`},
 		{like(`UTF-|control characters|Unicode`), "the text has a control character, or is not UTF-8"},
 		{like(`map merge`), "the value of << is not a mapping or a list of mappings"},
-		{like(`unsupported value`), "JSON has no such number: the value needs quotes"},
+		{like(`unsupported value`), "JSON does not support infinity or NaN: the value needs quotes"},
 		{like(`excessive aliasing|max depth`), "the values are nested too deeply, or have too many aliases"},
 		{like(``), "a value may need quotes"},
 	}

@@ -44,7 +44,7 @@ func (f *Flags) AddTo(set *pflag.FlagSet, focus string) {
 		files = append(files, format.File)
 	}
 	set.StringVar(&f.Focus, "focus", "", "check only "+focus)
-	set.BoolVar(&f.All, "all", false, "show all findings with all their evidence, and what has passed")
+	set.BoolVar(&f.All, "all", false, "show all findings with all their evidence, and what passed")
 	set.BoolVar(&f.Strict, "strict", false, "let warnings and gaps fail the run")
 	set.StringVar(&f.Baseline, "baseline", "", "accept the findings and gaps in this `FILE`")
 	set.BoolVar(&f.WriteBaseline, "write-baseline", false, "write all findings and gaps to the file of --baseline")

@@ -51,7 +51,7 @@ func (j *job) confirm(ctx context.Context) error {
 	kinds, namespaces := clusterKindsOf(j.selected), len(forCluster(j.selected))
 	fmt.Fprintf(out, "The run creates about %s with test objects, and may create these cluster-scoped kinds:\n"+
 		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n"+
-		"If Pod Security restricts its own namespaces, it labels them as privileged.\n",
+		"If Pod Security restricts the run's namespaces, Gatehouse labels them as privileged.\n",
 		reports.Count(namespaces, "namespace"), output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
 	if j.Progress != nil {
 		warnOfUnavailableAPIs(ctx, existing.Config, out)
@@ -89,7 +89,7 @@ func describeIncident(incident reports.Incident) string {
 	if incident.Kind == reports.Outage {
 		return "waiting up to a minute until the cluster is ready: " + incident.Detail
 	}
-	return "sending again: " + incident.Detail
+	return "retrying a request: " + incident.Detail
 }
 
 // RunLabel is the label of the objects that a run creates in an existing cluster. Its value is the id
@@ -164,7 +164,8 @@ func showTerminating(byReason map[string][]string, out io.Writer) (err error) {
 func warnOfUnavailableAPIs(ctx context.Context, config *rest.Config, out io.Writer) {
 	if versions := cluster.UnavailableAPIs(ctx, config); len(versions) > 0 {
 		fmt.Fprintf(out, "warning: the APIService of %s is unavailable, so the cluster cannot delete namespaces: "+
-			"they stay Terminating until you repair or delete it\n", output.Escape(strings.Join(versions, ", ")))
+			"they stay Terminating until you repair or delete the APIService\n",
+			output.Escape(strings.Join(versions, ", ")))
 	}
 }
 
@@ -179,7 +180,7 @@ func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Dis
 	case err != nil:
 		shown.Print("warning: could not look for objects of earlier runs: " + err.Error())
 	case len(leftovers) > 0:
-		shown.Print(fmt.Sprintf("warning: the cluster has objects of other runs (%d, of %s); "+
+		shown.Print(fmt.Sprintf("warning: the cluster has objects of other runs (%d in total; runs: %s); "+
 			"when these runs have ended, remove them with gatehouse conformance cleanup",
 			len(leftovers), strings.Join(sets.List(runs), ", ")))
 	}

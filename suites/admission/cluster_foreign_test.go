@@ -139,7 +139,7 @@ func TestFlappingReadinessHidesNoBug(t *testing.T) {
 				next.ServeHTTP(w, r)
 			}
 		})
-		cluster.expect(t, "--focus "+deniedCase, reports.VerdictNotConformant, "the run waited 2 times")
+		cluster.expect(t, "--focus "+deniedCase, reports.VerdictNotConformant, "Gatehouse waited 2 times")
 	})
 }
 
@@ -177,7 +177,8 @@ func TestUnknownUsersAreOneGap(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		startCluster(t, fakeapi.Options{}, rejecting(403, isImpersonated)).expect(t,
 			"--focus ^review-request/user-info/|"+userCase+"|"+deniedCase, reports.VerdictPartial,
-			"for 3 cases, test users are rejected", "Give the group system:authenticated permission")
+			"for 3 cases, the cluster rejects the suite's test users",
+			"Give the group system:authenticated permission")
 	})
 }
 

@@ -31,7 +31,7 @@ func TestOutages(t *testing.T) {
 	}, func(t *testing.T, request string) {
 		cluster := startCluster(t, fakeapi.Options{}, outage(6*time.Second, abort, nth(1, requestFor(request))))
 		cluster.expect(t, "--strict --focus "+deniedCase, reports.VerdictPassed,
-			"waiting up to a minute", "the run waited 1 time")
+			"waiting up to a minute", "Gatehouse waited 1 time")
 		cluster.expectNoLeftovers(t)
 	})
 }
@@ -122,7 +122,7 @@ func TestOwnRequestsAreResent(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 		got := cluster.expect(t, "--strict --focus ^vap-params/several/all-must-pass$", reports.VerdictPassed,
-			"the suite sent 1 request of its own again")
+			"Gatehouse retried 1 request for setup or cleanup")
 		gomega.NewWithT(t).Expect(got.stdout).NotTo(gomega.MatchRegexp(`case.retried|fixed\s+time`))
 		cluster.expectNoLeftovers(t)
 	})
@@ -136,7 +136,7 @@ func TestExpiredCredentials(t *testing.T) {
 		verdict  reports.Verdict
 		text     string
 	}
-	const unconfirmed = "before it could confirm a wrong response"
+	const unconfirmed = "before Gatehouse could reproduce a wrong response"
 	isCleanup := requestFor("DELETE .*bindings/one-false")
 	runEach(t, map[string]run{
 		"in a probe":       {expires: requestFor("POST .*/leases"), verdict: reports.VerdictError},
@@ -223,7 +223,7 @@ func TestPluginRenewsCredentials(t *testing.T) {
 			Args: []string{"-c", `printf '{"apiVersion": "` + version + `", "kind": "ExecCredential", ` +
 				`"status": {"token": "%s"}}' $$`, t.Name()}, // client-go shares the tokens of equal plugins
 		}
-		cluster.expect(t, "--strict --focus ^vap-evaluation/outcome/", reports.VerdictPassed, "are renewed")
+		cluster.expect(t, "--strict --focus ^vap-evaluation/outcome/", reports.VerdictPassed, "were renewed")
 		cluster.expectNoLeftovers(t)
 	})
 }

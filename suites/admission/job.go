@@ -65,6 +65,9 @@ func (j *job) read() error {
 	}
 	j.set = all
 	j.selected, err = selector.selectCases(all)
+	if err != nil && j.Builtin == "" && len(selector.inFocus(all).Cases) == 0 {
+		return fmt.Errorf("%w (to run a new table of a checkout, add --builtin fixtures)", err)
+	}
 	return err
 }
 

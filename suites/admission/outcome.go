@@ -310,11 +310,11 @@ func withFix(c *format.LoadedCase, result reports.Case, known conditions) report
 	const maxNames = 3
 	result.Failures = slices.Clone(result.Failures)
 	if mutating := known.target.Cluster.Mutating; len(mutating) > 0 && c.Origin == format.OriginBuiltin {
-		result.Failures[0].Fix = fmt.Sprintf("if one of the cluster's own webhooks and policies (%s) "+
+		result.Failures[0].Fix = fmt.Sprintf("if one of the cluster's own mutating webhooks and policies (%s) "+
 			"changed the object, exempt the namespaces with the label %s from it",
 			reports.Some(mutating, maxNames), RunLabel)
 	} else if known.mayLag() && known.confirmed >= maxConfirmed {
-		result.Failures[0].Fix = fmt.Sprintf("after %d failures, cases no longer run again with long waits: "+
+		result.Failures[0].Fix = fmt.Sprintf("after %d failures, Gatehouse stops retrying cases with long waits: "+
 			"if the cluster applies changes late, add --long-waits", maxConfirmed)
 	}
 	return result

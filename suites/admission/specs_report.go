@@ -133,7 +133,7 @@ func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report,
 	return report, nil
 }
 
-var errProcessLost = errors.New("a Ginkgo process was killed, or has crashed")
+var errProcessLost = errors.New("a Ginkgo process was killed or crashed")
 
 // entriesIn decodes all Ginkgo report entries with this name, from all attempts of all specs.
 func entriesIn[T any](all ginkgo.Report, name string) (values []T) {

@@ -14,7 +14,7 @@ func orderRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.order", Level: reports.LevelWarning, Source: readme,
 		Statement: "A case also passes if the mutating policies and their bindings run in the reverse order.",
-		Effect:    "kube-apiserver does not sort them, so the result in a cluster changes from time to time.",
+		Effect:    "kube-apiserver runs mutating policies in no fixed order, so the result in a cluster can vary.",
 		Fix: "Put mutations that need an order into one policy, or set a default only if the field is absent. " +
 			"If the order does not matter to you, do not expect the fields that depend on it.",
 	}

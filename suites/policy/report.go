@@ -26,7 +26,7 @@ func coverageRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.coverage", Level: reports.LevelNote, Source: readme,
 		Statement: "Each expression is true for one case, and false for another.",
-		Fix:       "Add a case for the result that is missing.",
+		Fix:       "Add a case in which the expression has the missing result.",
 	}
 }
 
@@ -135,7 +135,7 @@ func (r *run) listTables(list *reports.Checklist) {
 // listTested adds the policies or CRDs under test to the checklist, and a gap for each webhook that
 // was not called.
 func (r *run) listTested(list *reports.Checklist) {
-	const seeWebhook = "Check it with gatehouse webhook, and accept the gap in a baseline."
+	const seeWebhook = "Run gatehouse webhook to check the webhook, and accept the gap in a baseline."
 	for _, m := range r.tested() {
 		item := manifestItem(m)
 		item.Requests = r.applied[m]
@@ -153,19 +153,21 @@ func (r *run) listTested(list *reports.Checklist) {
 			})
 		default:
 			list.Add(item, reports.Gap{
-				Reason: "it did not apply to the request of any case",
-				Fix:    "Add a case that it matches.",
+				Reason: "no case sends a request that this policy or CRD applies to",
+				Fix:    "Add a case with a matching request.",
 			})
 		}
 		if item.Requests > 0 && installer.HasConversionWebhook(m) {
 			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.GetName() + " (conversion)",
 				Position: m.Position}
-			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Fix: seeWebhook})
+			list.Add(conversion, reports.Gap{
+				Reason: "Gatehouse tests the CRD's versions without calling its conversion webhook", Fix: seeWebhook,
+			})
 		}
 	}
 	for _, name := range sets.List(r.uncalled) {
 		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name},
-			reports.Gap{Reason: "it is among the manifests, but is not called", Fix: seeWebhook})
+			reports.Gap{Reason: "the webhook is in the manifests, but this command does not call it", Fix: seeWebhook})
 	}
 }
 
@@ -183,7 +185,8 @@ func (r *run) listExpressions(list *reports.Checklist) {
 			list.Add(expressionItem(p, e), reports.Gap{
 				Key:    fmt.Sprint(reports.KindExpression, " ", p.Name, " ", e.Path),
 				Reason: "the validation was never false, or the mutation never changed an object",
-				Fix:    "Add a case that the expression rejects or changes. If that is impossible, correct it.",
+				Fix: "Add a case whose object the expression rejects or changes. If that is impossible, " +
+					"fix the expression.",
 			})
 			if e.False > 0 || (x.IsMutation() && e.Values > 0) {
 				list.Check(expressionItem(p, e))

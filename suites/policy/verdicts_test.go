@@ -135,13 +135,13 @@ func TestFieldsWithoutEffect(t *testing.T) {
 	t.Parallel()
 	create := "create: " + configMap("")
 	for want, fields := range map[string]string{
-		"does not use ${value}":      create + ", set: {value: b}",
-		`ignore "fieldvalidation"`:   create + ", options: {fieldvalidation: Ignore}",
-		"want a part of the warning": create + `, expect: {warned: ""}`,
-		"want a key":                 create + ", expect: {auditAnnotations: {}}",
-		"write expect: skipped":      create + ", expect: {calls: []}",
-		"may do everything":          create + ", user: {name: a, groups: ['system:masters'], allow: []}",
-		"they add up":                "steps: [{" + create + ", user: {name: a}}, {" + create + ", user: {name: a, allow: []}}]",
+		"does not use ${value}":       create + ", set: {value: b}",
+		`ignore "fieldvalidation"`:    create + ", options: {fieldvalidation: Ignore}",
+		"want a part of the warning":  create + `, expect: {warned: ""}`,
+		"want a key":                  create + ", expect: {auditAnnotations: {}}",
+		"write expect: skipped":       create + ", expect: {calls: []}",
+		"already has all permissions": create + ", user: {name: a, groups: ['system:masters'], allow: []}",
+		"they add up":                 "steps: [{" + create + ", user: {name: a}}, {" + create + ", user: {name: a, allow: []}}]",
 		"would replace the value": "namespace: {labels: {env: production}}, " +
 			"setup: [{apiVersion: v1, kind: Namespace, metadata: {name: own, labels: {env: test}}}], " +
 			"create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: own}}",

@@ -157,7 +157,7 @@ func (g *group) noteDroppedWarnings(table *tables.Table) {
 			g.warnings = append(g.warnings, warning{rule: violationRule(), causePart: name, Finding: reports.Finding{
 				Level: reports.LevelNote, Key: name, Position: policy.Position,
 				Message: "cases can miss a violation of this policy, because kube-apiserver drops warnings with a " +
-					"line break: add the action Audit to its binding, or also run them on fakeapi",
+					"line break: add the action Audit to its binding, or also run the cases with --target fakeapi",
 			}})
 		}
 	}

@@ -76,7 +76,7 @@ func (ap *applier) admit(ctx context.Context, s *submission) error {
 // checkUnique warns if an earlier manifest has the same ID.
 func (ap *applier) checkUnique(s *submission) {
 	if other, isKnown := ap.last[s.ID()]; isKnown && isConflict(other, s.Object) {
-		s.warn(ruleUnique, "", "the manifests also have it at %s, so this one is an update", place(other))
+		s.warn(ruleUnique, "", "the same object is also at %s, so this manifest updates it", place(other))
 	}
 	ap.last[s.ID()] = s.Object
 }
@@ -94,11 +94,11 @@ func (ap *applier) skipsRequest(s *submission) bool {
 	switch {
 	case ap.initial.isLeftUnchanged(s.Object):
 		s.reach(answered)
-		s.warn(ruleAssumptions, "", "Helm does not upgrade what is in crds/")
+		s.warn(ruleAssumptions, "", "Helm does not upgrade existing CRDs from crds/, so Gatehouse skips this CRD")
 		return true
 	case ap.needsRejectedKind(s.Object):
 		s.setGap(reports.Gap{
-			Key: "rejected-crds", Reason: "it needs a CRD that is rejected", Fix: "Correct the CRD.",
+			Key: "rejected-crds", Reason: "the API server rejected the CRD of this kind", Fix: "Correct the CRD.",
 		})
 		return true
 	case ap.plan.lacksVersion(s.Object):
@@ -149,13 +149,13 @@ func (ap *applier) isInconclusive(s *submission, a response) bool {
 	case errors.Is(a.err, manifest.ErrNotServed) && ap.plan.isOnlyInCluster(s.GroupVersionKind()):
 		s.setGap(reports.Gap{
 			Key:    "version " + s.GetAPIVersion(),
-			Reason: "the cluster serves this version, but the fake API server does not",
+			Reason: "the cluster serves this apiVersion, but Gatehouse's fake API server does not",
 		})
 	case a.err != nil && ap.plan.input.encrypted.Has(s.Object) &&
 		strings.Contains(fmt.Sprint(s.Unstructured.Object), ciphertext):
 		s.setGap(reports.Gap{
-			Key: "sops", Reason: "it is rejected, but SOPS has encrypted some of its values",
-			Fix: "Check the output of sops decrypt.",
+			Key: "sops", Reason: "the object is rejected, possibly only because SOPS encrypted some of its values",
+			Fix: "Run gatehouse preflight on the output of sops decrypt.",
 		})
 	default:
 		return false
@@ -222,7 +222,7 @@ func (ap *applier) evaluateUnknown(s *submission) {
 	}
 	s.reach(undefined)
 	s.setGap(reports.Gap{
-		Key: "kind " + kind.GroupKind().String(), Reason: "the kind has no CRD",
+		Key: "kind " + kind.GroupKind().String(), Reason: "Gatehouse found no CRD for this kind",
 		Fix: "Add its CustomResourceDefinition to the manifests or to --cluster.",
 	})
 }

@@ -113,7 +113,7 @@ func checkRollingUpdates(submissions []*submission, replaced map[manifest.ID]*st
 		}
 		if limiting != "" {
 			id := coreID("ResourceQuota", s.GetNamespace(), limiting)
-			s.warn(ruleRollingUpdate, limiting, "a rolling update adds %s, for which %s has no room",
+			s.warn(ruleRollingUpdate, limiting, "a rolling update adds %s, which would exceed %s",
 				reports.Count(surge, "pod"), inventory.describe(id))
 		}
 	}

@@ -62,7 +62,7 @@ func TestOverlays(t *testing.T) {
 	expect(t, checkFiles(t, each, files),
 		`apps/eu/prod/type.yaml:6  Service default/eu-web (apps/eu/prod/kustomization.yaml): ...spec.type: Unsupported...`,
 		"failed: ...; checked 4 of 4 objects...")
-	const nested = "/kustomization.yaml: a kustomization below a directory is not built"
+	const nested = "/kustomization.yaml: Gatehouse does not build kustomizations that it finds in subdirectories"
 	expect(t, checkFiles(t, preflight.Options{}, files), "gap file apps"+nested, "partial: ...; checked 1 of 1 object...")
 	expect(t, checkFiles(t, preflight.Options{Manifests: []string{"apps/eu"}, Exclude: []string{"**/pro?"}}, files),
 		"gap file apps/eu/test"+nested, "error: ...nothing was checked)")
@@ -87,7 +87,7 @@ func TestLooseFiles(t *testing.T) {
 		"tsconfig.json":  "// a comment\n{\"a\": 1,,}",
 		"template.yaml":  "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Name }}\n",
 	}), "broken.yaml:5  ...", "lost-head.yaml:3  ...it has no apiVersion", "template.yaml:1  ...render the template",
-		"b/other.yaml:1  warning: Job default/a: the manifests also have it at b/job.yaml:1, so this one is an update",
+		"b/other.yaml:1  warning: Job default/a: the same object is also at b/job.yaml:1, so this manifest updates it",
 		`repeated.yaml:7  warning: repeated.yaml: the key "type" is repeated...`,
 		"note: it has no Kubernetes object", "note: it has no Kubernetes object", "failed: ...; checked 6 of 6 objects...")
 }
@@ -149,8 +149,8 @@ func TestNothingHidesInARepository(t *testing.T) {
 		"reads a file outside": {preflight.Options{Manifests: []string{"apps"}}, map[string]string{
 			"apps/kustomization.yaml": "resources: [../a.yaml]", "a.yaml": service,
 		}},
-		"does not read it": {files: map[string]string{"kustomization.yaml": one, "a.yaml": service, "b.yaml": service}},
-		"it needs Helm":    {files: map[string]string{"kustomization.yaml": "helmCharts: [{name: a, repo: 'https://example.com'}]"}},
+		"does not use":  {files: map[string]string{"kustomization.yaml": one, "a.yaml": service, "b.yaml": service}},
+		"it needs Helm": {files: map[string]string{"kustomization.yaml": "helmCharts: [{name: a, repo: 'https://example.com'}]"}},
 		"failed: 1 failure; checked 2 of 2": {files: map[string]string{"a.json": `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}
 {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "_"}}`}},
 		"the old CRDs are unknown": {upgrade, map[string]string{
@@ -179,7 +179,7 @@ func TestNothingVanishes(t *testing.T) {
 		return preflight.Options{Manifests: []string{"stdin", path}, Stdin: strings.NewReader(stdin)}
 	}
 	expect(t, checkFiles(t, with("empty.yaml", ""), files), "note: it has no Kubernetes object", "passed: ...")
-	expect(t, checkFiles(t, with("charts", ""), files), "gap file charts/umbrella: this is a Helm chart", "partial: ...")
+	expect(t, checkFiles(t, with("charts", ""), files), "gap file charts/umbrella: this is a Helm chart, ...", "partial: ...")
 	expect(t, checkFiles(t, with("items.yaml", ""), files), "items.yaml:1  ...it has the field items...", "failed: ...")
 	expect(t, checkFiles(t, with("-", object("v1 ConfigMap", "_", "")), files), "stdin:1  ...", "failed: ...")
 	if _, err := preflight.Check(t.Context(), with("-", "")); !errors.As(err, new(*reports.InputError)) {

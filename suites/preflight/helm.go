@@ -121,7 +121,7 @@ func (r release) check(s *submission, initial initialState, inventory *inventory
 	r.checkCRD(s, initial.definedKinds)
 	if source.IsInCRDs(s.Object) && r.isUpgrade && !r.knowsCRDs {
 		s.omit(kindCondition, "crds", "Helm does not upgrade crds/, but the old CRDs are unknown",
-			"Add them to --from or to --cluster.")
+			"Add the installed CRDs to --from or to --cluster.")
 	}
 	id := coreID("Namespace", "", s.GetNamespace())
 	namespace, isStored := inventory.manifests[id]
@@ -161,7 +161,7 @@ func (r release) checkCRD(s *submission, definedKinds sets.Set[schema.GroupKind]
 		s.deny(ruleCRDs, "", "its CRD is new in crds/, which Helm does not install in an upgrade")
 		s.setFix("Apply the CRD before the upgrade.")
 	default:
-		s.deny(ruleCRDs, "", "Helm must know the kind of this object before it creates the CRD in %s",
+		s.deny(ruleCRDs, "", "Helm fails on this object, because it looks up the kind before it creates the CRD in %s",
 			source.Template(crds[0]))
 		s.setFix("Move the CRD to crds/, or make the object a hook that runs after the installation.")
 	}

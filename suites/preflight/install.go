@@ -164,7 +164,8 @@ func (in *installer) notInstalled(
 	in.inventory.ensureNamespace(ctx, in.api, o)
 	return []omission{{
 		reports.Item{Kind: kindCondition, Name: o.ID().String(), Position: o.Position},
-		reports.Gap{Reason: "the existing object cannot be installed: " + in.messageOf(o, err)},
+		reports.Gap{Reason: "Gatehouse cannot copy this object from --cluster or --from into its API server: " +
+			in.messageOf(o, err)},
 	}}, nil
 }
 
@@ -228,7 +229,7 @@ func (in *installer) authorizeUser(ctx context.Context) ([]omission, error) {
 	if user := in.plan.options.User; user != "" {
 		omissions = append(omissions, omission{
 			reports.Item{Kind: kindCondition, Name: "permissions"},
-			reports.Gap{Reason: "--cluster has no role bindings, so " + user + " may do everything"},
+			reports.Gap{Reason: "--cluster has no role bindings, so Gatehouse gives " + user + " all permissions"},
 		})
 	}
 	binding := newObject(clusterID(rbacv1.GroupName, "ClusterRoleBinding", defaultUser), map[string]any{

@@ -196,12 +196,12 @@ func (j *job) listFiles(result *reports.Result, list *reports.Checklist, rules m
 			driver.AddUnused(result, item, "it has no Kubernetes object")
 		}
 		for _, item := range inFocus(p.Unused) {
-			driver.AddUnused(result, item, "the kustomization above it does not read it")
+			driver.AddUnused(result, item, "the enclosing kustomization does not use this file")
 		}
 		for _, item := range inFocus(p.Unrestricted) {
 			result.Add(rules[ruleKustomize], reports.Finding{
 				Key: item.Name, Item: item, Position: item.Position,
-				Message: "it or one of its bases reads a file outside its own directory",
+				Message: "the kustomization or one of its bases reads a file outside its own directory",
 			})
 		}
 	}
@@ -220,13 +220,13 @@ func (j *job) listConditions(list *reports.Checklist) {
 	for _, o := range slices.Concat(j.cluster, j.old, j.allManifests()) {
 		if engine := engineOf(o.ID().GroupKind); engine != "" {
 			list.Add(reports.Item{Kind: "policy", Name: o.ID().String(), Position: o.Position}, reports.Gap{
-				Key: "policies " + engine, Reason: "the policies of " + engine + " are not evaluated",
+				Key: "policies " + engine, Reason: "Gatehouse does not evaluate the policies of " + engine,
 			})
 		}
 	}
 	for _, o := range j.snapshot.Omitted {
 		list.Add(reports.Item{Kind: kindCondition, Name: o.Name}, reports.Gap{
-			Reason: "the snapshot lacks it: " + o.Reason,
+			Reason: "missing from the --cluster snapshot: " + o.Reason,
 		})
 	}
 }
@@ -236,7 +236,7 @@ func (j *job) assumptions() (notes []reports.Finding) {
 	if j.snapshot.Version != "" && j.version != "" {
 		cluster, server := version.MustParseGeneric(j.snapshot.Version), version.MustParseGeneric(j.version)
 		if cluster.Minor() != server.Minor() {
-			message := fmt.Sprintf("the cluster has Kubernetes %s, but was checked as %d.%d", j.snapshot.Version,
+			message := fmt.Sprintf("the cluster has Kubernetes %s, but Gatehouse simulated %d.%d", j.snapshot.Version,
 				server.Major(), server.Minor())
 			notes = append(notes, reports.Finding{Key: "version", Message: message})
 		}
@@ -247,7 +247,7 @@ func (j *job) assumptions() (notes []reports.Finding) {
 		created, staying = append(created, c.initial.createdNamespaces...), append(staying, c.plan.staying()...)
 	}
 	if len(j.Cluster) > 0 && len(created) > 0 && !j.snapshot.hasAll("namespaces") { // else see checkNamespace
-		message := "these namespaces are in no file, and were created without labels: " +
+		message := "no file defines these namespaces, so Gatehouse assumes that they have no labels: " +
 			reports.Some(sets.List(sets.New(created...)), maxNames)
 		notes = append(notes, reports.Finding{Key: "namespaces", Message: message})
 	}

@@ -190,7 +190,7 @@ func TestObjects(t *testing.T) {
 			want: []string{
 				"new:1  Widget shop/w: it is invalid: spec.size: Invalid value: 3: ...",
 				"new:3  Deployment default/d: it is denied by ValidatingAdmissionPolicy p (new:9): ...wrong...",
-				"gap workload Deployment default/d: its pods were not sent, because it is not admitted",
+				"gap workload Deployment default/d: Gatehouse did not check the pods, because the workload was not admitted",
 				"failed: 2 failures, 1 gap; checked 5 of 5 objects and 0 of 1 workload",
 			},
 		},
@@ -203,8 +203,8 @@ func TestObjects(t *testing.T) {
 				"new:1  ...: policy/v1beta1 PodDisruptionBudget is not served: use policy/v1 PodDisruptionBudget",
 				"new:3  ...: use apps/v1 Deployment",
 				`new:11  ConfigMap default/f: it is rejected: ...unknown field "date"`,
-				"gap kind Widget.example.com: the kind has no CRD", "gap kind ClusterPolicy.kyverno.io: ...",
-				"gap policies Gatekeeper: the policies of Gatekeeper are not evaluated", "gap policies Kyverno: ...",
+				"gap kind Widget.example.com: Gatehouse found no CRD for this kind", "gap kind ClusterPolicy.kyverno.io: ...",
+				"gap policies Gatekeeper: Gatehouse does not evaluate the policies of Gatekeeper", "gap policies Kyverno: ...",
 				"failed: 3 failures, 3 gaps; checked 3 of 6 objects and 0 of 2 policies",
 			},
 		},
@@ -232,7 +232,8 @@ func TestObjects(t *testing.T) {
 			cluster:   []string{policy("p", "Deny", "namespaces", "false")},
 			manifests: []string{object("v1 Namespace", "shop", ""), deployment("d, namespace: shop", 1), deployment("d, namespace: new", 1)},
 			want: []string{"new:1  Namespace shop: it is denied by ...",
-				"note: these namespaces are in no file, and were created without labels: new", "failed: ...; checked 3 of 3 objects..."},
+				"note: no file defines these namespaces, so Gatehouse assumes that they have no labels: new",
+				"failed: ...; checked 3 of 3 objects..."},
 		},
 		"warnings, strict": {
 			manifests: []string{policy("p", "Warn", "deployments, pods", "false"), deployment("a", 1), deployment("b", 1),
@@ -240,7 +241,7 @@ func TestObjects(t *testing.T) {
 			options: preflight.Options{Reporting: reports.Reporting{Strict: true}},
 			want: []string{"new:5  warning: Deployment default/a: Validation failed for ...: wrong",
 				"new:7  warning: Deployment default/b: Validation failed ...",
-				"new:9  warning: Deployment default/b: the manifests also have it at new:7, ...",
+				"new:9  warning: Deployment default/b: the same object is also at new:7, ...",
 				"new:9  warning: Deployment default/b: Validation failed ...",
 				"failed: 4 warnings; checked 5 of 5 objects (--strict)"},
 		},
@@ -253,7 +254,7 @@ func TestObjects(t *testing.T) {
 		"user without known permissions": {
 			cluster:   []string{policy("p", "Deny", "deployments", "request.userInfo.username == 'ci' && 'a' in request.userInfo.groups")},
 			manifests: []string{deployment("d", 1)}, options: preflight.Options{User: "ci", Groups: []string{"a"}},
-			want: []string{"gap cluster condition permissions: --cluster has no role bindings, so ci ...", "partial: ..."},
+			want: []string{"gap cluster condition permissions: --cluster has no role bindings, so Gatehouse gives ci ...", "partial: ..."},
 		},
 		"user with a role": {
 			cluster: []string{object("rbac.authorization.k8s.io/v1 RoleBinding", "ci",
@@ -427,7 +428,8 @@ func TestQuotas(t *testing.T) {
 		"rolling update": {
 			cluster:   []string{quota("pods: 5", "")},
 			manifests: []string{deployment("a", 4), workload("Deployment", "b", "strategy: {type: Recreate}", "", "")},
-			want: []string{"new:1  warning: Deployment default/a: a rolling update adds 1 pod, for which ResourceQuota q (cluster:1) has no room",
+			want: []string{"new:1  warning: Deployment default/a: a rolling update adds 1 pod, " +
+				"which would exceed ResourceQuota q (cluster:1)",
 				"passed: 1 warning; checked 2 of 2 objects"},
 		},
 		"less the old manifests": {
@@ -484,7 +486,7 @@ func TestUpgrades(t *testing.T) {
 			from:      []string{object("v1 ServiceAccount", "x", ""), object("batch/v1beta1 CronJob", "a", "")},
 			manifests: []string{workload("CronJob", "a", "", "serviceAccountName: x", "")},
 			options:   preflight.Options{Prune: true},
-			want: []string{"new:1  ...ServiceAccount default/x does not exist: only the old manifests have it",
+			want: []string{"new:1  ...ServiceAccount default/x does not exist: only the old manifests have it, so --prune deletes it",
 				"gap cluster condition CronJob default/a: ...batch/v1beta1 CronJob is not served...", "failed: ..."},
 		},
 		"an invalid old object": {
@@ -518,7 +520,7 @@ func TestInvalidInput(t *testing.T) {
 			Reporting: reports.Reporting{WriteBaseline: true}},
 			want: []string{`--namespace: "Shop" is invalid...`, "--service a/b: want HOST:PORT...", "--as-group needs --as",
 				"--prune needs --from", `--apply is "helm": want ...`, `--exclude "[": ...`, "--chart: want ...",
-				"the baseline to write has no name..."}},
+				"--write-baseline needs a file name..."}},
 	})
 }
 

@@ -44,7 +44,7 @@ func (p *pruner) admitDeletion(ctx context.Context, s *submission) error {
 	_, a := p.api.as(p.plan.user(), func() (manifest.Result, error) { return p.api.loader.Delete(ctx, s.Object) })
 	isUnknown := errors.Is(a.err, manifest.ErrNoCRD) || errors.Is(a.err, manifest.ErrNotServed)
 	if isUnknown || (apierrors.IsNotFound(a.err) && len(denials(a.record)) == 0) {
-		s.setGap(reports.Gap{Reason: "the old object could not be installed"})
+		s.setGap(reports.Gap{Reason: "Gatehouse cannot copy this object from --from into its API server to delete it"})
 		return nil
 	}
 	if err := a.environmentError(); err != nil {
@@ -60,6 +60,6 @@ func (p *pruner) admitDeletion(ctx context.Context, s *submission) error {
 		return p.api.store(ctx, newObject(id, nil))
 	}
 	p.inventory.remove(id)
-	p.missing.setAbsent(id, "only the old manifests have it")
+	p.missing.setAbsent(id, "only the old manifests have it, so --prune deletes it")
 	return nil
 }

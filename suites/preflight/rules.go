@@ -54,7 +54,7 @@ func Rules() []reports.Rule {
 		ID: ruleKustomize, Level: reports.LevelWarning, Source: "https://kubectl.docs.kubernetes.io/faq/kustomize/",
 		Statement: "Each kustomization reads only the files in and below its directory, and other kustomizations.",
 		Effect:    "kubectl apply -k rejects it. Flux does not.",
-		Fix:       "Move the file, or give its directory a kustomization and name that directory.",
+		Fix:       "Move the file, or give its directory a kustomization and list that directory in resources.",
 	}, {
 		ID: ruleOperators, Level: reports.LevelNote, Source: "suites/preflight/README.md",
 		Statement: "The manifests have no custom resource from which an operator creates more objects. Gatehouse " +

@@ -197,7 +197,7 @@ func (s *snapshot) list(ctx context.Context, kind schema.GroupKind) (objects []m
 		return nil
 	})
 	if apierrors.IsForbidden(err) {
-		s.Omitted = append(s.Omitted, omitted{resource.Resource, "no permission to list them"})
+		s.Omitted = append(s.Omitted, omitted{resource.Resource, "no permission to list this resource"})
 		return nil, false, nil
 	}
 	if err != nil {

@@ -53,7 +53,7 @@ func TestSnapshot(t *testing.T) {
 			workload("Job", "a", "", "serviceAccountName: x", large)},
 		want: []string{"new:3  Widget default/bad: it is denied by ValidatingAdmissionPolicy names (cluster:...",
 			"new:5  Job default/a: its pods are denied by LimitRange l (cluster:...",
-			"note: the cluster has Kubernetes v1.31.4-eks, but was checked as 1.37",
+			"note: the cluster has Kubernetes v1.31.4-eks, but Gatehouse simulated 1.37",
 			"gap cluster condition ValidatingAdmissionPolicyBinding secret-names: ...its params cannot be read",
 			"failed: ...; checked 3 of 3 objects..."},
 	}.run(t)

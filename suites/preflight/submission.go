@@ -113,7 +113,7 @@ const callWebhook = "Start the webhook and name its address with --service, or a
 // that the manifest replaces, or nil.
 func (s *submission) omitConversion(old *storedObject) {
 	kind := s.GroupVersionKind().GroupKind()
-	s.omit(reports.KindWebhook, kind.String()+" (conversion)", "it is not called", callWebhook)
+	s.omit(reports.KindWebhook, kind.String()+" (conversion)", "Gatehouse does not call this webhook", callWebhook)
 	s.isUnconverted = old != nil
 }
 
@@ -122,7 +122,7 @@ func (s *submission) addWebhooks(record decision.Record) {
 	for _, step := range record.Steps {
 		switch {
 		case step.Unreachable:
-			s.omit(reports.KindWebhook, step.Name, "it matches objects, but is not called", callWebhook)
+			s.omit(reports.KindWebhook, step.Name, "the webhook matches, but Gatehouse does not call it", callWebhook)
 			if step.Phase == decision.Mutating {
 				s.skippedMutation = cmp.Or(s.skippedMutation, step.Name)
 			}
@@ -149,7 +149,7 @@ func (s *submission) deny(rule, keyPart, format string, args ...any) {
 	}
 	if s.isUnconverted { // in a real cluster, the update would be compared with a converted old object
 		f.level = reports.LevelWarning
-		f.message += " (the conversion webhook was not called for the old object, and might change this)"
+		f.message += " (the conversion webhook was not called for the old object, so a cluster may decide differently)"
 	}
 	s.add(f)
 }
@@ -186,7 +186,7 @@ func (s *submission) list(list *reports.Checklist, object reports.Item) {
 	if s.state == podsAnswered {
 		list.Check(pods)
 	} else if workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod" {
-		list.Add(pods, reports.Gap{Reason: "its pods were not sent, because it is not admitted"})
+		list.Add(pods, reports.Gap{Reason: "Gatehouse did not check the pods, because the workload was not admitted"})
 	}
 }
 

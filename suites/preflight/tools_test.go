@@ -79,7 +79,7 @@ func TestHelmOrder(t *testing.T) {
 	passed := []string{"passed: checked 2 of 2 objects"}
 	tooEarly := []string{"...ServiceAccount default/shop does not exist: Helm creates it later...", "failed: ..."}
 	plain, crds := definition("maximum: 5", ""), rendered("crds/a.yaml", definition("", ""))
-	const unchanged = "note: Helm does not upgrade what is in crds/"
+	const unchanged = "note: Helm does not upgrade existing CRDs from crds/, so Gatehouse skips this CRD"
 	runAll(t, map[string]scenario{
 		"a hook before its service account": {manifests: chart(serviceAccount(""), job(before)), want: tooEarly},
 		"a hook after its service account":  {manifests: chart(job(after), serviceAccount("")), want: passed},
@@ -98,9 +98,9 @@ func TestHelmOrder(t *testing.T) {
 			manifests: chart(serviceAccount(""), job("helm.sh/hook: pre-upgrade")), want: passed,
 		},
 		"a CRD in templates": {manifests: chart(plain, widget("w", "")),
-			want: []string{"...Helm must know the kind of this object before it creates the CRD...", "failed: ..."}},
+			want: []string{"...it looks up the kind before it creates the CRD...", "failed: ..."}},
 		"a separator after the comment": {manifests: chart("---\n"+plain, widget("w", "")),
-			want: []string{"...Helm must know the kind of this object before it creates the CRD...", "failed: ..."}},
+			want: []string{"...it looks up the kind before it creates the CRD...", "failed: ..."}},
 		"its object in a hook": {manifests: chart(plain, widget(annotated("w", after), "")), want: passed},
 		"the cluster has it":   {cluster: []string{plain}, manifests: chart(plain, widget("w", "")), want: passed},
 		"a CRD in crds":        {manifests: append(chart(widget("w", "size: 9")), crds...), want: passed},

@@ -24,7 +24,7 @@ func describe(text string) string {
 		{`loading KV pairs|illegally repeats`, "a generator is invalid: want KEY=VALUE, and each key once"},
 		{`already registered id|behavior must be merge|ID conflict`, "two objects have the same kind and name"},
 		{`cannot merge or replace`, "a generator changes an object that does not exist"},
-		{`no (matches for|resource matches)|unique target`, "no object is the target of a patch"},
+		{`no (matches for|resource matches)|unique target`, "the target of a patch matches no object"},
 		{`unable to parse SM or JSON|must specify a target`, "a patch is invalid, or has no target"},
 		{`operation does not apply|Unable to (remove|access)|test failed`, "a JSON patch does not fit its object"},
 		{`missing (kind|metadata|Resource metadata)`, "an object lacks its kind or its name"},

@@ -86,8 +86,8 @@ func (s *Sandbox) Collect(o Options, paths ...string) (Content, error) {
 	for _, dir := range c.nested {
 		if file := s.kustomizationFile(dir); !c.isUsed(file) {
 			c.report(&SkippedError{
-				Path: file, Reason: "a kustomization below a directory is not built",
-				Fix: fmt.Sprintf("If it is applied, name it: %s %s", o.Command, argument(dir)),
+				Path: file, Reason: "Gatehouse does not build kustomizations that it finds in subdirectories",
+				Fix: fmt.Sprintf("If you deploy it, pass its directory: %s %s", o.Command, argument(dir)),
 			})
 		}
 	}
@@ -215,7 +215,7 @@ func (c *collector) skippedChart(dir string) error {
 	if c.Command != "" {
 		fix = fmt.Sprintf("Run: helm template %s | %s -", argument(dir), c.Command)
 	}
-	return &SkippedError{Path: dir, Reason: "this is a Helm chart", Fix: fix}
+	return &SkippedError{Path: dir, Reason: "this is a Helm chart, which Gatehouse does not render", Fix: fix}
 }
 
 // buildRoots builds the kustomizations that no other one includes.

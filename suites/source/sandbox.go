@@ -58,7 +58,7 @@ const (
 )
 
 var (
-	errOutside = errors.New("the path leads out of the Git work tree (or else the working directory) and the " +
+	errOutside = errors.New("the path leads out of the Git work tree (without Git, the working directory) and the " +
 		"paths on the command line: name its target on the command line, or move it")
 	errInGit      = errors.New("the path leads into a directory .git, which Gatehouse never uses")
 	errBrokenLink = errors.New("a link in the path leads to no file")

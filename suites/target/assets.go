@@ -70,7 +70,7 @@ func versionOf(ctx context.Context, apiServer string) (*version.Version, error) 
 		return nil, fmt.Errorf("run %s --version: %w", apiServer, err)
 	}
 	if bytes.Contains(output, []byte("gatehouse")) {
-		return nil, fmt.Errorf("%s is gatehouse itself, but the reference has to be a real kube-apiserver: unset "+
+		return nil, fmt.Errorf("%s is gatehouse itself, but --target envtest needs a real kube-apiserver: unset "+
 			"KUBEBUILDER_ASSETS and run `make envtest-assets`", apiServer)
 	}
 	return version.ParseGeneric(strings.TrimPrefix(strings.TrimSpace(string(output)), "Kubernetes "))

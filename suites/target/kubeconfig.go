@@ -272,7 +272,7 @@ func (t *clusterTarget) StaticDir() string { return "" }
 
 func (t *clusterTarget) Restart(context.Context, format.StaticOrder) error { return errExistingServer }
 
-var errExistingServer = errors.New("target kubeconfig: this is possible only with a server that the suite has started")
+var errExistingServer = errors.New("target kubeconfig: this is possible only with a server that Gatehouse started")
 
 func (t *clusterTarget) Explain(string) string { return "" }
 

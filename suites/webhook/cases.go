@@ -72,7 +72,7 @@ func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
 	set := j.webhook.Tables
 	for _, table := range set.Tables {
 		if len(table.Cases) == 0 {
-			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Fix: "Add one."})
+			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Fix: "Add a case."})
 		}
 	}
 	for _, m := range set.Manifests {
@@ -83,7 +83,8 @@ func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
 		switch {
 		case isUsed || isSample || j.webhook.Manifests.Has(m.Object):
 		case m.IsAdmissionConfiguration():
-			driver.AddUnused(result, objectItem(m), "it is not installed, because the cases test the webhook")
+			driver.AddUnused(result, objectItem(m),
+				"Gatehouse does not install this object, because the cases must test only the webhook")
 		default:
 			driver.AddUnused(result, objectItem(m), "no table uses it")
 		}

@@ -194,7 +194,7 @@ func TestCases(t *testing.T) {
 		{"named-namespace", "create: " + redInShop + ", namespace: {labels: {shop: a}}, expect: skipped", passes},
 		{"labels-are-gone", "create: " + redInShop + ", expect: denied", passes},
 		{"sidecar", "create: pod.yaml, merge: {metadata: {labels: {sidecar: proxy}}}", passes},
-		{"not-skipped", "create: blue.yaml, expect: {skipped: validate.example.com}", "validate.example.com is called"},
+		{"not-skipped", "create: blue.yaml, expect: {skipped: validate.example.com}", "validate.example.com was called"},
 		{"unreached", "create: red.yaml, namespace: {labels: {shop: a}}", isGap},
 		{"older", "setup: [red.yaml], patch: red.yaml, merge: {data: null}, expect: {object: {metadata: {annotations: {}}}}", passes},
 		{"delete", "setup: [gold.yaml], delete: gold.yaml, expect: denied", passes},

@@ -194,7 +194,7 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
 		result.Add(podRule(), reports.Finding{
 			Key: "handler", Message: "the rules about the webhook's process do not apply to Options.Handler",
-			Fix: "Nothing. To check that too, run the program with gatehouse webhook.",
+			Fix: "Nothing. To check the process too, run the program with gatehouse webhook.",
 		})
 	}
 	if info.CommandLine == nil {
@@ -204,8 +204,8 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 	for _, omitted := range info.Container.Omitted {
 		result.Add(podRule(), reports.Finding{
 			Key: omitted, Item: item, Position: item.Position, Message: omitted,
-			Fix: "If the webhook needs it, add it to the manifests, or set other flags and variables in " +
-				"gatehouse.yaml.",
+			Fix: "Nothing, unless the webhook depends on this difference from a cluster. If it does, provide " +
+				"what it needs with flags or run.env in gatehouse.yaml, or with objects in the manifests.",
 		})
 	}
 }
@@ -223,7 +223,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 	if added := j.webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "token-mount",
-			Message: "unlike in a cluster, these added containers got no token mount: " +
+			Message: "unlike in a cluster, the containers that a webhook added got no service account token mount: " +
 				j.webhook.Redactor().Text(reports.Some(added, maxNames)),
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
@@ -239,8 +239,8 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "setup",
-			Message: "the rules ran without these objects of a setup, because the API server does not serve their " +
-				"kinds: " + reports.Some(unserved, maxNames),
+			Message: "Gatehouse checked the properties without these setup objects of your cases, because the " +
+				"API server does not serve their kinds: " + reports.Some(unserved, maxNames),
 			Fix: "Add their CRDs to the manifests, or, if the program creates a CRD for another object, put " +
 				"that object first.",
 		})
@@ -301,7 +301,7 @@ func (j *job) listInput(ctx context.Context, result *reports.Result, list *repor
 		}
 		result.Add(storedRule(), reports.Finding{
 			Key: o.Item.String(), Item: o.Item, Position: o.Item.Position,
-			Message: "it was registered only while an object existed that Gatehouse generated or varied: " + o.Cause,
+			Message: "the program registered it only temporarily, for an object that Gatehouse generated: " + o.Cause,
 			Fix:     "Nothing. To check it, add a case with such an object in its setup.",
 		})
 	}
@@ -330,7 +330,7 @@ func (j *job) describe(result *reports.Result) {
 		}
 	}
 	if j.cancel == nil && len(j.run.Checks) > 0 {
-		message := "the selected rules do not start the program, so they have checked only the manifests"
+		message := "the selected rules do not start the program, so Gatehouse checked only the manifests"
 		result.Add(storedRule(), reports.Finding{Message: message})
 	}
 	result.Subject = cmp.Or(subjectOf(j.webhook.Manifests, result.Tallies()), result.Subject)
@@ -385,7 +385,8 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 		item := objectItem(&o)
 		driver.AddRepeated(result, o.RepeatedKeys()...)
 		if unused.Has(o) {
-			driver.AddUnused(result, item, "it is not installed: the manifests have no CRD for its kind")
+			driver.AddUnused(result, item, "Gatehouse does not install this object, because the manifests have no "+
+				"CRD for its kind; that is harmless unless the webhook reads the object")
 		} else {
 			list.Check(item)
 		}

@@ -163,7 +163,7 @@ func TestWebhookComesWithASetup(t *testing.T) {
 				t.Fatalf("got the failures %q, want %q and no gap:\n%s", got, want, text(report))
 			}
 			section := fmt.Sprint(report.Section)
-			if !strings.Contains(section, "setup existed, CREATE of limitranges") {
+			if !strings.Contains(section, "setup objects existed, CREATE of limitranges") {
 				t.Errorf("the section lacks the rule of the setup: %s", section)
 			}
 			i := slices.IndexFunc(report.Findings, report.Fails)
@@ -313,7 +313,7 @@ func TestAdviceForAKindThatNeverComes(t *testing.T) {
 		"colors.yaml": colors + administrator + audit, "test.yaml": "cases: [" + blueAndRed("ConfigMap", limit) + "]",
 	})
 	if report.Verdict != reports.VerdictFailed ||
-		!strings.Contains(report.Findings[0].Fix, "did not run: Pod audit") {
+		!strings.Contains(report.Findings[0].Fix, "did not start them: Pod audit") {
 		t.Errorf("want a failure that names the workload:\n%s", text(report))
 	}
 	if notes := keys(report, reports.LevelNote); !slices.Contains(notes, "webhook.pod setup") {

@@ -62,7 +62,7 @@ func Init(ctx context.Context, o Options) (lines []string, err error) {
 	}
 	lines = append(table.Remarks, "wrote "+path)
 	if o.ConfigFile != "" {
-		return append(lines, fmt.Sprintf("kept %s: add %s to its tests", configPath, tests[0])), nil
+		return append(lines, fmt.Sprintf(`did not change %s: add %s to "tests" in it`, configPath, tests[0])), nil
 	}
 	o.Tests = tests
 	if table.HasAllSamples() {
@@ -116,7 +116,7 @@ func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text st
 		text, err = i.runDraft(ctx, table)
 	}
 	if err == nil && text == "" {
-		err = errors.New("found no request that the webhook answers: add one of its objects with --samples")
+		err = errors.New("found no request that the webhook answers: use --samples to add an object that it must allow")
 	}
 	return table, text, err
 }

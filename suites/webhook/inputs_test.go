@@ -270,7 +270,7 @@ func TestUnvariedObjectInTheManifestsIsNamed(t *testing.T) {
 		"default.yaml":   "{apiVersion: example.com/v1, kind: Agent, metadata: {name: default}}",
 	})
 	o.Inputs, o.Focus = 1, "contract.answers"
-	const want = "no sample was sent with variations of example.com/v1 Agent default of the manifests"
+	const want = "Gatehouse sent no sample with variations of example.com/v1 Agent default of the manifests"
 	if got := checkWithClock(t, o, newFakeClock()).Statistics; !strings.Contains(fmt.Sprint(got), want) {
 		t.Errorf("got the statistics %q, want %q", got, want)
 	}

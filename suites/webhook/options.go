@@ -158,7 +158,7 @@ func (j *job) read() error {
 	stdin := bufio.NewReader(cmp.Or[io.Reader](j.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {
 		if _, err := stdin.Peek(1); err != nil {
-			return errors.New(`manifests has "-", but standard input is empty: pipe them into the command`)
+			return errors.New(`manifests has "-", but standard input is empty: pipe the manifests into the command`)
 		}
 	}
 	if err := j.webhook.Load(stdin); err != nil {
@@ -167,7 +167,7 @@ func (j *job) read() error {
 	return j.selectInFocus()
 }
 
-const listRules = "gatehouse behaviors contract. lists the rules"
+const listRules = `the command "gatehouse behaviors contract." lists the rules`
 
 func isRule(id string) bool {
 	return slices.ContainsFunc(checks(), func(c *check.Check) bool { return c.ID == id })
@@ -198,7 +198,7 @@ func (j *job) selectInFocus() error {
 		return nil
 	case j.Inputs < 0:
 		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests, " +
-			"and no rule with --focus")
+			"and do not use --focus to select a rule")
 	}
 	return fmt.Errorf("%q selects no rule, and 0 of %s: %s", j.Focus,
 		reports.Count(len(j.webhook.Tables.Cases), reports.KindCase), listRules)

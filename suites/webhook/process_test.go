@@ -270,7 +270,8 @@ func TestProcessThatAlwaysCrashes(t *testing.T) {
 	}
 	report := check(t, o)
 	got, failures := text(report), fmt.Sprint(keys(report, reports.LevelFailure))
-	if !strings.Contains(got, "has ended more than") || strings.Contains(got, "did not occur again") ||
+	if !strings.Contains(got, "exited more than") || strings.Contains(got, "could not reproduce") ||
+		strings.Contains(got, "did not occur again") ||
 		!strings.Contains(failures, "contract.samples.admitted") {
 		t.Errorf("want no more restarts, a failure for the sample and nothing inconclusive, got:\n%s", got)
 	}
@@ -315,7 +316,7 @@ func TestFirstStart(t *testing.T) {
 	}{
 		"exits once":  {"exited with status 0 before", []string{"usual", "exits-once"}},
 		"a Helm test": {"passed:", []string{serviceAccount, testPod + serviceAccount}},
-		"a Secret for another service account": {"has put a certificate into the Secret certs", []string{
+		"a Secret for another service account": {"put a certificate into the Secret certs", []string{
 			serviceAccount, emptySecret + role + serviceAccount, "cluster-admin", "own",
 		}},
 		"a Secret for its own service account": {stillEmpty, []string{serviceAccount, emptySecret + serviceAccount}},
@@ -483,7 +484,8 @@ func TestNotFoundWithoutAContainerIsAGap(t *testing.T) {
 		o.Focus = "contract.endpoint.path"
 		report := check(t, o)
 		got := strings.Join(strings.Fields(text(report)), " ")
-		if (report.ExitStatus == 1) != test.isFailure || strings.Contains(got, "do not run: loader") == test.isFailure {
+		namesLoader := strings.Contains(got, "containers of its pod: loader")
+		if (report.ExitStatus == 1) != test.isFailure || namesLoader == test.isFailure {
 			t.Errorf("%s: got\n%s", name, text(report))
 		}
 	}

@@ -52,7 +52,7 @@ func (a *announcer) withdraw(final []reports.Finding) {
 	for _, f := range a.announced {
 		if !slices.ContainsFunc(final, isSameFailure(f)) {
 			a.print("withdrawn: " + a.brief(f.Key) + ": it is no longer a failure, for example because the program " +
-				"has changed its webhooks")
+				"changed its webhook configurations")
 		}
 	}
 }

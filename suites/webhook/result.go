@@ -78,7 +78,7 @@ func (j *job) otherPlaces(findings []check.Finding, index int) (evidence []repor
 		if j.Baseline != "" && i != index && other.Key == findings[index].Key {
 			text := stacktrace.WithOwnFrames(cmp.Or(other.StackTraces.String(), other.Message))
 			evidence = append(evidence, reports.Evidence{
-				Title: "another crash has the same key, and may be the new one",
+				Title: "another crash has the same baseline key, and may be the new one",
 				Text:  shorten(strings.TrimSpace(text)),
 			})
 		}
@@ -134,12 +134,12 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 // writtenByProgram says in which fields a stored webhook differs from the manifests.
 func writtenByProgram(h *manifests.Webhook) string {
 	if h.Origin == manifests.AwaitsSetup {
-		return "the program stores the webhook only while some objects of your cases or samples exist"
+		return "the program registers the webhook only while some objects of your cases or samples exist"
 	}
 	if slices.Contains(h.Rewritten, "admissionReviewVersions") && h.Origin == manifests.FromProgram {
-		return "the program has written the webhook"
+		return "the program registered this webhook at run time"
 	}
-	return "the program has written " + strings.Join(h.Rewritten, ", ")
+	return "at run time, the program set the webhook's " + strings.Join(h.Rewritten, ", ")
 }
 
 // fixFor returns the fix for a faulty JSON patch operation, or "" if the rule's general fix
@@ -196,7 +196,7 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		add(title, cmp.Or(j.objects(r.Step), "no object"))
 	}
 	if r.IsForReader() && f.Input.Sample != nil {
-		add("the other object", j.objects(check.Creation(f.Input.Object())))
+		add("the other object, which the webhook reads", j.objects(check.Creation(f.Input.Object())))
 	}
 	step := reports.Step{Request: r.Request, Code: r.Code, Response: r.Message}
 	if c := decidingCall(f); c != nil {

@@ -90,7 +90,7 @@ may add or change webhooks: Job setup (did not run)
 [[Job paint/setup] [baseline] [setup] [did not run]]
 [[paint/colors] [Deployment colors] ` +
 		`[read Secrets in paint (only [redacted], palette) create or change workloads in paint]]
-[[paint/setup] [Job setup] [do everything in the cluster, also read all Secrets]]
+[[paint/setup] [Job setup] [do everything in the cluster, including reading all Secrets]]
 [{rules [colors.example.com: CREATE, UPDATE of configmaps (core)]} ` +
 		`{denied [ConfigMap: “ember is not [redacted]” ConfigMap: “fire is not [redacted]”]}]
 `

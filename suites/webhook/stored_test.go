@@ -99,7 +99,7 @@ spec:
 			atStart: func(p program) {
 				p.clock.AfterFunc(300*time.Millisecond, func() { p.patch("colors", colorsRules) })
 			},
-			verdict: reports.VerdictPassed, want: "the program has written rules",
+			verdict: reports.VerdictPassed, want: "the program set the webhook's rules",
 		},
 		"adds a selector": {
 			cases:   "{name: exempt, create: red.yaml, merge: {metadata: {labels: {a: b}}}, expect: skipped}",
@@ -110,7 +110,7 @@ spec:
 			atStart: func(p program) {
 				p.patch("colors", strings.Replace(colorsRules, "configmaps", "configmaps, Pods", 1))
 			},
-			verdict: reports.VerdictPassed, want: "(the program has written rules)",
+			verdict: reports.VerdictPassed, want: "(at run time, the program set the webhook's rules)",
 		},
 		"deletes its configuration": {
 			atStart: func(p program) { p.delete("colors") },
@@ -135,22 +135,22 @@ spec:
 				p.patch("colors", fmt.Sprintf(`matchConditions: [{name: a, expression: "%d > 0"}]`, number))
 			},
 			verdict: reports.VerdictFailed, // for the write during a dry run
-			want:    "NOT CHECKED webhook colors.example.com (validating) the program keeps changing the webhook",
+			want:    "NOT CHECKED webhook colors.example.com (validating) the program keeps rewriting its webhook",
 		},
 		"keeps changing it after the cases": {
 			inReview: func(p program, number int32) {
 				p.patch("colors", fmt.Sprintf(`matchConditions: [{name: a, expression: "%d > 0"}]`, number))
 			},
 			verdict: reports.VerdictFailed, // likewise
-			want:    "the program changed its webhooks after the case had run",
+			want:    "the program changed its webhook configurations after the case ran",
 		},
 		"patches the copy of the check": {
 			inReview: func(p program, _ int32) { p.patch(copyOfColors, exempt) },
-			verdict:  reports.VerdictError, want: copyOfColors + ", through which the check reaches the webhook",
+			verdict:  reports.VerdictError, want: copyOfColors + ", which Gatehouse created to call the webhook",
 		},
 		"deletes the copy": {
 			inReview: func(p program, _ int32) { p.delete(copyOfColors) },
-			verdict:  reports.VerdictError, want: "through which the check reaches the webhook",
+			verdict:  reports.VerdictError, want: "which Gatehouse created to call the webhook",
 		},
 		"injects its issuer into the copy": {
 			inReview: func(p program, _ int32) {
@@ -160,7 +160,7 @@ spec:
 		},
 		"has a policy that changes the copy": {
 			more:    fmt.Sprintf(policy, `path: "/webhooks/0/rules/0/operations", value: ["CREATE"]`),
-			verdict: reports.VerdictError, want: "through which the check reaches the webhook",
+			verdict: reports.VerdictError, want: "which Gatehouse created to call the webhook",
 		},
 		"has a policy that labels the copy": {
 			more: fmt.Sprintf(policy, `path: "/metadata/labels", value: {"a": "b"}`), verdict: reports.VerdictPassed,

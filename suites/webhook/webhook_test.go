@@ -351,7 +351,8 @@ func TestOneBrokenWebhook(t *testing.T) {
 	})
 	o.Focus, o.Inputs = "contract.(harmless-update|process.permissions|endpoint.tls)", 1
 	report := check(t, o)
-	if !strings.Contains(text(report), "keys.example.com (validating): a request gets no valid response") ||
+	if !strings.Contains(text(report),
+		"keys.example.com (validating): a request for this rule got no valid response") ||
 		report.Verdict != reports.VerdictPartial {
 		t.Errorf("want the verdict partial:\n%s", text(report))
 	}

@@ -88,7 +88,8 @@ type session struct {
 	isStale bool
 }
 
-// Load returns the content of a section. It has no effect on other sessions.
+// Load reads a section, which is the data of one API server, into snapshot, and binds the session
+// to it. Unlike Write, it does not make the other sessions of that section stale.
 func (s *session) Load(section string, snapshot *store.Snapshot) (err error) {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()

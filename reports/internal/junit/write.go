@@ -190,7 +190,7 @@ func (j *writer) newElement(t *test) (c caseElement) {
 	case len(t.gaps) > 0:
 		c.Skipped = gapProblem(t.gaps[max(open, 0)], details(t))
 	case t.State == reports.TestNotApplicable:
-		c.Skipped = newProblem(string(t.State), "not applicable: no request of this run concerns it", nil)
+		c.Skipped = newProblem(string(t.State), "not applicable: this check applies to no request of the run", nil)
 	case t.State == reports.TestNotChecked:
 		c.Skipped = newProblem(string(t.State), "not checked", nil)
 	}

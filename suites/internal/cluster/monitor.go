@@ -33,7 +33,7 @@ var (
 	// ErrOutage means that the cluster was not ready for some time while a case ran.
 	ErrOutage = errors.New("the API server was not ready for some time")
 	// ErrRenewed means that a request got 401, and that the run has valid credentials again.
-	ErrRenewed = errors.New("the credentials had expired, and are renewed")
+	ErrRenewed = errors.New("the credentials expired and were renewed")
 	// errBriefRejection means that the cluster rejected the run's credentials only briefly: a
 	// request got 401 or 403 and a first check confirmed the rejection, but a second check
 	// succeeded.

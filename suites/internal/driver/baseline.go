@@ -56,7 +56,7 @@ var onlyComments = regexp.MustCompile(`^(\s|---|#.*)*$`)
 // line for each problem, with its position.
 func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
 	if path == "" && isWritten {
-		return nil, errors.New("the baseline to write has no name: set --baseline FILE")
+		return nil, errors.New("--write-baseline needs a file name: set --baseline FILE")
 	}
 	if path == "" {
 		return nil, nil
@@ -98,7 +98,7 @@ func (b *Baseline) parse(data []byte) error {
 		}
 		if _, err := time.Parse(time.DateOnly, e.Expires); err != nil && node.Get("expires") != nil {
 			d.Problems.Addf(node.Get("expires"),
-				"expires: got %q, want the last day on which the entry counts, such as 2026-12-31", e.Expires)
+				"expires: got %q, want the last day on which the entry applies, such as 2026-12-31", e.Expires)
 		}
 		e.position = model.Position{File: b.path, Line: node.Pos.Line}
 		b.entries[e.Key] = e

@@ -74,7 +74,7 @@ func Rules() []reports.Rule {
 		{
 			ID: prefix + "names-unique", Level: reports.LevelWarning,
 			Statement: "A configuration does not have the default name from a tool such as controller-gen.",
-			Effect:    "Another project with the same name replaces the configuration.",
+			Effect:    "Installing another project that uses the same name overwrites the configuration.",
 			Fix: "Use the name of your project as a prefix: with kustomize, set namePrefix " +
 				"and check its output.",
 			Source: api + "MutatingWebhookConfiguration",

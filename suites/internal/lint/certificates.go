@@ -150,7 +150,7 @@ func (c *checker) requestedCertificate() {
 	switch {
 	case strings.Count(name, "/") != 1:
 		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s is %q, not NAMESPACE/CERTIFICATE, so "+
-			"that cert-manager sets no caBundle", annotation, name)
+			"cert-manager sets no caBundle", annotation, name)
 	case i < 0 && other >= 0:
 		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the Certificate %s, "+
 			"which the manifests do not contain: the Certificate "+
@@ -185,7 +185,7 @@ func (c *checker) servingProblem(data []byte) string {
 	}
 	if bundle := h.ClientConfig.CABundle; len(bundle) > 0 && !c.injectsCABundle(h) &&
 		!isTrusted(bundle, data, certificate) {
-		return "the caBundle of " + h.Name + " does not contain the issuer of the certificate, so that API servers reject it"
+		return "the caBundle of " + h.Name + " does not contain the issuer of the certificate, so API servers reject it"
 	}
 	if problem := c.whyRejected(certificate); problem != "" {
 		return "the certificate " + problem

@@ -115,7 +115,8 @@ func (c *checker) bootstrap() {
 			if includes(rule, admissionregistrationv1.Create) && contains(rule.APIGroups, rbacv1.GroupName) &&
 				matchesResource(rule, needed) && matchesScope(rule, admissionregistrationv1.ClusterScope) {
 				c.report("does-not-block-itself", fmt.Sprintf("rules[%d].resources", i), "after an upgrade, API servers may not "+
-					"start: they create %s, which needs the webhook, and the webhook needs the cluster", needed)
+					"start: they create %s at startup, which calls the webhook, but the webhook needs a "+
+					"running cluster", needed)
 				return
 			}
 		}

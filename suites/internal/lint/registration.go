@@ -15,8 +15,8 @@ var defaultNames = []string{"mutating-webhook-configuration", "validating-webhoo
 // name reports a webhook configuration that still has controller-gen's default name.
 func (c *checker) name() {
 	if c.webhook.Index == 0 && slices.Contains(defaultNames, c.webhook.Configuration) {
-		c.report("names-unique", "", "the configuration has the default name %s: another project with this name replaces it, "+
-			"or is replaced", c.webhook.Configuration)
+		c.report("names-unique", "", "the configuration has the default name %s: two projects that use this name "+
+			"overwrite each other's configuration", c.webhook.Configuration)
 	}
 }
 

@@ -21,9 +21,9 @@ type webhookRule = admissionregistrationv1.RuleWithOperations
 // busyResources are resources that are written very often or that keep the cluster running.
 var busyResources = []struct{ group, resource, reason string }{
 	{"coordination.k8s.io", "leases", "every node and every elected leader renews a lease every few seconds"},
-	{"", "nodes", "without the webhook, no node can register, and controllers cannot mark nodes as ready"},
-	{"discovery.k8s.io", "endpointslices", "they change each time a pod of a Service starts or ends, also one of the webhook"},
-	{"", "endpoints", "they change each time a pod of a Service starts or ends, also one of the webhook"},
+	{"", "nodes", "while the webhook is down, no node can register, and controllers cannot mark nodes as ready"},
+	{"discovery.k8s.io", "endpointslices", "they change each time a pod of a Service starts or ends, even the webhook's own"},
+	{"", "endpoints", "they change each time a pod of a Service starts or ends, even the webhook's own"},
 	{"events.k8s.io", "events", "the cluster writes events all the time"},
 	{"", "events", "the cluster writes events all the time"},
 }

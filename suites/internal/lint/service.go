@@ -53,7 +53,7 @@ func (c *checker) clientConfig() {
 		}
 		if other := c.serverService(ref.Namespace, port); other != "" {
 			c.report("service-reachable", "clientConfig.service.name",
-				"the manifests do not contain the Service %s/%s, but %s, which selects pods in the manifests",
+				"the manifests do not contain the Service %s/%s: you may mean %s, which selects pods in the manifests",
 				ref.Namespace, ref.Name, other)
 			return
 		}
@@ -122,7 +122,7 @@ func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 		case server < 0 && isElsewhere:
 			c.report("service-reachable", "clientConfig.service",
 				"the Service %s/%s sends requests to the port %s, but %s %s lists another port for the webhook; that "+
-					"works if the program listens on the first one",
+					"works if the program listens on the Service's targetPort",
 				ref.Namespace, ref.Name, port.String(), workload.Kind, workload.Name).Level = reports.LevelNote
 		case server >= 0 && port.Type == intstr.Int && imagesOf(workload) != imagesOf(selected[server]):
 			c.report("service-reachable", "clientConfig.service",

@@ -48,7 +48,7 @@ func newCommand() *cobra.Command {
 		Use: "kube-apiserver",
 		Long: `Gatehouse's fake API server, with the flags of a kube-apiserver. Test suites that use envtest start it
 under this name. It needs Gatehouse's etcd at the address of --etcd-servers. It accepts every flag of a
-kube-apiserver. When it starts, it names the given flags that have no effect.`,
+kube-apiserver. When it starts, it lists the given flags that have no effect.`,
 		Version:      assets.Version + " (gatehouse)",
 		SilenceUsage: true,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -29,25 +29,25 @@ const variable = "GATEHOUSE_WORKER"
 func Run(ctx context.Context, o Options) (status int, err error) {
 	descriptor, err := unix.MemfdCreate("work", unix.MFD_CLOEXEC)
 	if err != nil {
-		return 0, fmt.Errorf("create a file for the worker: %w", err)
+		return 0, fmt.Errorf("create a file for Gatehouse's child process: %w", err)
 	}
 	work := os.NewFile(uintptr(descriptor), "work")
 	defer work.Close()
 	interruptions, interrupt, err := os.Pipe()
 	if err != nil {
-		return 0, fmt.Errorf("create a pipe for the worker: %w", err)
+		return 0, fmt.Errorf("create a pipe for Gatehouse's child process: %w", err)
 	}
 	defer interruptions.Close()
 	defer interrupt.Close()
 
 	family, err := newFamily()
 	if err != nil {
-		return 0, fmt.Errorf("measure the run: %w", err)
+		return 0, fmt.Errorf("measure the CPU time and memory of the run: %w", err)
 	}
 	var runtimeOutput strings.Builder
 	worker, err := start(o.Limits, &runtimeOutput, os.Stderr, interruptions, work)
 	if err != nil {
-		return 0, fmt.Errorf("start the worker: %w", err)
+		return 0, fmt.Errorf("start Gatehouse's child process: %w", err)
 	}
 	stop := context.AfterFunc(ctx, func() { fmt.Fprintln(interrupt, context.Cause(ctx)) })
 	defer stop()

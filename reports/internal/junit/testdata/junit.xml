@@ -121,7 +121,7 @@ NOT CHECKED behavior webhook.order.by-name
 NOT CHECKED behavior webhook.order.parallel
   target cannot: nodes
 NOT CHECKED behavior metrics.rejections
-  it has no case
+  no case covers this behavior
 </skipped>
     </testcase>
   </testsuite>

@@ -56,7 +56,7 @@ func Dial() (*Link, error) {
 	}
 	connection, err := net.Dial("unix", path)
 	if err != nil {
-		return nil, fmt.Errorf("connect to the launcher: %w", err)
+		return nil, fmt.Errorf("connect to the process that started Ginkgo: %w", err)
 	}
 	stopped, stop := context.WithCancel(context.Background())
 	go func() { // Close ends it

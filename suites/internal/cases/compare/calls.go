@@ -39,7 +39,7 @@ func (c Call) Request() map[string]any {
 func Reviews(calls []Call) []reports.Failure {
 	for _, c := range calls {
 		if c.Err != nil {
-			message := fmt.Sprintf("the webhook %s received a review that it cannot answer: %v", c.Webhook, c.Err)
+			message := fmt.Sprintf("the test webhook %s received a review that it cannot answer: %v", c.Webhook, c.Err)
 			return []reports.Failure{{Path: "expect.calls", Message: message}}
 		}
 	}
@@ -118,7 +118,7 @@ func Calls(expected format.Calls, calls []Call) ([]reports.Failure, error) {
 	case len(calls) == 0:
 		message = "no webhook was called"
 	case len(expected) == 0:
-		message = "no webhook should have been called"
+		message = "no webhook should have been called, because the step lists no calls"
 	}
 	return []reports.Failure{{
 		Path:     "expect.calls",

@@ -175,6 +175,14 @@ func TestCallsReportReceivedCalls(t *testing.T) {
 	}
 }
 
+func TestCallsExplainOmittedList(t *testing.T) {
+	failures, err := Calls(nil, calledInOrder(t, "a"))
+	const want = "no webhook should have been called, because the step lists no calls: expected [], got [a]"
+	if err != nil || len(failures) != 1 || failures[0].Message != want {
+		t.Errorf("got %v, %v, want the message %q", failures, err, want)
+	}
+}
+
 func TestCallsRejectInvalidAssert(t *testing.T) {
 	_, err := Calls(format.Calls{one(format.Call{Hook: "a", Assert: []string{"request."}})},
 		calledInOrder(t, "a"))

@@ -234,8 +234,8 @@ func Warnings(expected, actual []string, s format.Strictness) ([]reports.Failure
 		message := fmt.Sprintf("got %d warnings, want %d", len(actual), len(expected))
 		failure := Difference("expect.warnings", message, expected, actual)
 		if len(actual) == 0 {
-			failure.Fix = "if all cases lack their warnings, check that the server and each proxy before it " +
-				"pass Warning headers on"
+			failure.Fix = "if all cases lack their warnings, check that the server and each proxy in front of it " +
+				"forward Warning headers"
 		}
 		return []reports.Failure{failure}, nil
 	}

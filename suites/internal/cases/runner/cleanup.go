@@ -75,7 +75,8 @@ func (l *leftovers) all() []string {
 	return append(paths, "/api/v1/namespaces/"+l.namespace)
 }
 
-// Remove deletes the objects at these paths in order; see OnLeftovers. The error names all objects
+// Remove deletes the objects at these URL paths, in order. To clean up after a case, pass it the
+// paths that OnLeftovers received. The error names all objects
 // that it could not delete.
 func (s *Runner) Remove(ctx context.Context, paths []string) error {
 	return cluster.Remove(ctx, s.client, paths)

@@ -67,7 +67,7 @@ const (
 // why. These errors state the result, and are put before the error of the first request.
 var (
 	errOnlyWithCase = errors.New("the API server aborts a request that it answers without the case's configurations")
-	errAlsoWithout  = errors.New("a request is aborted, also without the case's configurations")
+	errAlsoWithout  = errors.New("the API server aborts a request even without the case's configurations")
 	errOnlyThis     = errors.New("the API server answers other requests")
 )
 

@@ -25,7 +25,7 @@ func (s *Runner) defineParams(ctx context.Context) (schema.GroupVersion, error) 
 	version := format.ParamsVersion(cmp.Or(s.target.Labels()[cluster.RunLabel], "suite"))
 	for _, crd := range format.ParamCRDs(version) {
 		if err := s.define(ctx, version, crd.Unstructured()); err != nil {
-			return version, fmt.Errorf("define %s: %w", crd.Unstructured().GetName(), err)
+			return version, fmt.Errorf("create the CRD %s for policy params: %w", crd.Unstructured().GetName(), err)
 		}
 	}
 	return version, nil

@@ -105,7 +105,7 @@ func (s *Runner) openRoutes(ctx context.Context) (routes, error) {
 	}
 	errs := map[string]error{byURL: nil, byExternalName: err, byEndpoints: s.createEndpoints(ctx, namespace, host, ports)}
 	if err := s.tryRoutes(ctx, namespace, errs); err != nil {
-		return routes{}, fmt.Errorf("try to call a webhook: %w", err)
+		return routes{}, fmt.Errorf("check that the API server can reach the test webhooks: %w", err)
 	}
 	found.urlErr = errs[byURL]
 	if errs[byEndpoints] == nil {
@@ -133,7 +133,7 @@ func (s *Runner) createEndpoints(ctx context.Context, namespace, host string, po
 		return err
 	}
 	if addresses[0].IsLoopback() {
-		return errors.New("an endpoint cannot have a loopback address")
+		return errors.New("a Service endpoint cannot have a loopback address")
 	}
 	family := corev1.IPv4Protocol
 	if addresses[0].To4() == nil {

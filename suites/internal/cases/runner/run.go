@@ -21,7 +21,7 @@ import (
 
 // errUnchecked means that a step got a response, but ended before all expectations were checked. A
 // retry could hide a mismatch.
-var errUnchecked = errors.New("the step was not checked completely")
+var errUnchecked = errors.New("an error ended the step before all its expectations were checked")
 
 // panicError is a panic in Gatehouse's own code while it ran a case. It ends only that case.
 type panicError struct {
@@ -169,7 +169,7 @@ func (r *run) openWebhookServers(ctx context.Context) error {
 		return err
 	}
 	if r.runner.webhooks == nil {
-		return errors.New("the API server cannot call webhook servers")
+		return errors.New("the API server cannot call Gatehouse's test webhooks")
 	}
 	routes, err := r.runner.routesFor(ctx, r.c)
 	if err != nil {
@@ -323,7 +323,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 	for _, c := range recorded {
 		review, err := compare.Normalize(c.Review)
 		if err != nil {
-			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
+			return nil, nil, fmt.Errorf("webhook server %s: decode the AdmissionReview: %w", c.Webhook, err)
 		}
 		decoded, _ := r.dialect.assertedIn(review).(map[string]any)
 		switch isForeign, err := r.runner.isFromController(ctx, decoded, sender); {

@@ -161,7 +161,7 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial str
 	if reason == "" {
 		hasUser := func(step format.Step) bool { return step.User != nil }
 		if denial := s.target.Info().Cluster.UserDenial; denial != "" && slices.ContainsFunc(c.KnownSteps(), hasUser) {
-			return reports.CauseUsers, "test users are rejected although they have a role: " + denial
+			return reports.CauseUsers, "the cluster rejects the suite's test users despite their RBAC role: " + denial
 		}
 		if err := s.checkDeletable(c.ClusterKinds...); err != nil {
 			return reports.CauseClusterRule, err.Error()

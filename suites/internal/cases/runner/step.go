@@ -239,7 +239,7 @@ func (r *run) storeRaw(ctx context.Context, step format.Step) error {
 	r.journal.addAction("(store) "+path, string(body))
 	forget := r.left.addExpected(path)
 	if err := r.runner.target.StoreRaw(ctx, body); err != nil {
-		return fmt.Errorf("write to the store: %w", err)
+		return fmt.Errorf("write the object directly to storage: %w", err)
 	}
 	forget()
 	r.left.add(path, object.Object)

@@ -133,7 +133,7 @@ func (a Responses) checkSkipped(name *string) []reports.Failure {
 	_, isWebhook := a.IsCalled[*name]
 	for _, other := range slices.Sorted(maps.Keys(a.IsCalled)) {
 		if a.IsCalled[other] && (other == *name || !isWebhook) {
-			return []reports.Failure{{Path: "expect.skipped", Message: "the webhook " + other + " is called"}}
+			return []reports.Failure{{Path: "expect.skipped", Message: "the webhook " + other + " was called"}}
 		}
 	}
 	return nil

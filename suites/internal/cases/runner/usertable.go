@@ -196,8 +196,9 @@ func (u *userCase) notServed(ctx context.Context, missing *client.NotServedError
 		return failure, true
 	}
 	if others := u.tables.Tested.OtherCRDCreators(ctx); len(others) > 0 {
-		failure.Fix += "; these workloads may create CRDs, but did not run: " + reports.Some(others, maxNames) +
-			"; a value of the chart may let the webhook's own process do that"
+		failure.Fix += "; these workloads may create CRDs, but Gatehouse did not start them: " +
+			reports.Some(others, maxNames) +
+			"; the chart may have a value that makes the webhook server create the CRDs"
 	}
 	return failure, true
 }

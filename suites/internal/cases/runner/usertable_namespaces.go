@@ -114,7 +114,7 @@ func (u *userCase) labelNamespaces(ctx context.Context) error {
 		patch, _ := json.Marshal(map[string]any{"metadata": u.namespace}) // no error for strings
 		after := r.runner.client.Send(ctx, cluster.MergePatch(path, string(patch)))
 		if err := cmp.Or(before.Err(), after.Err()); err != nil {
-			return fmt.Errorf("give the labels of the case to the namespace %s: %w", name, err)
+			return fmt.Errorf("set the case's labels on the namespace %s: %w", name, err)
 		}
 		for _, key := range u.namespace.Conflicts(before.Fields()) {
 			r.journal.leaveOut("the value of %s in the Namespace %s, which the field namespace replaces", key, name)

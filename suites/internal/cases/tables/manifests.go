@@ -237,7 +237,7 @@ func (l *loader) readNeighbor(path string) *tableFile {
 		l.skipped = append(l.skipped, &source.SkippedError{
 			Path:   path,
 			Reason: "it is next to a table and may contain CRDs, but it is broken: " + l.errs[known].Error(),
-			Fix:    "Correct it, or move it.",
+			Fix:    "Fix the file, or move it to another directory.",
 		})
 	}
 	l.errs = l.errs[:known]

@@ -136,7 +136,7 @@ func (l *loader) missingBindings(bind *tree.Node, manifests []*manifest.Object,
 		case !m.IsPolicy() || bound[kind+" "+name]:
 		case bind == nil && !l.options.Bind:
 			l.errs = append(l.errs, fmt.Errorf("%s: the policy %s has no binding, so it has no effect: add a %sBinding, "+
-				"or let the test bind it with --bind or, in the table, bind: true", m.Position, name, kind))
+				"or let Gatehouse bind it with --bind or, in the table, bind: true", m.Position, name, kind))
 		case bind == nil || bind.Value == true:
 			bindings = append(bindings, newBindings(m, manifests)...)
 		}

@@ -92,7 +92,7 @@ func (l *loader) samples(n *tree.Node, tested bool) []sample {
 		return nil
 	}
 	if strings.Contains(n.Text, "\n") { // an error about the path would quote it
-		l.problems.Addf(n, "got a text of several lines; want an object, or the path of a file with one")
+		l.problems.Addf(n, "got a multi-line string; want an object, or the path of a file with one")
 		return nil
 	}
 	name, wanted, one := strings.Cut(n.Text, "#")
@@ -201,7 +201,7 @@ func (l *loader) withStep(own, merged *tree.Node) *tree.Node {
 	case len(step.Fields) == 0:
 		return merged
 	case own.Get("steps") != nil:
-		l.problems.Addf(step.Fields[0].KeyNode, "%s: this case has a list of steps; write the field into one of them",
+		l.problems.Addf(step.Fields[0].KeyNode, "%s: this case has a list of steps; move the field into a step",
 			step.Fields[0].Key)
 		return merged
 	case format.HasVerb(step) || steps == nil || len(steps.Items) == 0:

@@ -437,8 +437,8 @@ func (l *loader) parse(path string, data []byte) (*tableFile, error) {
 	case has("cases") && !has("kind"):
 		file.table = true
 	case !has("kind") && misnamed != nil:
-		return nil, fmt.Errorf("%s: %q has the requests of a table, but the file has no field \"cases\": "+
-			"use that name for the list of cases", misnamed.KeyNode.Pos, misnamed.Key)
+		return nil, fmt.Errorf("%s: %q looks like a list of cases, but the file has no field \"cases\": "+
+			"rename the list to \"cases\"", misnamed.KeyNode.Pos, misnamed.Key)
 	case slices.ContainsFunc(configFields, has) && has("manifests"):
 	case root == nil && hasCases.Match(data) && content.Err != nil:
 		return nil, problems

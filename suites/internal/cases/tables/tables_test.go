@@ -220,8 +220,8 @@ spec: {paramKind: {apiVersion: v1, kind: ConfigMap}}
 	writeTree(t, map[string]string{"p/policy.yaml": policies, "p/test.yaml": table, "bind/policy.yaml": policies,
 		"bind/test.yaml": table + "bind: true\n"})
 	_, err := Load(Options{}, "p")
-	const want = `p/policy.yaml:1:1: the policy plain has no binding, so it has no effect: add a ValidatingAdmissionPolicyBinding, or let the test bind it with --bind or, in the table, bind: true
-p/policy.yaml:3:1: the policy params has no binding, so it has no effect: add a ValidatingAdmissionPolicyBinding, or let the test bind it with --bind or, in the table, bind: true`
+	const want = `p/policy.yaml:1:1: the policy plain has no binding, so it has no effect: add a ValidatingAdmissionPolicyBinding, or let Gatehouse bind it with --bind or, in the table, bind: true
+p/policy.yaml:3:1: the policy params has no binding, so it has no effect: add a ValidatingAdmissionPolicyBinding, or let Gatehouse bind it with --bind or, in the table, bind: true`
 	if diff := cmp.Diff(want, fmt.Sprint(err)); diff != "" {
 		t.Errorf("error (-want +got):\n%s", diff)
 	}
@@ -277,7 +277,7 @@ func TestMisspelledCases(t *testing.T) {
 			continue
 		}
 		key, _, _ := strings.Cut(text, ":")
-		want := fmt.Sprintf("more.yaml:1:1: %q has the requests of a table", key)
+		want := fmt.Sprintf("more.yaml:1:1: %q looks like a list of cases", key)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
 		}

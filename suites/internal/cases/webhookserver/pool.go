@@ -148,7 +148,7 @@ func (p *Pool) acquirePort(webhooks map[string]format.Webhook) (release func(), 
 	case !p.hasOnePort:
 		return func() {}, nil
 	case len(kinds) > 1:
-		return nil, errors.New("the servers differ in tls, refuse or http2, so they cannot share a port: " +
+		return nil, errors.New("the test webhooks differ in tls, refuse or http2, so they cannot share a port: " +
 			"leave the ports out of --webhook-address")
 	case kinds.Has(normalPort):
 		return p.holdPort(1), nil

@@ -146,7 +146,7 @@ func (s *Servers) writeStored(ctx context.Context, patch format.Object) error {
 	writer := s.writer
 	s.mu.Unlock()
 	if writer == nil {
-		return errors.New("write: the call is not for a step with an object in the case's namespace")
+		return errors.New("write: works only in a step whose object is in the case's namespace")
 	}
 	return writer(ctx, patch)
 }

@@ -35,7 +35,8 @@ func (s *Installation) ChooseServer(name string) error {
 		}
 	}
 	if known == nil {
-		return fmt.Errorf("got %q, but the manifests have no workload that keeps running: add it", name)
+		return fmt.Errorf("got %q, but the manifests have no workload that keeps running: add the webhook's Deployment",
+			name)
 	}
 	return fmt.Errorf("got %q, want one of %s", name, strings.Join(known, ", "))
 }

@@ -108,7 +108,7 @@ func errorsIn(step decision.Step) []expressionError {
 func effectOf(step decision.Step, failed Place) string {
 	switch {
 	case failed.IsMessage():
-		return "users do not get its message"
+		return "users do not see the custom message"
 	case step.Outcome == decision.FailedOpen:
 		return "the request passes unchecked"
 	case step.Outcome == decision.Allowed:

@@ -265,7 +265,7 @@ func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, p
 	switch {
 	case len(elsewhere) > 0 && !strings.Contains(pattern, "*") &&
 		(len(others) > 0 || !slices.ContainsFunc(rule.APIGroups, isCustom)):
-		return "the resource is in " + strings.Join(sets.List(elsewhere), " and in ")
+		return "the resource exists only in " + strings.Join(sets.List(elsewhere), " and in ")
 	case slices.ContainsFunc(rule.APIGroups, isCustom):
 		return ""
 	case len(others) == 0 || strings.Contains(pattern, "*"):

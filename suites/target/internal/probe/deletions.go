@@ -49,8 +49,8 @@ func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], names
 	namespace.SetName(name)
 	p.tryDeletion(ctx, namespace)
 	if err := cluster.CheckDeletable(s.undeletable, namespace.GetKind()); err != nil {
-		return fmt.Errorf("each case needs a namespace, but %w: exempt the label %s from it, and remove the empty "+
-			"namespace %s with gatehouse conformance cleanup", err, cluster.RunLabel, name)
+		return fmt.Errorf("each case needs a namespace, but %w: exempt namespaces with the label %s from it, "+
+			"and remove the empty namespace %s with gatehouse conformance cleanup", err, cluster.RunLabel, name)
 	}
 	objects, err := inertObjects(name)
 	for _, object := range objects {

@@ -145,7 +145,8 @@ func (p *Prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout t
 		}
 		// The sentinel must ignore the Leases of other workers, or its error would mask theirs.
 		response := p.sentinels.dryRunLease(ctx, "other", token)
-		return response == admitted, "it also rejects a Lease that the objectSelector does not select: " + response
+		return response == admitted,
+			"the server rejects even a Lease that the objectSelector does not select: " + response
 	}
 	return p.tryProbe(ctx, usual, timeout)
 }

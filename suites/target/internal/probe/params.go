@@ -166,7 +166,8 @@ func (s *sentinels) writeParam(
 		}
 		if len(others.Items) == 0 {
 			return nil, fmt.Errorf(
-				"the kind requires more than metadata, and no object exists to copy the rest from: %w", err)
+				"cannot create a test param: the kind has required fields, "+
+					"and no object exists to copy: %w", err)
 		}
 		content = others.Items[0].Object
 		delete(content, "metadata")

@@ -22,7 +22,8 @@ import (
 
 // errNoPlainProbe means that the setup or cleanup of the plain probe failed, such as the creation
 // of its namespace. So it is unknown whether the server has the mechanism.
-var errNoPlainProbe = errors.New("the suite needs to create and delete namespaces, ConfigMaps and configurations")
+var errNoPlainProbe = errors.New(
+	"the suite needs to create and delete namespaces, ConfigMaps, webhook configurations and policies")
 
 func plainProbe(s *sentinels, m model.Mechanism) probe {
 	isPrepared := false // rounds do not run in parallel

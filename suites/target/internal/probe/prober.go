@@ -87,7 +87,7 @@ func (p *Prober) WaitUntilEffective(ctx context.Context, resources ...schema.Gro
 	group, ctx := errgroup.WithContext(ctx)
 	probes, err := p.probesOf(ctx, resources)
 	if err != nil {
-		return fmt.Errorf("find the probes: %w", err)
+		return fmt.Errorf("prepare to check that changes are in effect: %w", err)
 	}
 	errs := make([]error, len(probes))
 	for i, probe := range probes {

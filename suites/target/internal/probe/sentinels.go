@@ -67,11 +67,11 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 	}
 	objects, err := dynamic.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("create a client for the prober: %w", err)
+		return nil, fmt.Errorf("create a client for the API server: %w", err)
 	}
 	discoveryClient, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("create a client for the prober: %w", err)
+		return nil, fmt.Errorf("create a client for the API server: %w", err)
 	}
 	return &sentinels{
 		client: objects, asUser: plain,

@@ -58,7 +58,7 @@ func (p *Prober) TryCluster(ctx context.Context, client kubernetes.Interface, re
 	}
 	found, err := tryPods(ctx, s, client)
 	if err != nil {
-		return Tryout{}, fmt.Errorf("try a pod: %w", err)
+		return Tryout{}, fmt.Errorf("check whether the cluster admits pods: %w", err)
 	}
 	found.Mutating, found.NamespaceLabels, found.Undeletable = mutating, s.namespaceLabels, s.undeletable
 	return found, nil

@@ -73,7 +73,8 @@ func (w *worker) timeout() time.Duration {
 	return effectTimeout
 }
 
-// round is one change of a sentinel and the wait until it is in effect.
+// round is one write to a sentinel, the marker object of a probe, and the wait until the API
+// server's cache has that write.
 type round struct {
 	done chan struct{}
 	err  error // read it only after done is closed
@@ -157,7 +158,8 @@ func (w *workerPool) runOrPause(worker *worker) error {
 		if !isUnsupported || worker.hasWorked || w.probe.mechanism != "" {
 			return fmt.Errorf("wait until changes of %s are in effect: %w", w.probe.name, err)
 		}
-		worker.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", w.probe.name, err,
+		worker.unsupported = fmt.Errorf("the check that changes of %s are in effect, which failed (%v): %w",
+			w.probe.name, err,
 			cluster.ErrUnconfirmed)
 	}
 	time.Sleep(unconfirmedPause)
@@ -166,7 +168,7 @@ func (w *workerPool) runOrPause(worker *worker) error {
 
 // errOtherResponse means that a round timed out, and that the last response showed neither the old
 // nor the new state of the sentinel.
-var errOtherResponse = errors.New("the probe did not get the expected response")
+var errOtherResponse = errors.New("the suite's test request did not get the expected response")
 
 // runRound runs one round. If the round fails while the API server is down, runRound tries once
 // more, because such a failure does not show whether the probe works.
@@ -178,7 +180,7 @@ func (w *workerPool) runRound(ctx context.Context, worker *worker, timeout time.
 			return cmp.Or(w.prober.monitor.Err(), err)
 		}
 	}
-	return fmt.Errorf("two outages interrupted the probe: %v", err) // not %w: the cause is unknown
+	return fmt.Errorf("the API server became unavailable twice: %v", err) // not %w: the cause is unknown
 }
 
 // tryRound writes the sentinel and waits until it is in effect.
@@ -299,4 +301,4 @@ func (p *Prober) start(run func()) error {
 	return nil
 }
 
-var errStopped = errors.New("the target has been stopped")
+var errStopped = errors.New("the target was already stopped")

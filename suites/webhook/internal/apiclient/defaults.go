@@ -39,8 +39,8 @@ func (c *Client) RemoveDefault(ctx context.Context, path string) (restore func()
 	return func() { c.restoreDefault(ctx, path) }
 }
 
-// removeDefault deletes the object at a path if it is a default object, so that a user's object can
-// replace it.
+// removeDefault deletes the object at a URL path if AddDefaults created it, such as the
+// ServiceAccount "default", so that a user's object can replace it.
 func (c *Client) removeDefault(ctx context.Context, path string) {
 	if object := c.defaults[path]; object != nil {
 		c.Do(ctx, http.MethodDelete, path, nil)

@@ -137,8 +137,8 @@ func (r *Runner) RerunOutdated(ctx context.Context) error {
 	})
 }
 
-const writeFinalWebhooks = "Write the webhooks into the manifests as the program stores them, or let it store " +
-	"them before it is ready, for example by turning off leader election."
+const writeFinalWebhooks = "Put the final webhook configurations into the manifests, or make the program " +
+	"register them before it reports ready. If leader election delays that, turn it off."
 
 // MarkOutdated adds a gap to each case that passed before the program last changed its webhook
 // configurations, because the case might fail now.
@@ -146,7 +146,7 @@ func (r *Runner) MarkOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		if c.result.Outcome == reports.Pass {
 			c.result.Gap = reports.Gap{
-				Reason: "the program changed its webhooks after the case had run", Fix: writeFinalWebhooks,
+				Reason: "the program changed its webhook configurations after the case ran", Fix: writeFinalWebhooks,
 			}
 		}
 	})
@@ -188,7 +188,8 @@ func afterRerun(first, second Result) Result {
 		return second
 	}
 	passed.Gap = reports.Gap{
-		Reason: "the program changed its webhooks, so the case ran twice, and it failed once with the same calls: " +
+		Reason: "Gatehouse ran the case twice, because the program changed its webhook configurations; " +
+			"only one run failed, although both called the same webhooks: " +
 			failed.Finding().Message,
 		Fix: writeFinalWebhooks,
 	}

@@ -63,17 +63,17 @@ func (r *Runner) ExpectedLike(ctx context.Context, step check.Step) (writes []ch
 		isSameUser := write.User.Username == user.Username &&
 			sets.New(write.User.Groups...).Equal(sets.New(user.Groups...))
 		if isSameRequest && isSameUser {
-			write.Namespaces = r.placesFor(ctx, write)
+			write.Namespaces = r.namespacesFor(ctx, write)
 			writes = append(writes, write.CaseWrite)
 		}
 	}
 	return writes
 }
 
-// placesFor returns the namespaces in which a check can repeat the write of a case. If the labels
+// namespacesFor returns the namespaces in which a check can repeat the write of a case. If the labels
 // of the original namespace have changed since, there are two: the original namespace, and a new
 // one with the original labels.
-func (r *Runner) placesFor(ctx context.Context, write expectedWrite) []check.CaseNamespace {
+func (r *Runner) namespacesFor(ctx context.Context, write expectedWrite) []check.CaseNamespace {
 	if write.namespace == nil {
 		return []check.CaseNamespace{{}}
 	}

@@ -44,11 +44,11 @@ const (
 func (a Assessment) waiver() string {
 	return map[Assessment]string{
 		InvalidInput:    "no API server would accept the request anyway",
-		WithoutDefaults: "the check had skipped the mutating webhooks, and with them the call does not fail",
+		WithoutDefaults: "Gatehouse skipped the mutating webhooks, and with them the call does not fail",
 		ExpectedByCase:  "a case expects the error",
 		NewIssuer:       "the process had replaced its certificate, and the call succeeds with its new caBundle",
-		Disturbed:       "a check disturbed the webhook at that time",
-		OutsideSteps:    "the request did not come from a check",
+		Disturbed:       "the webhook was restarting, or Gatehouse was disturbing it on purpose",
+		OutsideSteps:    "Gatehouse did not send the request to check a rule",
 	}[a]
 }
 

@@ -116,7 +116,7 @@ func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
 	for i, f := range Numbered(findings) {
 		if r.canShrink(f) && !shrunk.Has(f.Cause()) && len(shrunk) < maxShrunk {
-			r.progress("shrinking the input of a finding of " + f.Check.ID)
+			r.progress("looking for the smallest object that breaks " + f.Check.ID)
 			shrunk.Insert(f.Cause())
 			r.shrink(&findings[i])
 		}

@@ -66,7 +66,7 @@ func NotChecked(why reports.Gap) Outcome { return Outcome{[]part{{state: notChec
 
 // NotCheckedf is like NotChecked, for a gap whose only fix is to accept it in a baseline.
 func NotCheckedf(format string, args ...any) Outcome {
-	const fix = "If that is intended, accept the gap in a baseline."
+	const fix = "If you expect this gap, accept it in a baseline."
 	return NotChecked(reports.Gap{Reason: fmt.Sprintf(format, args...), Fix: fix})
 }
 
@@ -157,8 +157,8 @@ func Unanswered(r *Result) Outcome {
 }
 
 // CorrectFirst is the fix for a gap that is only the consequence of a finding, such as a crash.
-const CorrectFirst = "Correct that first."
+const CorrectFirst = "Fix this problem first, then run the check again."
 
 func noResponse() reports.Gap {
-	return reports.Gap{Key: "answers", Reason: "a request gets no valid response", Fix: CorrectFirst}
+	return reports.Gap{Key: "answers", Reason: "a request for this rule got no valid response", Fix: CorrectFirst}
 }

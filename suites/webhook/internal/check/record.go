@@ -189,7 +189,7 @@ func (r *run) reportUnexplained() Summary {
 		}
 	}
 	for _, e := range r.callLog.waived {
-		message := fmt.Sprintf("%s failed, but %s; the first one: %s",
+		message := fmt.Sprintf("%s failed, but %s; the first error: %s",
 			reports.Count(e.count, "call"), e.first.Assessment().waiver(), e.first.Failure())
 		rest.Findings = append(rest.Findings, callFinding(rest.Check, e.first, message))
 	}
@@ -235,7 +235,7 @@ func callWarning(c *Check, wrong *Result) Finding {
 	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
 	f.Level, f.Fix = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
 	if wrong.Assessment() == OwnRequest {
-		f.Message, f.Fix = "the webhook crashes for a request of its own process: "+wrong.Failure(), ""
+		f.Message, f.Fix = "the webhook crashes for an API request that its own process sent: "+wrong.Failure(), ""
 	}
 	return f
 }

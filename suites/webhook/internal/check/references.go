@@ -135,7 +135,7 @@ func (r *run) referenceChecks() []*Check {
 func (r *run) noteUnvaried(names []string, reason string) {
 	const maxNames = 2
 	if len(names) > 0 {
-		text := "no sample was sent with variations of " + reports.Some(names, maxNames) + reason
+		text := "Gatehouse sent no sample with variations of " + reports.Some(names, maxNames) + reason
 		r.statistics = append(r.statistics, text)
 	}
 }

@@ -24,8 +24,8 @@ type Options struct {
 	// ExtraInputs are additional variations of the samples. They run before the generated
 	// variations.
 	ExtraInputs []Input
-	// IsKnown, if not nil, reports whether the baseline accepts a finding or is about to. Run saves
-	// the time of shrinking the input of such a finding.
+	// IsKnown, if not nil, reports whether a finding is in the baseline, or this run will write it
+	// there. To be faster, Run does not shrink the input of such a finding.
 	IsKnown func(Finding) bool
 	// OnConfirmed, if not nil, is called with each finding as soon as it is confirmed. Run may
 	// later replace the finding with another that has the same Cause.
@@ -394,7 +394,8 @@ func (c *coverage) statistics(tested UnderTest) []string {
 		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
 	}
 	if c.onlyCreated > 0 {
-		statistics = append(statistics, "no updates or deletions for "+reports.Count(c.onlyCreated, "variation")+
+		statistics = append(statistics, "Gatehouse sent no updates or deletions for "+
+			reports.Count(c.onlyCreated, "variation")+
 			" with the same denial as the generated object")
 	}
 	if c.crashed > 0 {

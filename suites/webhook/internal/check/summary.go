@@ -102,7 +102,7 @@ func (s Summary) Gap() reports.Gap {
 	isInconclusive := func(f Finding) bool { return !f.IsCrash() } // an unconfirmed crash is a warning instead
 	if i := slices.IndexFunc(s.Unconfirmed, isInconclusive); i >= 0 {
 		return reports.Gap{
-			Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message,
+			Reason: "Gatehouse could not reproduce a finding: " + s.Unconfirmed[i].Message,
 			Fix:    "Run the check again. If the gap stays, find out why equal requests get different responses.",
 		}
 	}

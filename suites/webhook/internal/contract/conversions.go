@@ -33,7 +33,7 @@ func listCheck(w *undertest.Webhook) *check.Check {
 func convertsLists(p *pass) check.Outcome {
 	return properties.InOtherVersions(p.Pass, func(r *check.Result) check.Outcome {
 		if !r.Allowed() || len(r.Calls) == 0 {
-			return check.NotCheckedf("the sample is not converted")
+			return check.NotCheckedf("the rule needs a converted sample, but the webhook did not convert it")
 		}
 		var review, response object
 		_ = utiljson.Unmarshal(r.Calls[0].Review, &review) // the API server has encoded it
@@ -46,7 +46,8 @@ func convertsLists(p *pass) check.Outcome {
 			return check.Passed()
 		}
 		step := directStep{"two-objects", "review with two objects"}
-		return failedCall(p, r, sent, step, "the response lacks the second of two objects", "")
+		return failedCall(p, r, sent, step,
+			"Gatehouse sent two objects in one ConversionReview, but the response lacks the second", "")
 	})
 }
 
@@ -86,7 +87,7 @@ func survivesStorage(p *pass) check.Outcome {
 		}
 		read := p.Convert(admitted, resource.Version)
 		if !read.Allowed() {
-			return check.NotApplicable("the API server does not store the sample")
+			return check.NotApplicable("the API server rejects the sample")
 		}
 		lost := slices.DeleteFunc(p.Diff(admitted, read.Object), func(c edit.Change) bool {
 			return !c.IsRemoval() || edit.IsZero(c.Old) || c.Path[0] == "metadata" || c.Path[0] == "status"

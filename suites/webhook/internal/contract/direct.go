@@ -229,7 +229,7 @@ func sameUnderLoad(p *pass) check.Outcome {
 		sent, problems := make([]*check.Call, reviews), make([]string, reviews)
 		concurrently(p, reviews, func(i int) { sent[i], problems[i] = resend(p, originals[i%len(originals)]) })
 
-		outcome := check.NotCheckedf("no concurrent review is answered in time")
+		outcome := check.NotCheckedf("the webhook answered none of Gatehouse's concurrent reviews in time")
 		alone := map[*check.Call][]*check.Call{}
 		for i, c := range sent {
 			if c == nil || c.Took > c.Webhook.Timeout() { // another check reports the time
@@ -244,13 +244,13 @@ func sameUnderLoad(p *pass) check.Outcome {
 				}
 				differs := func(again *check.Call) bool { return again.Response.Allowed != original.Response.Allowed }
 				if slices.ContainsFunc(alone[original], differs) {
-					return check.NotCheckedf("equal reviews get different decisions, also without load")
+					return check.NotCheckedf("identical reviews get different decisions, even without load")
 				}
 				if variesAlone(original, c, alone[original]) {
 					continue
 				}
 				problem = fmt.Sprintf(
-					"the response is {allowed: %t, changes: %s}, but alone it is {allowed: %t, changes: %s}",
+					"the response is {allowed: %t, changes: %s}, but without load it is {allowed: %t, changes: %s}",
 					c.Response.Allowed, c.Changes(), original.Response.Allowed, original.Changes())
 			}
 			if problem != "" {
@@ -319,12 +319,13 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 		case sent.Problem() != "":
 			return failedCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
-			return failedCall(p, r, sent, step, "the webhook denies it: "+sent.Status().Message, "")
+			return failedCall(p, r, sent, step,
+				"the webhook denies the review after Gatehouse added unknown fields: "+sent.Status().Message, "")
 		case strings.Contains(string(sent.Response.Patch), `"/`+field+`"`):
 			dropped := check.Step{ID: "dropped-field", Title: step.title, Body: r.Body}
 			return check.Failed(check.Finding{
 				Result: &check.Result{Step: dropped, Calls: []*check.Call{sent}}, Level: reports.LevelNote,
-				Message: "the patch removes a field that the webhook does not know",
+				Message: "the patch removes an unknown field that Gatehouse added to the object",
 			})
 		}
 		return check.Passed()

@@ -25,7 +25,7 @@ func directBugs() []Bug {
 				}
 			}},
 		{Rule: "consistent.load", Name: "shares the name between requests",
-			Key: "mutate.example.com concurrent", Want: "but alone it is",
+			Key: "mutate.example.com concurrent", Want: "but without load it is",
 			Mutate: func(r *Review) {
 				r.Shared.Store("name", r.Name)
 				time.Sleep(time.Millisecond)
@@ -33,7 +33,7 @@ func directBugs() []Bug {
 				r.Set(map[bool]any{false: name, true: r.Name}[r.IsFixed], "metadata", "labels", "name")
 			}},
 		{Rule: "consistent.load", Name: "adds a token, and shares the name between requests",
-			Key: "mutate.example.com concurrent", Want: "but alone it is",
+			Key: "mutate.example.com concurrent", Want: "but without load it is",
 			Mutate: func(r *Review) {
 				r.Shared.Store("name", r.Name)
 				time.Sleep(time.Millisecond)
@@ -43,7 +43,7 @@ func directBugs() []Bug {
 			}},
 		{Rule: "preserves.unknown-fields", Name: "removes unknown fields",
 			Level: reports.LevelNote,
-			Key:   "mutate.example.com dropped-field", Want: "a field that the webhook does not know",
+			Key:   "mutate.example.com dropped-field", Want: "removes an unknown field",
 			Replace: []string{Widgets, Widgets + ", " + Pods}, Admitted: Widget + "\n---\n" + Pod,
 			Mutate: func(r *Review) {
 				if r.Get("gatehouseUnknown") != nil && (!r.IsFixed || r.Kind.Kind == "Widget") {

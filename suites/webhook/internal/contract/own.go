@@ -52,18 +52,19 @@ func answersOwnRequests(p *pass) check.Outcome {
 			KeyPart: "stored " + p.Sample.String(), Position: p.Sample.Position,
 			Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect:  "The process ends again after each restart, so the webhook answers no review.",
-			Fix:     "Correct the controller, or deny the object.",
+			Fix:     "Fix the controller in the webhook's process, or make the webhook deny the object.",
 		})
 	}
 	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {
 		if r.Denied() {
 			return check.Failed(check.Finding{
 				Result: r, Level: reports.LevelWarning, KeyPart: r.ID + " denied", IsCertain: true,
-				Message: "the webhook denies a write of its own process: " + r.Reason(),
+				Message: "the webhook denies a write request that its own process sent: " + r.Reason(),
 			})
 		}
 		return check.Failed(check.Finding{
-			Result: r, IsCertain: true, Message: "the webhook crashes for a request of its own process: " + r.Problem,
+			Result: r, IsCertain: true,
+			Message: "the webhook crashes for an API request that its own process sent: " + r.Problem,
 		})
 	}))
 }

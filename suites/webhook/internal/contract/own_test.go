@@ -19,7 +19,7 @@ func ownRequestBugs() []Bug {
 	}
 	return []Bug{
 		{Rule: "own-requests", Name: "crashes for the write of its controller",
-			Key: "validate.example.com update widgets", Want: "crashes for a request of its own process",
+			Key: "validate.example.com update widgets", Want: "crashes for an API request that its own",
 			Validate: func(r *Review) { r.CrashIf(isReconciling(r)) }},
 		{Rule: "own-requests", Name: "denies the write of its controller",
 			Key: "validate.example.com update widgets denied", Want: "its own process: reserved",

@@ -120,7 +120,7 @@ func startsAgain(p *pass) check.Outcome {
 	}
 	if w.Registration.Restart(p.Context()) == nil {
 		f.KeyPart, f.IsCertain = "own-requests", false
-		f.Message = "after a crash, the webhook cannot start again, because it matches its own requests"
+		f.Message = "the webhook cannot restart, because its webhook rules match its own API requests"
 		f.Fix = "Serve the webhook before you send requests that it matches, or exclude these requests."
 	}
 	f.Message += ": " + failed.Err.Error()
@@ -152,7 +152,7 @@ func hasPermissions(p *pass) check.Outcome {
 		isMadeUp := generate.IsWord(resource.Resource) || generate.IsWord(resource.Group)
 		if isMadeUp && !p.webhook.API.Serves(resource) {
 			f.Level, f.Fix = reports.LevelNote, "Nothing: no role should name this resource."
-			f.Message += ", but only a generated value names this resource"
+			f.Message += ", but Gatehouse made up this resource name for a variation"
 		}
 		outcome = check.Join(outcome, check.Failed(f))
 	}
@@ -219,7 +219,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 		return check.NotApplicable("the process makes its own certificate")
 	}
 	if err := w.Program.RotateCertificate(p.Context()); err != nil {
-		return check.NotCheckedf("replace the certificate: %v", err)
+		return check.NotCheckedf("Gatehouse cannot replace the webhook's certificate: %v", err)
 	}
 	servesNew := func() bool {
 		served, err := w.Program.Endpoint().Certificate(p.Context(), client.TLS.ServerName)
@@ -229,7 +229,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 		return check.Passed()
 	}
 	return check.Failed(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
-		"tls.crt and tls.key were replaced, but the server does not present the new certificate within %s",
+		"Gatehouse replaced tls.crt and tls.key, but the server does not present the new certificate within %s",
 		w.Waits.Rotation)})
 }
 
@@ -246,7 +246,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	client.Close()
 	connection, err := client.Server.DialTLS(ctx, client.TLS)
 	if err != nil {
-		return check.NotCheckedf("connect to the webhook: %v", err)
+		return check.NotCheckedf("Gatehouse cannot connect to the webhook: %v", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 	_ = connection.SetDeadline(time.Now().Add(w.Waits.Response))
@@ -267,7 +267,8 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	f := check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"}
 	if server := w.Program.Endpoint(); !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
 		f.Level, f.KeyPart = reports.LevelNote, "no-handler"
-		f.Message += ", because the program has no handler; as process 1 of a container, it would ignore the signal"
+		f.Message += ", because the program has no signal handler; " +
+			"as process 1 of a container, it would ignore the signal"
 		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
 	}
 	return check.Failed(f)

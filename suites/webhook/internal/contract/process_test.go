@@ -51,7 +51,7 @@ func processBugs() []Bug {
 				}
 			}},
 		{Rule: "process.starts", Name: "needs itself to start",
-			Key: "own-requests", Want: "matches its own requests",
+			Key: "own-requests", Want: "match its own API requests",
 			Replace: []string{Widgets, Widgets + ", " + strings.Replace(Pods, "pods", "configmaps", 1)},
 			Fix:     []string{"sideEffects:", "failurePolicy: Ignore\n  sideEffects:"},
 			Serve: func(s *Server) {

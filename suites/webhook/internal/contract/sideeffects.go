@@ -221,7 +221,7 @@ func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Fi
 	s.found[kind] = s.found[kind].Union(sets.New(writers...))
 	if len(writers) == 0 {
 		f.Result = withoutBlame(f.Result)
-		f.Message += " (no webhook does that for its review alone)"
+		f.Message += " (Gatehouse called each webhook separately, but could not tell which one writes)"
 		return check.Failed(f)
 	}
 	return check.Each(writers, func(h *manifests.Webhook) check.Outcome {

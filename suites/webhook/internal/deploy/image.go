@@ -147,8 +147,9 @@ func (h *imageHost) create(ctx context.Context, c pod.Container) (err error) {
 		entries = append(entries, own...)
 	}
 	if h.current, err = h.command.Images.Engine.Start(ctx, o); err != nil {
-		return fmt.Errorf("the engine cannot run the image %s (linux/%s): check that it can run it without "+
-			"Gatehouse, or set %s to another one: %w", c.Image.Name, image.Architecture, container.EngineVariable, err)
+		return fmt.Errorf("the container engine cannot run the image %s (linux/%s): check that the image runs without "+
+			"Gatehouse, or set %s to another engine: %w",
+			c.Image.Name, image.Architecture, container.EngineVariable, err)
 	}
 	return h.current.WriteEntries(ctx, entries)
 }

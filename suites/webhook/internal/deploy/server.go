@@ -161,7 +161,8 @@ func (s *Endpoint) Err() error {
 	if s.program == nil || !errors.Is(s.program.Exit(), container.ErrLost) {
 		return nil
 	}
-	return fmt.Errorf("%w; check that the engine still runs, and that the program needs less than 2 GiB", s.program.Exit())
+	return fmt.Errorf("%w; check that the container engine still runs, and that the program needs "+
+		"less than 2 GiB of memory", s.program.Exit())
 }
 
 func (s *Endpoint) waitForEnd(limit time.Duration) {

@@ -58,7 +58,7 @@ func requestLines(run Run, h *manifests.Webhook, parts []webhookRule) (lines []s
 		}
 	}
 	mark(parts, "for a while, ")
-	mark(matchableParts(run, h, h.SetupRules), "while your setup existed, ")
+	mark(matchableParts(run, h, h.SetupRules), "while your setup objects existed, ")
 	if h.IsStored() {
 		mark(matchableParts(run, h, h.Rules), "")
 	}

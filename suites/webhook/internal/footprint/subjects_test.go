@@ -68,7 +68,7 @@ func TestHighlights(t *testing.T) {
 			"write cluster-scoped: customresourcedefinitions (only a)"},
 		{"", rule("delete", "*", "*", ""), "write all resources in all namespaces; write webhook configurations; " +
 			"write Secrets in all namespaces"},
-		{"", rule("*", "*", "*", ""), "do everything in the cluster, also read all Secrets"},
+		{"", rule("*", "*", "*", ""), "do everything in the cluster, including reading all Secrets"},
 		{"shop", rule("get", "", "secrets", "a, b"), "read Secrets in shop (only a, b)"},
 		{"shop", rule("create", "", "*/exec", ""), "exec into or attach to pods in shop"},
 		{"shop", rule("*", "*", "nodes/proxy, persistentvolumes, users", ""), ""},

@@ -74,7 +74,7 @@ func lifetime(h *manifests.Webhook) []string {
 	case manifests.Deleted:
 		return []string{"until the program deleted it"}
 	case manifests.AwaitsSetup:
-		return []string{"while your setup existed"}
+		return []string{"while your setup objects existed"}
 	default:
 		return nil
 	}

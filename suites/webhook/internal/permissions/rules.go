@@ -177,7 +177,7 @@ func (r resources) inNamespace(rules []rbacv1.PolicyRule) (effective []rbacv1.Po
 // shop". The keys of rules are namespaces, as in Access.Rules.
 func (r resources) sensitive(rules map[string][]rbacv1.PolicyRule) (lines []string) {
 	if everything().grantIn(rules[""]...).isForAll {
-		return []string{"do everything in the cluster, also read all Secrets"}
+		return []string{"do everything in the cluster, including reading all Secrets"}
 	}
 	for _, p := range sensitivePermissions() {
 		verb, resource := strings.Fields(p.verbs)[0], schema.ParseGroupResource(strings.Fields(p.resources)[0])

@@ -68,11 +68,11 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 	}
 	for _, w := range p.project.Manifests.Workloads {
 		if w.Object != server.Object {
-			p.omit(fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
+			p.omit(fmt.Sprintf("Gatehouse does not start the %s %s", w.Kind, w.Name))
 		}
 	}
 	if !p.info.Images.Engine.LimitsMemory || !p.info.Images.Engine.LimitsProcesses {
-		p.omit("this engine cannot limit the memory or the processes")
+		p.omit("the container engine cannot limit the container's memory or its number of processes")
 	}
 	command.Images = p.info.Images
 	endpoint, err := deploy.Start(ctx, command)
@@ -124,7 +124,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	p.info.Container = *read(ctx, own, container, ports, source)
 	for _, secret := range p.ownSecrets {
 		if !isRequested(secret) {
-			p.omit("Gatehouse has put a certificate into the Secret " +
+			p.omit("Gatehouse put a certificate into the Secret " +
 				secret.Name + "; the manifests do not fill it, so in a cluster another program must fill it")
 		}
 	}

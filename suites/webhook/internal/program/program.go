@@ -239,7 +239,7 @@ func (p *Program) RestartError() error { return p.restartError }
 // maxRecoveries is how often a process that has ended is started again.
 const maxRecoveries = 20
 
-var errEndsOften = fmt.Errorf("the webhook's process has ended more than %d times", maxRecoveries)
+var errEndsOften = fmt.Errorf("the webhook's process exited more than %d times", maxRecoveries)
 
 // MayRecover counts a crash, and reports whether the process should be started again.
 func (p *Program) MayRecover() bool {
@@ -257,7 +257,7 @@ func (p *Program) LacksServer() reports.Gap {
 	case p.endpoint == nil:
 		return reports.Gap{Key: "start", Reason: "the webhook does not start", Fix: check.CorrectFirst}
 	case errors.Is(p.restartError, errEndsOften):
-		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Fix: "Correct the crashes first."}
+		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Fix: "Fix the crashes first."}
 	case p.restartError != nil:
 		reason := "the webhook does not start again: " + p.project.Redactor().Text(p.restartError.Error())
 		return reports.Gap{Key: "restart", Reason: reason, Fix: check.CorrectFirst}

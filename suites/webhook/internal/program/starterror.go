@@ -88,12 +88,13 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 func (p *Program) differencesFromPod() []string {
 	differences := slices.Clone(p.info.Container.Omitted)
 	if p.info.Images != nil {
-		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
+		return append(differences,
+			"Gatehouse lets it reach only the API server; in its manifests, turn off features that need other hosts")
 	}
 	isVolume := func(m pod.Mount) bool { return m.Path != pod.ServiceAccountDir }
 	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, isVolume)
 	if hasVolume && !p.project.Config.Run.ContainerPaths { // not every program names a missing file
-		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
+		differences = append(differences, "Gatehouse puts its volumes at other paths, unless you add --container-paths")
 	}
 	if p.info.Container.Preparer != "" {
 		differences = append(differences, "if the init container "+p.info.Container.Preparer+" would make the "+

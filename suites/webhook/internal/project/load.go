@@ -74,8 +74,8 @@ func (p *Project) misplacedTable() error {
 		}
 		found, err := tables.Load(tables.Options{OnlyListed: true, Sandbox: p.Sandbox}, path)
 		if err == nil && len(found.Cases) > 0 {
-			return fmt.Errorf("manifests: %s has a table: name tables in --tests, and the objects to install in "+
-				"--manifests", path)
+			return fmt.Errorf("manifests: %s has a table of cases: name tables in --tests, and the objects to "+
+				"install in --manifests", path)
 		}
 	}
 	return nil

@@ -182,8 +182,9 @@ func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 	}
 	if p.Config.Run.Image && !p.Manifests.LeadsToServer(h) {
 		return reports.Gap{
-			Reason: "the address of the webhook does not lead to the image, so Gatehouse does not connect to it",
-			Fix:    "Add the Service that selects its pods. If it runs elsewhere, check it with url in gatehouse.yaml.",
+			Reason: "the webhook's clientConfig does not point to the pod that --image runs, so Gatehouse does " +
+				"not call the webhook",
+			Fix: "Add the Service that selects its pods. If it runs elsewhere, check it with url in gatehouse.yaml.",
 		}
 	}
 	return reports.Gap{}

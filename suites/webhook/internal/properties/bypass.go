@@ -78,7 +78,7 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	}
 	f := check.Finding{
 		Result: r, Webhook: denied.Denial.Webhook, ShowsCase: true,
-		Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason(),
+		Message: "the webhook denies a value in a new object, but " + how + ": " + denied.Reason(),
 	}
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
 		f.CausePart, f.Version = "version", version.Version

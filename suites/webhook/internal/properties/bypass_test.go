@@ -16,7 +16,7 @@ func bypassBugs() []Bug {
 	return []Bug{
 		{Rule: "no-bypass", Name: "validates only new objects",
 			Key:    "validate.example.com update example.com/v1 Widget spec.color",
-			Want:   "the webhook denies this in a new object, but an update",
+			Want:   "the webhook denies a value in a new object, but an update",
 			Denied: red,
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "color") == "red" && (r.Operation == "CREATE" || r.IsFixed), "not red")

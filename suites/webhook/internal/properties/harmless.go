@@ -62,8 +62,9 @@ func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Ou
 		return check.NotApplicable("the variation may be invalid")
 	}
 	return check.NotChecked(reports.Gap{
-		Key: "valid-sample", Reason: "an update of a generated sample is denied, but the sample may be invalid",
-		Fix: "Add a sample of this kind.",
+		Key:    "valid-sample",
+		Reason: "the webhook denies an update, but Gatehouse generated the sample, which may be invalid",
+		Fix:    "Add a sample of this kind.",
 	})
 }
 
@@ -137,7 +138,8 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 		})
 	case p.Sample.Source == check.FromSchema:
 		return check.NotChecked(reports.Gap{
-			Reason: "the status of a generated sample is denied", Fix: "Add a sample of this kind.",
+			Reason: "the webhook denies a status update of a sample that Gatehouse generated",
+			Fix:    "Add a sample of this kind.",
 		})
 	}
 	return allows(byController, "the webhook denies the status that a controller writes")

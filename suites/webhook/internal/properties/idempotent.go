@@ -67,7 +67,8 @@ func idempotent(p *check.Pass) check.Outcome {
 			return check.Failed(f)
 		}))
 	case second.Rejected():
-		return check.NotCheckedf("the API server rejects the changed object as a new one: %s", withoutName(second))
+		return check.NotCheckedf("the API server rejects the patched object when Gatehouse creates it again: %s",
+			withoutName(second))
 	}
 	return check.Passed(first)
 }

@@ -126,10 +126,10 @@ func annotationProblems(_ *check.Result, c *check.Call) []check.Finding {
 	var found []check.Finding
 	for _, key := range slices.Sorted(maps.Keys(c.Response.AuditAnnotations)) {
 		if len(validation.IsQualifiedName(c.Webhook.Name+"/"+key)) > 0 {
-			found = append(found, problem("key", "the API server ignores the audit annotation %q", key))
+			found = append(found, problem("key", "the API server ignores the audit annotation %q: invalid key", key))
 		}
 		if size := len(c.Response.AuditAnnotations[key]); size > 1024 {
-			found = append(found, problem("size", "the audit annotation %q adds %d bytes to each event",
+			found = append(found, problem("size", "the audit annotation %q adds %d bytes to each audit event",
 				key, size))
 		}
 	}

@@ -48,15 +48,16 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 		if !created.Allowed() {
 			return notAllowed(p)
 		}
-		first := check.Creation(created.Body).Named("create-after-peer", "CREATE after another webhook")
-		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before another webhook")
+		first := check.Creation(created.Body).Named("create-after-peer", "CREATE after a simulated webhook")
+		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before a simulated webhook")
 		first.Before, last.After = peerEdits(p, created), peerEdits(p, created)
 		before := p.Do(first)
 		if before.Denied() && isReinvocation(before, before.Denial) { // a later webhook has changed the object too
 			return compare(p, before, before)
 		}
 		if !before.Allowed() {
-			return check.NotApplicable("the changes of the other webhook are not allowed")
+			return check.NotApplicable("the request was rejected after Gatehouse's simulated webhook changed the " +
+				"object, so the orders cannot be compared")
 		}
 		return compare(p, before, p.Do(last))
 	}
@@ -116,17 +117,19 @@ func firstNotIn(items, others []any) int {
 
 func toleratesOthers(_ *check.Pass, _, after *check.Result) check.Outcome {
 	if after.Denied() && after.Denial.Webhook.Mutating {
-		return allows(after, "the webhook denies the object when it is called again after another webhook")
+		return allows(after,
+			"the webhook denies the object when it is called again after Gatehouse's simulated webhook changed it")
 	}
 	return check.Passed(after)
 }
 
 func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 	if after.Denied() && !after.Denial.Webhook.Mutating {
-		return allows(after, "the object is denied only if another webhook changes it later")
+		return allows(after,
+			"the object is denied only if Gatehouse's simulated webhook changes it after your mutating webhook")
 	}
 	if !after.Allowed() {
-		return check.NotCheckedf("the request fails if another webhook is called later")
+		return check.NotCheckedf("the request fails if Gatehouse's simulated webhook runs after your mutating webhook")
 	}
 	if len(p.Diff(before.Mutated, after.Mutated)) == 0 {
 		return check.Passed(after)
@@ -135,13 +138,14 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 	for _, first := range []*check.Result{before, after} {
 		second := p.Repeat(first.Step)
 		if !second.Allowed() {
-			return check.NotCheckedf("the request fails when it is repeated")
+			return check.NotCheckedf("the request was allowed once, but failed when Gatehouse repeated it")
 		}
 		varying = append(varying, p.Diff(first.Mutated, second.Mutated)...)
 	}
 	changes := edit.Except(p.Diff(before.Mutated, after.Mutated), varying)
 	if len(changes) > 0 {
-		return check.Failedf(after, "the result differs if another webhook is called after this one, not before: %s",
+		return check.Failedf(after, "Gatehouse simulated another webhook that adds metadata and, in pod specs, "+
+			"containers; the two orders give different objects: with that webhook last instead of first, %s",
 			changes[0])
 	}
 	return check.Passed(after)

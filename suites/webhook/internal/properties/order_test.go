@@ -8,7 +8,7 @@ import (
 func orderBugs() []Bug {
 	return []Bug{
 		{Rule: "order", Name: "denies changes after its own",
-			Key: "mutate.example.com create-after-peer", Want: "called again after another webhook",
+			Key: "mutate.example.com create-after-peer", Want: "called again after Gatehouse's",
 			Mutate: func(r *Review) {
 				labels, _ := r.Get("metadata", "labels").(object)
 				r.DenyIf(labels["seen"] != nil && len(labels) > 1 && !r.IsFixed, "somebody has changed the object")

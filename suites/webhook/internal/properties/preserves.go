@@ -30,7 +30,7 @@ func preservesChecks() []*check.Check {
 				"with the path /- instead of replacing it.",
 			Source: GoodPractices,
 		},
-		InGo:  "If the webhook encodes the whole object, it loses the fields that its types do not have: update them.",
+		InGo:  "If the webhook encodes the whole object, it loses the fields that its types lack: update the types.",
 		Scope: check.Inputs, Run: ifPatched(preservesFields),
 	}, {
 		Rule: reports.Rule{
@@ -295,7 +295,7 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 		if effect.isRemoved(change) {
 			return check.Join()
 		}
-		f := fieldFinding(r, change, "the patch replaces a value of the user: "+change.String())
+		f := fieldFinding(r, change, "the patch replaces a value that the user set: "+change.String())
 		f.Webhook = r.Changer(change.Path)
 		isChanged := func(field edit.Path) bool { return slices.Equal(field, change.Path) }
 		isCustomZero := isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil

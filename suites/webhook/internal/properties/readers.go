@@ -24,7 +24,7 @@ func createReaders(p *check.Pass) check.Outcome {
 		return check.Failed(check.Finding{
 			Result: base, Level: reports.LevelNote, IsCertain: true,
 			Message: fmt.Sprintf("the webhook reads %s, but users cannot create it: %s", p.Sample, base.Failure()),
-			Effect:  "The rule tries only allowed variations, so it has tried few or none of this object.",
+			Effect:  "Gatehouse tries only allowed variations, so it tried few or no variations of this object.",
 			Fix:     "Put an object into the setup that your validating webhooks allow.",
 		})
 	}
@@ -68,7 +68,7 @@ func createReader(p *check.Pass, reader check.Reader, in check.Input) check.Outc
 	case first.Denied(), !second.Allowed():
 		return readerOutcome(reader, v, second)
 	case reader.MayBeStale(first):
-		return waived(v, first, "the webhook still used the variation before")
+		return waived(v, first, "the webhook still had the previous variation in its cache when Gatehouse tried")
 	}
 	return outcome // check.Run turns the finding into a gap if it is not reproducible
 }
@@ -111,7 +111,7 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 			return failed(r.Changer(field), fmt.Sprint(field.Field(), " ", first.Type), first.Field+": "+first.Message)
 		}
 	}
-	return waived(v, r, "the request fails for a made-up value in")
+	return waived(v, r, "the request fails for a value that Gatehouse made up in")
 }
 
 // waived returns a NotChecked outcome for a failed request that the webhook is not to blame for, so

@@ -118,7 +118,7 @@ func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
 		step.Setup = protected
 		r := p.Do(step)
 		if r.Denied() {
-			return failedForKind(p, r, "the object stays forever if another object is deleted first")
+			return failedForKind(p, r, "the object stays forever if the objects of its setup are deleted first")
 		}
 		return check.Passed(r)
 	})

@@ -19,7 +19,7 @@ func removableChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.removable", Level: reports.LevelFailure,
-			Statement: "An object that the webhook has allowed can be removed, also by the controllers of Kubernetes.",
+			Statement: "An object that the webhook has allowed can be removed, including by Kubernetes' controllers.",
 			Effect:    "Some objects can never be removed, nor can their namespaces.",
 			Fix:       allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
 			Source:    source,
@@ -90,7 +90,7 @@ func correcting(p *check.Pass, old object) check.Step {
 	if base == nil || !p.IsEdited() || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
 		return check.Step{Verb: check.Patch}
 	}
-	return check.Update("update-correct", "UPDATE to the sample from an object", old, base)
+	return check.Update("update-correct", "UPDATE that changes a variation back to the sample", old, base)
 }
 
 // isProtected reports whether the deletion of an object is denied, so that nobody has to remove its finalizers.

@@ -25,7 +25,7 @@ func responseChecks() []*check.Check {
 			ID: "contract.endpoint.path", Level: reports.LevelFailure,
 			Statement: "The webhook's server serves the path in its configuration.",
 			Effect:    "All requests that the webhook matches {fail}, because its server does not serve the path.",
-			Fix: "Register the path that the server serves, in clientConfig.service.path or in clientConfig.url. " +
+			Fix: "Set clientConfig.service.path, or the path in clientConfig.url, to a path that the server serves. " +
 				"Ignore the query parameter timeout, which API servers add.",
 			Source: "k8s.io/api admissionregistration/v1 ServiceReference.path",
 		},
@@ -35,7 +35,7 @@ func responseChecks() []*check.Check {
 			ID: "contract.answers", Level: reports.LevelFailure,
 			Statement: "No valid request crashes the webhook or gets a response that the API server rejects.",
 			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its response.",
-			Fix: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
+			Fix: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, even " +
 				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
 				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
 			Source: Reference + "#response",
@@ -47,7 +47,7 @@ func responseChecks() []*check.Check {
 			ID: "contract.answers.exceptions", Level: reports.LevelWarning,
 			Statement: "The webhook prints no stack trace when it allows a request, or when it denies an object " +
 				"that lacks a field.",
-			Effect: "Objects pass without a check or a change, or users are denied because of a bug in the webhook.",
+			Effect: "Objects are admitted unchecked or unchanged, or users are denied because of a bug in the webhook.",
 			Fix: "Fix the line that the stack trace names: optional fields may be absent. If the webhook uses " +
 				"the exception to deny the request, add a case that expects the message.",
 			Source: Reference + "#response",

@@ -26,7 +26,7 @@ func roundTripChecks() []*check.Check {
 				"value is dropped. It is a warning if a value may have moved, if a zero value changes, or if the " +
 				"other version lacks a status field.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
-			Fix: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
+			Fix: "Convert every field, including status fields. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
 			Source: Versioning,
 		},
@@ -91,13 +91,15 @@ func converterOf(p *check.Pass) *manifests.Webhook {
 // withoutConversion returns the outcome of a rule that needs a conversion which has not succeeded.
 func withoutConversion(r *check.Result) check.Outcome {
 	if r.Code == 0 {
-		return check.NotApplicable("the API server does not store the object")
+		return check.NotApplicable("the API server rejects the object")
 	}
 	return notConverted()
 }
 
 func notConverted() check.Outcome {
-	return check.NotChecked(reports.Gap{Key: "conversion", Reason: "a conversion fails", Fix: "Correct that first."})
+	return check.NotChecked(reports.Gap{
+		Key: "conversion", Reason: "a conversion to another API version fails", Fix: check.CorrectFirst,
+	})
 }
 
 func converts(p *check.Pass) check.Outcome {

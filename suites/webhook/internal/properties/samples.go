@@ -12,7 +12,8 @@ import (
 // SamplesRule is the id of the check that only creates the samples.
 const SamplesRule = "contract.samples.admitted"
 
-const correctSample = "Allow the object. Or correct it, or add the objects that it needs to the samples, before it."
+const correctSample = "Make the webhook allow the object, or correct the sample. If it needs other objects, put " +
+	"them before it in the samples."
 
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/REFERENCE.md"
@@ -41,7 +42,7 @@ func sampleChecks() []*check.Check {
 			ID: "contract.registration.match-conditions", Level: reports.LevelFailure,
 			Statement: "The match conditions of a webhook that fails closed can be evaluated for each request.",
 			Effect:    "Users' requests fail, even if they do not concern the webhook.",
-			Fix: "Test optional fields with has(), and map keys with in. For DELETE, object is null: read " +
+			Fix: "Test optional fields with has(), and map keys with \"in\". For DELETE, object is null: read " +
 				"oldObject instead. For CREATE, oldObject is null.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.matchConditions",
 		},

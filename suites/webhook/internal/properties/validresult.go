@@ -65,8 +65,8 @@ func validResultChecks() []*check.Check {
 			Statement: "If a mutating webhook reads another object, such as the custom resource that a pod names, it " +
 				"gives a valid result for each allowed variation of that object.",
 			Effect: "Users can store an object with which other objects, such as their pods, cannot be created.",
-			Fix: "Correct the patch, or reject the object that it is made from: in its CRD or in a validating " +
-				"webhook. If the object asks for the denial, accept the warning in a baseline.",
+			Fix: "Correct the patch, or reject the object that the webhook reads: in its CRD or in a validating " +
+				"webhook. If the denial is intended, accept the warning in a baseline.",
 			Source: GoodPractices,
 		},
 		Scope: check.References, IsKeyedByInput: true, Run: createReaders,
@@ -122,8 +122,9 @@ func madeInvalid(p *check.Pass, r *check.Result) check.Finding {
 	return p.BlameRejection(check.Finding{Result: r, Message: message})
 }
 
-// needsSpec reports whether the object of a request has no spec, and the API server rejects an empty one. Then only
-// a lax schema has let the object reach the webhook.
+// needsSpec reports whether the object of a request has no spec, and would be invalid with
+// "spec: {}". A default that a webhook adds below spec can then make it invalid. That is a
+// bug of the schema, which should require spec.
 func needsSpec(p *check.Pass, r *check.Result) bool {
 	sent := r.Body
 	if r.Verb == check.Patch {
@@ -179,7 +180,8 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 	}
 	return check.Failed(check.Finding{
 		Result: r, Webhook: defaulterOf(p.Base(), r), CausePart: p.Edits.Paths(),
-		Message: fmt.Sprintf("%s denies the object with its defaults: %s", r.Denial.Webhook, r.Reason()),
+		Message: fmt.Sprintf("%s denies the object with the mutating webhook's defaults: %s",
+			r.Denial.Webhook, r.Reason()),
 	})
 }
 

@@ -313,7 +313,7 @@ func (m *Manager) OnlyNotFound() reports.Gap {
 	}
 	return reports.Gap{
 		Key: "containers",
-		Reason: "the server answers each review with 404, and these containers of its pod do not run: " +
+		Reason: "the webhook answers each review with 404, and Gatehouse does not start these containers of its pod: " +
 			strings.Join(others, ", "),
 		Fix: "If they load the server's policies, provide these in another way, such as a file. If not, correct " +
 			"the webhook's path.",

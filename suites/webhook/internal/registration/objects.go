@@ -154,6 +154,6 @@ func (c *checkObjects) verify(ctx context.Context) error {
 	if changed == "" {
 		return nil
 	}
-	return fmt.Errorf("the program or a policy in the manifests changes %s, through which the check reaches the "+
-		"webhook, so the results are unreliable: let it change only its own objects", changed)
+	return fmt.Errorf("the program or a policy in the manifests changed %s, which Gatehouse created to call the "+
+		"webhook, so the results are unreliable: make the program or policy change only its own objects", changed)
 }

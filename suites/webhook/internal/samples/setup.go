@@ -48,7 +48,7 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 	var onlySetup []*Written
 	for _, sample := range s.written {
 		if s.api.ResourceOf(sample.Object) == nil {
-			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct that, or add its "+
+			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct the sample, or add its "+
 				"CustomResourceDefinition to the manifests", sample.Object["kind"], sample.Object["apiVersion"]))
 			continue
 		}

@@ -94,15 +94,15 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 	response := s.api.Create(ctx, s.withRealUIDs(check.AsInCluster(object)))
 	if response.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		s.state.gap = reports.Gap{
-			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
+			Key: "name", Reason: "Gatehouse cannot create a sample, because another object has its name",
 			Fix: "Give the sample another name, or leave the other object out.",
 		}
 		return false
 	}
 	if response.Code >= http.StatusInternalServerError {
 		s.state.gap = reports.Gap{
-			Key: "store", Reason: "the API server fails to store an object that a request needs",
-			Fix: "Check the conversions of its kind.",
+			Key: "store", Reason: "the API server fails to store an object that Gatehouse needs for a test request",
+			Fix: "Check the conversion webhook for the kind of that object.",
 		}
 	}
 	s.state.stored = response.Fields()

@@ -176,8 +176,8 @@ func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
-			Key: "process", Reason: "Gatehouse has not started the webhook's process",
-			Fix: "Set run in gatehouse.yaml.",
+			Key: "process", Reason: "Gatehouse did not start the webhook's process",
+			Fix: `Replace "url" with "run" in gatehouse.yaml, so that Gatehouse starts the webhook.`,
 		}
 	}
 	return reports.Gap{}

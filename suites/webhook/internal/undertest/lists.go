@@ -162,7 +162,8 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 	case h.IsConversion || slices.ContainsFunc(resources, w.API.Serves):
 		return reports.Gap{
 			Reason: "no request reaches the webhook",
-			Fix:    "Add a case that matches the webhook rules, selectors and match conditions.",
+			Fix: "Add a case that matches the webhook rules, selectors and match conditions. For a " +
+				"namespaceSelector, add namespace: {labels: ...} to the table.",
 		}
 	case len(groups) > 0:
 		return reports.Gap{
@@ -200,13 +201,13 @@ func listMissed(list *reports.Checklist, history registration.History, causeOf c
 			continue
 		}
 		list.Skip(check.WebhookItem(h), reports.Gap{
-			Reason: "the process registered the webhook only for a while, or after the check",
-			Fix:    addToSetup + " If no object is the cause, add the configuration to the manifests.",
+			Reason: "the program registered the webhook too briefly or too late for Gatehouse to check it",
+			Fix:    addToSetup + " If no object is involved, add the webhook configuration to the manifests.",
 		})
 	}
 	for _, h := range history.MissedConversions {
 		list.Skip(check.WebhookItem(h), reports.Gap{
-			Reason: "the process registered the conversion webhook, and Gatehouse does not connect to it",
+			Reason: "the program registered the conversion webhook at run time, and Gatehouse does not connect to it",
 			Fix:    "Add the CRD with its conversion to the manifests.",
 		})
 	}
@@ -225,19 +226,20 @@ func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
 		return reports.Gap{}
 	case h.Origin == manifests.Deleted:
 		return reports.Gap{
-			Key: key, Reason: "the program deleted the webhook from the API server",
+			Key: key, Reason: "the program deleted the webhook's registration from the API server",
 			Fix: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
 				"the manifests.",
 		}
 	case h.Origin == manifests.AwaitsSetup && w.hasVaried &&
 		!w.Registration.IsRegisteredForSamples(registration.AppearanceOf(h)):
 		return reports.Gap{
-			Key: key, Reason: "the program stored the webhook only during a case, so no generated request reached it",
-			Fix: addToSetup,
+			Key:    key,
+			Reason: "the program registered the webhook only during a case, so no generated request reached it",
+			Fix:    addToSetup,
 		}
 	case w.keepsChanging && len(h.Rewritten) > 0:
 		return reports.Gap{
-			Key: key, Reason: "the program keeps changing the webhook while the checks run",
+			Key: key, Reason: "the program keeps rewriting its webhook configuration while the checks run",
 			Fix: "Turn that off with a flag of the program, or accept the gap in a baseline.",
 		}
 	}
@@ -256,7 +258,7 @@ func (w *Webhook) listResources(
 	rules := slices.Concat(h.AllRules(), earlier)
 	matchable := w.matchableResources(h, rules)
 	current, ofSetups := manifests.ResourcesIn(h.Rules...), manifests.ResourcesIn(h.SetupRules...)
-	shortLived := reports.Gap{Reason: "the program stored the webhook rule only for a while", Fix: addToSetup}
+	shortLived := reports.Gap{Reason: "the program registered the webhook rule only temporarily", Fix: addToSetup}
 	for _, named := range manifests.ResourcesIn(rules...) {
 		item := reports.Item{Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position}
 		item.Requests = w.Counts.CallsFor(h, named)
@@ -268,7 +270,7 @@ func (w *Webhook) listResources(
 		case item.Requests > 0 && !isOnlyOfCase:
 			list.Check(item)
 		case !w.API.Serves(named):
-			const reason = "the API server does not serve it: the manifests have no CRD for it"
+			const reason = "the API server does not serve this resource: the manifests have no CRD for it"
 			omitted = append(omitted, Omission{Item: item, Reason: reason})
 		case !slices.Contains(matchable, named):
 			const reason = "no request can match this entry of the webhook rule"

@@ -31,10 +31,11 @@ func (e *Engine) agentFor(ctx context.Context, arch string) ([]byte, error) {
 	if program, err := os.ReadFile(cached); noCache == nil && err == nil {
 		return program, nil
 	}
-	e.progress("compiling the agent for containers; later runs reuse it")
+	e.progress("compiling Gatehouse's helper program for containers; later runs reuse it")
 	program, err := compileAgent(ctx, arch)
 	if err != nil {
-		return nil, fmt.Errorf("compile the agent for containers: %w: install Go, or use a release of Gatehouse", err)
+		return nil, fmt.Errorf("compile Gatehouse's helper program for containers: %w: "+
+			"install Go, or use a release of Gatehouse", err)
 	}
 	if noCache == nil {
 		keep(cached, program)

@@ -89,7 +89,7 @@ func (c *Container) ping() {
 	ctx, cancel := context.WithTimeout(c.lifetime, pingTimeout)
 	defer cancel()
 	if err := c.WriteEntries(ctx, nil); err != nil && ctx.Err() != nil {
-		c.end(fmt.Errorf("its agent sent no response for %s", pingTimeout))
+		c.end(fmt.Errorf("the helper program in the container sent no response for %s", pingTimeout))
 	}
 }
 
@@ -194,7 +194,7 @@ func (c *Container) offerAPI(address string) {
 	for {
 		inside, err := c.accept()
 		if err != nil {
-			c.end(fmt.Errorf("its agent accepts no connection to the API server: %w", err))
+			c.end(fmt.Errorf("the helper program in the container accepts no connection to the API server: %w", err))
 			return
 		}
 		connections.Go(func() error {

@@ -80,7 +80,7 @@ func Read(ctx context.Context, p *corev1.Pod, container *corev1.Container, ports
 	r := read(ctx, p, container, ports, source)
 	if isShell(r.out.Command) {
 		r.out.Command, r.out.Args = nil, nil
-		r.omit("the container runs a shell script, so the command gets none of its arguments")
+		r.omit("the container runs a shell script, so Gatehouse passes none of its arguments to your local program")
 	}
 	if first := Preparers(p, container); len(first) > 0 {
 		r.out.Preparer = first[len(first)-1].Name
@@ -105,7 +105,7 @@ func read(ctx context.Context, p *corev1.Pod, container *corev1.Container, ports
 func (r *reader) omitOtherContainers() {
 	for _, other := range slices.Concat(r.pod.Spec.InitContainers, r.pod.Spec.Containers) {
 		if !slices.ContainsFunc(r.out.WithInit(), func(c Container) bool { return c.Name == other.Name }) {
-			r.omit("the container %s of the pod does not run", other.Name)
+			r.omit("Gatehouse does not start the pod's container %s", other.Name)
 			r.out.Others = append(r.out.Others, other.Name)
 		}
 	}
@@ -182,7 +182,7 @@ func (r *reader) valueFrom(ctx context.Context, variable corev1.EnvVar) (string,
 		value := r.resource(from.ResourceFieldRef)
 		return value, value != "0" // without a limit, it would be that of the node
 	}
-	r.omit("the variable %s is not set, because its source is not supported", variable.Name)
+	r.omit("the variable %s is not set, because Gatehouse does not support its valueFrom", variable.Name)
 	return "", false
 }
 
@@ -217,7 +217,7 @@ func (r *reader) readProbes() {
 		probe := written.DeepCopy()
 		if probe.GRPC != nil {
 			probe.TCPSocket = &corev1.TCPSocketAction{Port: intstr.FromInt32(probe.GRPC.Port)}
-			r.omit("a gRPC probe succeeds as soon as its port is open")
+			r.omit("Gatehouse treats the container's gRPC probe as successful as soon as its port is open")
 		}
 		var port *intstr.IntOrString
 		switch {
@@ -226,7 +226,7 @@ func (r *reader) readProbes() {
 		case probe.TCPSocket != nil:
 			port = &probe.TCPSocket.Port
 		default:
-			r.omit("a probe that runs a command of the image is left out")
+			r.omit("Gatehouse does not run the container's exec probe")
 			continue
 		}
 		*port = intstr.FromInt(manifests.PortNumber(r.container, *port))

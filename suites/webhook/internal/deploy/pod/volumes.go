@@ -53,7 +53,7 @@ func (r *reader) readMounts() {
 		if sources := manifests.Projections(volume); sources != nil {
 			added.Files = func(ctx context.Context) Files { return r.project(ctx, sources) }
 		} else if volume.EmptyDir == nil {
-			r.omit("the volume %s is an empty directory", volume.Name)
+			r.omit("Gatehouse replaces the volume %s with an empty directory", volume.Name)
 		}
 		r.out.Mounts = append(r.out.Mounts, added)
 	}
