@@ -93,13 +93,13 @@ spec: {policyName: p, validationActions: [Deny]}`,
   validations: [{expression: "object.metadata.name != 'b'"}]`,
 		good: configMap(""),
 		want: []string{`10 policy.resources did you mean "configmaps"?`,
-			`10 policy.resources is in group "apps", version v1`},
+			`10 policy.resources exists only in group "apps", version v1`},
 	},
 	"resource in another group": {
 		manifest: validating + forPods + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [<<cronjobs|||pods>>]}
   validations: [{expression: "object.metadata.name != 'b'"}]`,
 		good: pod("name: a", "image: a"),
-		want: []string{`8 policy.resources is in group "batch"`},
+		want: []string{`8 policy.resources exists only in group "batch"`},
 	},
 	"missing has": {
 		manifest: validating + forConfigMaps + `  variables:
