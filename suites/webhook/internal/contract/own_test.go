@@ -22,7 +22,7 @@ func ownRequestBugs() []Bug {
 			Key: "validate.example.com update widgets", Want: "crashes for an API request that its own",
 			Validate: func(r *Review) { r.CrashIf(isReconciling(r)) }},
 		{Rule: "own-requests", Name: "denies the write of its controller",
-			Key: "validate.example.com update widgets denied", Want: "its own process: reserved",
+			Key: "validate.example.com update widgets denied", Want: "its own process sent: reserved",
 			Level:    reports.LevelWarning,
 			Validate: func(r *Review) { r.DenyIf(isReconciling(r) && !r.IsFixed, "reserved") }},
 		{Rule: "own-requests", Name: "answers the write of its controller with an exception",
