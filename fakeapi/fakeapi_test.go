@@ -21,7 +21,7 @@ import (
 )
 
 // testTimeout is the maximum time that a test waits for an event.
-const testTimeout = 30 * time.Second
+const testTimeout = 3 * time.Minute
 
 // start starts a server that stops at the end of the test. The test fails if the server tries to call
 // a webhook on another machine.

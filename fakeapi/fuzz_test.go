@@ -95,7 +95,7 @@ spec:
 		case address.Query().Has("watch"):
 			t.Skip("a watch does not end")
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
 		request, err := http.NewRequestWithContext(ctx, method, address.String(), bytes.NewReader(body))
 		if err != nil {

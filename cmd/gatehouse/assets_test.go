@@ -48,8 +48,11 @@ func TestEnvtest(t *testing.T) {
 		t.Setenv(match[1], match[2])
 	}
 	environment := &envtest.Environment{
-		CRDDirectoryPaths:     []string{filepath.FromSlash("../../fakeapi/internal/testproject/config/crd/bases")},
-		ErrorIfCRDPathMissing: true,
+		CRDDirectoryPaths:        []string{filepath.FromSlash("../../fakeapi/internal/testproject/config/crd/bases")},
+		ErrorIfCRDPathMissing:    true,
+		ControlPlaneStartTimeout: testTimeout,
+		ControlPlaneStopTimeout:  testTimeout,
+		CRDInstallOptions:        envtest.CRDInstallOptions{MaxTime: testTimeout},
 		WebhookInstallOptions: envtest.WebhookInstallOptions{
 			ValidatingWebhooks: []*admissionregistrationv1.ValidatingWebhookConfiguration{denySecrets()},
 		},

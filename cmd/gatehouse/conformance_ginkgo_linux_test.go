@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -33,6 +34,23 @@ type ginkgoRun struct {
 	out     string
 }
 
+// buildSuite lets make build the Ginkgo suite, once for all tests.
+var buildSuite = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("make", "-C", repositoryRoot, "conformance", "GINKGO_FLAGS=--dry-run", "FOCUS="+deniedCase).
+		CombinedOutput()
+})
+
+// withBuiltSuite returns an environment for make in which go does nothing. The real one would need
+// seconds to find that the suite is up to date.
+func withBuiltSuite(t *testing.T) []string {
+	if printed, err := buildSuite(); err != nil {
+		t.Fatalf("build the suite: %v\n%s", err, printed)
+	}
+	idle, err := filepath.Abs("testdata/idle")
+	check(t, err)
+	return append(os.Environ(), "PATH="+idle+":"+os.Getenv("PATH"))
+}
+
 // startMake starts make conformance, in a process group as on a terminal.
 func startMake(t *testing.T, out string, variables ...string) *ginkgoRun {
 	t.Helper()
@@ -42,6 +60,7 @@ func startMake(t *testing.T, out string, variables ...string) *ginkgoRun {
 	check(t, err)
 	r := &ginkgoRun{out: out, command: exec.Command("make", append(variables, "conformance", "OUT="+relative)...)}
 	r.command.Dir, r.command.Stdout, r.command.Stderr = root, &r.printed, &r.printed
+	r.command.Env = withBuiltSuite(t)
 	r.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	check(t, r.command.Start())
 	return r
@@ -68,6 +87,7 @@ const (
 
 func TestGinkgoAgreesWithCommand(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	failing := "--builtin " + writeFixtures(t, rightRow+wrongRow)
 	baseline := writeFile(t, t.TempDir(), "b.yaml", "- key: case demo-objects/read/wrong\n")
 	passing := "--builtin " + writeFixtures(t, rightRow) + " --baseline " + baseline
@@ -101,9 +121,11 @@ func TestGinkgoAgreesWithCommand(t *testing.T) {
 
 func TestGinkgoFlags(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	dir := t.TempDir()
 	const file = "--focus-file fixtures/matching-rules/operations.yaml"
-	startMake(t, dir, "GINKGO_FLAGS="+file+" --repeat=1 --junit-report=own.xml --output-dir="+dir).
+	startMake(t, dir, "PROCS=2", "FOCUS=^matching-rules/",
+		"GINKGO_FLAGS="+file+" --repeat=1 --junit-report=own.xml --output-dir="+dir).
 		expect(t, reports.VerdictPassed, "a selection", "attempt 1 of 2")
 	own, err := os.ReadFile(filepath.Join(dir, "own.xml"))
 	check(t, err)
@@ -122,6 +144,7 @@ func TestGinkgoFlags(t *testing.T) {
 // TestGinkgoWithoutMake runs the command in the reference of the suite.
 func TestGinkgoWithoutMake(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	page, err := os.ReadFile("../../suites/admission/REFERENCE.md")
 	check(t, err)
 	line, dir := regexp.MustCompile(`hack/go tool ginkgo .*`).FindString(string(page)), t.TempDir()
@@ -136,6 +159,7 @@ func TestGinkgoWithoutMake(t *testing.T) {
 
 func TestGinkgoOnCluster(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, nil)
 	files := writeFile(t, t.TempDir(), "empty", "") + ":" + cluster.kubeconfig
 	variables := []string{"TARGET=kubeconfig", "KUBECONFIG=" + files, "PROCS=2", "FOCUS=^warnings/"}
@@ -153,18 +177,24 @@ func TestGinkgoOnCluster(t *testing.T) {
 }
 
 func TestGinkgoReportsAnOutage(t *testing.T) {
+	t.Parallel()
 	isAboutReadiness := func(r *http.Request) bool { return r.URL.Path == "/readyz" || r.URL.Path == "/version" }
 	for name, isCounted := range map[string]func(*http.Request) bool{
 		"in a case":                      isCreateOfConfigMap,
 		"while the second process joins": isAboutReadiness, // the first one sends two such requests
 	} {
 		t.Run(name, func(t *testing.T) {
-			var count, end atomic.Int64
+			t.Parallel()
+			var count, lost atomic.Int64
 			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-				if isCounted(r) && count.Add(1) == 3 {
-					end.Store(time.Now().Add(6 * time.Second).UnixNano())
+				const checksDuringOutage = 20 // more than the clients resend by themselves
+				if isCounted(r) {
+					count.Add(1)
 				}
-				if time.Now().UnixNano() < end.Load() {
+				if count.Load() >= 3 && lost.Load() < checksDuringOutage {
+					if isAboutReadiness(r) {
+						lost.Add(1)
+					}
 					panic(http.ErrAbortHandler)
 				}
 				next.ServeHTTP(w, r)
@@ -181,6 +211,7 @@ func TestGinkgoReportsAnOutage(t *testing.T) {
 // TestGinkgoEndsEarly sends a signal after some cases have passed.
 func TestGinkgoEndsEarly(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	group := func(r *ginkgoRun) int { return -r.command.Process.Pid }
 	onlyMake := func(r *ginkgoRun) int { return r.command.Process.Pid }
 	with := func(argument string) func(*ginkgoRun) int {
@@ -278,6 +309,7 @@ func rightRows(count int) (rows string) {
 
 func TestGinkgoOutput(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	builtin, out := "FLAGS=--builtin "+writeFixtures(t, wrongRow+rightRows(150)), t.TempDir()
 	got := startMake(t, out, builtin).expect(t, reports.VerdictNotConformant)
 	for _, want := range []string{
@@ -290,7 +322,9 @@ func TestGinkgoOutput(t *testing.T) {
 	}
 
 	line := regexp.MustCompile(`run it again: (.*)`).FindStringSubmatch(got.stdout)[1]
-	again, _ := exec.Command("sh", "-c", "cd ../.. && "+line+" OUT="+t.TempDir()).CombinedOutput()
+	shell := exec.Command("sh", "-c", line+" OUT="+t.TempDir())
+	shell.Dir, shell.Env = repositoryRoot, withBuiltSuite(t)
+	again, _ := shell.CombinedOutput()
 	expectTexts(t, line, string(again), "0 Passed | 1 Failed")
 
 	dry := startMake(t, out, builtin, "GINKGO_FLAGS=--dry-run")
@@ -305,6 +339,7 @@ func TestGinkgoOutput(t *testing.T) {
 
 func TestGinkgoFlakeAttemptsHideNothing(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
+	t.Parallel()
 	var hasFailed atomic.Bool
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if isCreateOfConfigMap(r) && !hasFailed.Swap(true) {

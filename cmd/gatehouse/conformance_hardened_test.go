@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/client-go/rest"
@@ -78,7 +77,7 @@ func loadRules(t *testing.T, config *rest.Config, text string) {
 }
 
 func startEtcd(t *testing.T, assets string) *envtest.Etcd {
-	etcd := &envtest.Etcd{Path: filepath.Join(assets, "etcd")}
+	etcd := &envtest.Etcd{Path: filepath.Join(assets, "etcd"), StartTimeout: testTimeout, StopTimeout: testTimeout}
 	check(t, etcd.Start())
 	t.Cleanup(func() { check(t, etcd.Stop()) })
 	return etcd
@@ -95,7 +94,8 @@ func startAPIServer(t *testing.T, assets string, etcd *envtest.Etcd, flags strin
 		}
 	})
 	server := &envtest.APIServer{
-		Path: filepath.Join(assets, "kube-apiserver"), EtcdURL: etcd.URL, StartTimeout: time.Minute, Out: log, Err: log,
+		Path: filepath.Join(assets, "kube-apiserver"), EtcdURL: etcd.URL, Out: log, Err: log,
+		StartTimeout: testTimeout, StopTimeout: testTimeout,
 	}
 	for flag := range strings.FieldsSeq(flags + " advertise-address=127.0.0.1 endpoint-reconciler-type=none") {
 		name, value, _ := strings.Cut(flag, "=")
@@ -145,6 +145,7 @@ func startHardened(t *testing.T, assets, flags, rules string) string {
 // TestHardenedClusters uses a real kube-apiserver, or else gatehouse in its place.
 func TestHardenedClusters(t *testing.T) {
 	skipIfShort(t, "it makes many whole runs")
+	t.Parallel()
 	assets := os.Getenv("KUBEBUILDER_ASSETS")
 	if assets == "" {
 		assets = strings.TrimSpace(runCommand(t, "assets", t.TempDir()))

@@ -49,6 +49,7 @@ func inOwnNetwork(t *testing.T, test func(assets string)) {
 const aboutRoutes = " --focus ^client-config/|^(conversion|timeouts-failure-policy)/(services|connections)/"
 
 func TestAggregatorRoutingOnEnvtest(t *testing.T) {
+	t.Parallel()
 	inOwnNetwork(t, func(assets string) {
 		cluster := testCluster{kubeconfig: startHardened(t, assets, "enable-aggregator-routing=true", "")}
 		cluster.expect(t, "--webhook-address="+ownAddress+":9443"+aboutRoutes, reports.VerdictPassed)
@@ -58,6 +59,7 @@ func TestAggregatorRoutingOnEnvtest(t *testing.T) {
 
 // TestTunnelOnEnvtest has an API server that reaches this machine only through its tunnel for Services.
 func TestTunnelOnEnvtest(t *testing.T) {
+	t.Parallel()
 	inOwnNetwork(t, func(assets string) {
 		socket := filepath.Join(t.TempDir(), "tunnel")
 		l, err := net.Listen("unix", socket)
@@ -96,6 +98,7 @@ func connectToLoopback(w http.ResponseWriter, r *http.Request) {
 
 // TestTwoServersOnEnvtest has a load balancer that chooses a server for each request.
 func TestTwoServersOnEnvtest(t *testing.T) {
+	t.Parallel()
 	inOwnNetwork(t, func(assets string) {
 		etcd := startEtcd(t, assets)
 		var servers [2]http.Handler
@@ -113,6 +116,7 @@ func TestTwoServersOnEnvtest(t *testing.T) {
 }
 
 func TestLeftoversOnEnvtest(t *testing.T) {
+	t.Parallel()
 	inOwnNetwork(t, func(assets string) {
 		cluster := testCluster{kubeconfig: startHardened(t, assets, "", "")}
 		manager := exec.CommandContext(t.Context(), filepath.Join(assets, "kube-controller-manager"),

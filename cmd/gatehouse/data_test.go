@@ -216,7 +216,7 @@ func TestEtcd(t *testing.T) {
 	if err := parent.Start(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(testTimeout); ; time.Sleep(10 * time.Millisecond) {
 		response, err := http.Get(url + "/health")
 		if err == nil {
 			response.Body.Close()

@@ -25,7 +25,6 @@ const repositoryRoot = "../.."
 //
 //	<!-- not run: REASON -->    no command of the block is run
 //	<!-- needs: PROGRAM -->     the block is skipped on a machine without this program
-//	<!-- numbers vary -->       the output may have other numbers
 //	<!-- file: PATH -->         the block is a file that the reader writes
 //	<!-- copy of: PATH -->      the block is a file of the repository
 type block struct {
@@ -85,7 +84,8 @@ func TestDocuments(t *testing.T) {
 	skipIfShort(t, "it runs the commands of all documents")
 	bin := filepath.Dir(gatehouseProgram(t).Path)
 	check(t, os.WriteFile(filepath.Join(bin, "go"), []byte("#!/bin/sh\necho go is not installed; exit 127\n"), 0o700))
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH")+":"+cmp.Or(os.Getenv(assets.Variable), bin))
+	t.Parallel() // only now: a process that starts during the write would keep the script busy
+	searchPath := bin + ":" + os.Getenv("PATH") + ":" + cmp.Or(os.Getenv(assets.Variable), bin)
 	for path, text := range documents(t) {
 		if regexp.MustCompile(`(?m)^    +\$ `).MatchString(fencedBlock.ReplaceAllString(text, "")) {
 			t.Errorf("%s has a command outside of a console block", path)
@@ -94,6 +94,7 @@ func TestDocuments(t *testing.T) {
 			continue
 		}
 		t.Run(path, func(t *testing.T) {
+			t.Parallel()
 			dir := t.TempDir()
 			for _, examples := range []string{"fixtures", "suites"} {
 				check(t, os.CopyFS(filepath.Join(dir, examples), os.DirFS(filepath.Join(repositoryRoot, examples))))
@@ -105,7 +106,7 @@ func TestDocuments(t *testing.T) {
 				case b.mark == "copy of" && b.text != readFile(t, filepath.Join(dir, b.argument)):
 					t.Errorf("the block in line %d differs from %s", b.line, b.argument)
 				case b.language == "console":
-					t.Run(fmt.Sprint(b.line), func(t *testing.T) { b.run(t, dir) })
+					t.Run(fmt.Sprint(b.line), func(t *testing.T) { b.run(t, dir, searchPath) })
 				}
 			}
 		})
@@ -120,20 +121,24 @@ func writeNewFile(t *testing.T, path, text string) {
 	check(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
-// run types the commands of a console block into a shell.
-func (b block) run(t *testing.T, dir string) {
+// run types the commands of a console block into a shell, whose PATH is searchPath.
+func (b block) run(t *testing.T, dir, searchPath string) {
+	environment := append(os.Environ(),
+		"PATH="+searchPath, "XDG_CACHE_HOME="+t.TempDir(), "GITHUB_STEP_SUMMARY=", "KUBECONFIG=")
 	switch b.mark {
 	case "not run":
 		t.Skip(b.argument)
 	case "needs":
-		if _, err := exec.LookPath(b.argument); err != nil {
-			t.Skip(err)
+		find := exec.Command("bash", "-c", `command -v "$0"`, b.argument)
+		find.Env = environment
+		if find.Run() != nil {
+			t.Skip(b.argument, "is not installed")
 		}
 	}
 	screen := gbytes.NewBuffer()
 	shell := exec.Command("bash", "-o", "pipefail")
 	shell.Dir, shell.Stdout, shell.Stderr = dir, screen, screen
-	shell.Env = append(os.Environ(), "XDG_CACHE_HOME="+t.TempDir(), "GITHUB_STEP_SUMMARY=", "KUBECONFIG=")
+	shell.Env = environment
 	keyboard, err := shell.StdinPipe()
 	check(t, err)
 	check(t, shell.Start())
@@ -149,14 +154,14 @@ func (b block) run(t *testing.T, dir string) {
 		fmt.Fprintf(keyboard, "{ %s\n} </dev/null; echo \"exit status $?\"\n", command)
 		g.Eventually(printed, 10*time.Minute).Should(gomega.MatchRegexp(`exit status \d+\n`), command)
 		if strings.HasSuffix(command, "&") { // the reader waits for its output
-			g.Eventually(printed, time.Minute).Should(gomega.MatchRegexp("^exit status 0\n"+b.pattern(shown)), command)
+			g.Eventually(printed, time.Minute).Should(gomega.MatchRegexp("^exit status 0\n"+patternOf(shown)), command)
 			continue
 		}
 		status := 0
 		if failure.MatchString(shown) {
 			status = 1
 		}
-		want := fmt.Sprintf("^%sexit status %d\n$", b.pattern(cmp.Or(shown, "...")), status)
+		want := fmt.Sprintf("^%sexit status %d\n$", patternOf(cmp.Or(shown, "...")), status)
 		if !regexp.MustCompile(want).MatchString(printed()) {
 			t.Fatalf("$ %s\n%s\nwant exit status %d and this output:\n%s", command, printed(), status, shown)
 		}
@@ -169,9 +174,9 @@ var failure = regexp.MustCompile(`(?m)^(failed|not conformant|error): `)
 // varying matches durations, and the ports of addresses, in a quoted text.
 var varying = regexp.MustCompile(`\b\d+(\\\.\d+)?s\b|\b127\\\.0\\\.0\\\.1:\d+`)
 
-// pattern returns a regular expression for the output that a document shows. A line with three dots stands for
+// patternOf returns a regular expression for the output that a document shows. A line with three dots stands for
 // any lines, and three dots in a line for any text.
-func (b block) pattern(shown string) string {
+func patternOf(shown string) string {
 	var pattern string
 	for line := range strings.SplitSeq(shown, "\n") {
 		if strings.TrimSpace(line) == "..." {
@@ -179,9 +184,6 @@ func (b block) pattern(shown string) string {
 			continue
 		}
 		line = varying.ReplaceAllLiteralString(regexp.QuoteMeta(line), `\S+`)
-		if b.mark == "numbers vary" {
-			line = regexp.MustCompile(` *\d+`).ReplaceAllLiteralString(line, ` *\d+`)
-		}
 		pattern += strings.ReplaceAll(line, `\.\.\.`, ".*") + `\n`
 	}
 	return pattern

@@ -103,10 +103,13 @@ func TestLimitsOfWebhookRuns(t *testing.T) {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("the example needs python3")
 	}
-	c := newCheckout(t, map[string]string{"large.py": "ballast = b'a' * 900_000_000\nimport webhook"})
+	c := newCheckout(t, map[string]string{
+		"large.py":     "ballast = b'a' * 900_000_000\nimport webhook",
+		"patient.yaml": fmt.Sprintf("run: {command: [python3, large.py], ready: {timeout: %s}}", testTimeout),
+	})
 	check(t, os.CopyFS(c.dir, os.DirFS("../../suites/webhook/example")))
 	const flags = " --manifests manifests.yaml --samples large.yaml "
-	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"-- python3 large.py", 0)
+	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"--config patient.yaml", 0)
 
 	const exceeded = "the run exceeded its limit of CPU time (--max-cpu-time 200ms)"
 	c.expect(t, "webhook init --max-cpu-time 200ms"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)

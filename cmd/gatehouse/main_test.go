@@ -6,7 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
+
+// testTimeout only ends a test that hangs.
+const testTimeout = 5 * time.Minute
 
 func TestMain(m *testing.M) {
 	switch filepath.Base(os.Args[0]) {

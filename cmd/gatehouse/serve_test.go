@@ -46,7 +46,7 @@ func (r *serveProcess) stop() int {
 // kubeconfig waits until the server is ready and returns the path of the kubeconfig that it prints.
 func (r *serveProcess) kubeconfig(t *testing.T) string {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(testTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		if _, path, ok := strings.Cut(string(r.stdout.Contents()), "export KUBECONFIG="); ok &&
 			strings.HasSuffix(path, "\n") {
 			return strings.TrimSpace(path)
@@ -266,7 +266,7 @@ func TestServeErrors(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			status := run(ctx, append([]string{"serve"}, test.args...), &stdout, &stderr)
 			if status != test.status || !strings.Contains(stderr.String(), test.says) {
@@ -286,7 +286,7 @@ func TestServeKeepsOtherKubeconfigs(t *testing.T) {
 		path := writeFile(t, t.TempDir(), "kubeconfig", content)
 		server := startServe(t, "--kubeconfig-out", path)
 		g := gomega.NewWithT(t)
-		g.Eventually(server.status, 30*time.Second).Should(gomega.Receive(gomega.Equal(exitUsage)), content)
+		g.Eventually(server.status, testTimeout).Should(gomega.Receive(gomega.Equal(exitUsage)), content)
 		g.Expect(server.stderr.Contents()).To(gomega.ContainSubstring(want))
 		g.Expect(os.ReadFile(path)).To(gomega.BeEquivalentTo(content))
 	}

@@ -111,7 +111,7 @@ func predict(t *testing.T, cluster, stdin string, applied map[manifest.ID]error)
 // startCluster starts a kube-apiserver with its default plugins, the controllers of workloads and quotas,
 // and a node for DaemonSets.
 func startCluster(t *testing.T) *rest.Config {
-	environment := &envtest.Environment{ControlPlaneStartTimeout: 2 * time.Minute}
+	environment := &envtest.Environment{ControlPlaneStartTimeout: 5 * time.Minute, ControlPlaneStopTimeout: time.Minute}
 	environment.ControlPlane.GetAPIServer().Configure().Disable("disable-admission-plugins").
 		Set("advertise-address", "127.0.0.1").Set("endpoint-reconciler-type", "none")
 	config, err := environment.Start()

@@ -35,8 +35,8 @@ import (
 const (
 	// startTimeout is how long etcd, and then kube-apiserver, may take to start. It is long enough
 	// for a busy machine.
-	startTimeout = 90 * time.Second
-	stopTimeout  = 30 * time.Second
+	startTimeout = 5 * time.Minute
+	stopTimeout  = time.Minute
 )
 
 // envtestTarget is a kube-apiserver with its own etcd, started by controller-runtime's envtest.

@@ -61,7 +61,7 @@ webhooks:
   rules: [{operations: ["*"], apiGroups: [""], apiVersions: [v1], resources: [configmaps, pods, pods/status]}]
   namespaceSelector: {matchExpressions: [{key: shop, operator: DoesNotExist}]}
   failurePolicy: Ignore
-  timeoutSeconds: 3
+  timeoutSeconds: 30
   sideEffects: None
   admissionReviewVersions: [v1]
 ---
@@ -133,9 +133,6 @@ func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admissi
 		panic("not unique")
 	case now.Data["color"] == "red" && r.UserInfo.Username != "painter":
 		return admission.Denied("not red")
-	case now.Data["color"] == "gray":
-		time.Sleep(3100 * time.Millisecond)
-		return admission.Denied("too late")
 	case now.Data["color"] == "brown":
 		return admission.Errored(http.StatusInternalServerError, errors.New("the database is down"))
 	case now.Data["color"] == "pink":
@@ -180,7 +177,6 @@ func TestCases(t *testing.T) {
 		{"not-allowed", "create: red.yaml", "not red"},
 		{"crash", "create: " + colored("black") + ", expect: {denied: too dark}", "the webhook panics: too dark"},
 		{"ignored-crash", "create: " + colored("black"), "the webhook panics"},
-		{"timeout", "create: " + colored("gray") + ", expect: denied", "within its timeout of 3s"},
 		{"error", "create: " + colored("brown") + ", expect: denied", "answers with the error 500"},
 		{"json-patch", "setup: [pod.yaml], patch: pod.yaml, json: [{op: replace, path: /spec/containers/0, value: {name: a, image: b}}]", passes},
 		{"freezes-manifest", "patch: settings.yaml, merge: {immutable: true}", passes},
@@ -234,6 +230,20 @@ func TestCases(t *testing.T) {
 	}
 	if got := keys(report, reports.LevelNote); !slices.Contains(got, "webhook.pod ca-bundle MutatingWebhookConfiguration shop") {
 		t.Errorf("no note in %q is about the placeholder", got)
+	}
+}
+
+// TestLateDenialFails needs real time, as the deadline of a request does. A slow machine only makes
+// the response later.
+func TestLateDenialFails(t *testing.T) {
+	t.Parallel()
+	o := project(t, func(corev1.ConfigMap) { time.Sleep(1100 * time.Millisecond) }, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
+		"colors.yaml":    colors + "  timeoutSeconds: 1\n  failurePolicy: Ignore\n",
+	})
+	o.Inputs = -1
+	if report := check(t, o); !strings.Contains(report.Cases[0].Finding().Message, "within its timeout of 1s") {
+		t.Errorf("want a case that fails for the timeout:\n%s", text(report))
 	}
 }
 
@@ -347,13 +357,14 @@ func TestReferences(t *testing.T) {
 	t.Parallel()
 	shelf, order := configMap("top", ""), configMap("order", "shelf: top")
 	for _, input := range []string{"samples: [blue.yaml, shelf.yaml, order.yaml]", "tests: [test.yaml]"} {
-		o := shop(t, 300*time.Millisecond, map[string]string{
+		fake := newFakeClock()
+		o := shopWithClock(t, fake, 300*time.Millisecond, map[string]string{
 			"gatehouse.yaml": "{manifests: [shop.yaml], " + input + "}", "shelf.yaml": shelf, "order.yaml": order,
 			"test.yaml": "{cases: [{setup: [shelf.yaml], create: order.yaml}]}",
 		})
 		o.Focus = "samples.admitted|removable.references"
 		want := []string{"contract.removable.references validate.example.com ConfigMap finalize-without-setup"}
-		if diff := cmp.Diff(want, keys(check(t, o), reports.LevelFailure)); diff != "" {
+		if diff := cmp.Diff(want, keys(checkWithClock(t, o, fake), reports.LevelFailure)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", input, diff)
 		}
 	}

@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,16 +14,17 @@ import (
 // AfterFunc runs during that wait, so the load of the machine cannot change the order of events.
 type fakeClock struct {
 	*testingclock.FakeClock
-	// isSlow makes the waits take real time, which a program needs to get the events of a watch.
-	isSlow atomic.Bool
+	// onWait, if not nil, is called at the start of each wait. A program can do there what its
+	// controllers would do in that time.
+	onWait func()
 }
 
 func newFakeClock() *fakeClock { return &fakeClock{FakeClock: testingclock.NewFakeClock(time.Now())} }
 
 // After implements clock.Clock.
 func (c *fakeClock) After(d time.Duration) <-chan time.Time {
-	if c.isSlow.Load() {
-		time.Sleep(d)
+	if c.onWait != nil {
+		c.onWait()
 	}
 	c.Step(max(d, 0))
 	return time.After(0)

@@ -72,8 +72,6 @@ metadata: {name: operator}
 roleRef: {kind: ClusterRole, name: cluster-admin}
 subjects: [{kind: ServiceAccount, name: operator, namespace: shop}]
 ---
-{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: operator}}
----
 {apiVersion: example.com/v1, kind: Settings, metadata: {name: default}}
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -96,6 +94,18 @@ webhooks:
   sideEffects: None
   admissionReviewVersions: [v1]
 `
+
+// serviceAccount begins an object in operator, before which a test can insert others.
+const serviceAccount = "{apiVersion: v1, kind: ServiceAccount,"
+
+// withoutCRD returns the replacements that add an object of cert-manager to operator. They also
+// take away its permission to create CRDs, so that no run waits for that one.
+func withoutCRD(fields string) []string {
+	const reader = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: reader},
+  rules: [{apiGroups: ["*"], resources: ["*"], verbs: [get]}, {apiGroups: [""], resources: [secrets], verbs: ["*"]}]}`
+	object := "{apiVersion: cert-manager.io/v1, metadata: {name: operator}, " + fields + "}"
+	return []string{"cluster-admin", "reader", serviceAccount, reader + "\n---\n" + object + "\n---\n" + serviceAccount}
+}
 
 const buildArgument = "build-kustomizations"
 
@@ -190,7 +200,7 @@ func operatorProject(t *testing.T, replacements ...string) webhook.Options {
 
 func TestProcessRunsAsItsPod(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t)
+	o := operatorProject(t, withoutCRD("kind: Issuer")...)
 	o.Focus, o.RotationWait = "", time.Millisecond
 	report := check(t, o)
 	got := text(report)
@@ -287,8 +297,8 @@ func TestFailedRestartShowsItsOutput(t *testing.T) {
 
 func TestCertificateFillsAnOptionalVolume(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "{secretName: certs}", "{secretName: certs, optional: true}",
-		"kind: Issuer,", "kind: Certificate, spec: {secretName: certs},")
+	o := operatorProject(t, append(withoutCRD("kind: Certificate, spec: {secretName: certs}"),
+		"{secretName: certs}", "{secretName: certs, optional: true}")...)
 	if report := check(t, o); report.Verdict != reports.VerdictPassed {
 		t.Errorf("got\n%s", text(report))
 	}
@@ -298,9 +308,8 @@ func TestFirstStart(t *testing.T) {
 	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	const (
-		serviceAccount = "{apiVersion: v1, kind: ServiceAccount,"
-		emptySecret    = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}\n---\n"
-		role           = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
+		emptySecret = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}\n---\n"
+		role        = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
   {apiGroups: ["*"], resources: ["*"], verbs: [get]},
   {apiGroups: [""], resources: [secrets], resourceNames: [other], verbs: [update]}]}` + "\n---\n"
 		testPod = `{apiVersion: v1, kind: Pod, spec: {containers: [{name: a, image: a}]},
@@ -349,9 +358,9 @@ func TestIssuerFromASecret(t *testing.T) {
 	}
 	const configuration = "Configuration\nmetadata: {name: operator"
 	o := operatorProject(t, configuration, configuration+", annotations: {cert-manager.io/inject-ca-from-secret: shop/certs}",
-		"{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: operator}}",
+		serviceAccount,
 		fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: certs}, stringData: {cert.pem: %q, key.pem: %q, ca.crt: %q}}",
-			files["tls.crt"], files["tls.key"], files["ca.crt"]))
+			files["tls.crt"], files["tls.key"], files["ca.crt"])+"\n---\n"+serviceAccount)
 	wantPassed(t, o)
 }
 

@@ -14,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/yaml"
@@ -309,25 +308,21 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 		"test.yaml": "cases: [" + redIsDenied + ", " + withSecret + "]",
 	})
 	clock := newFakeClock()
-	clock.isSlow.Store(true) // until the program has received the last event
 	newHandler := o.Handler
 	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
 		p := program{t: t, client: kubernetes.NewForConfigOrDie(config)}
-		secrets, err := p.client.CoreV1().Secrets("").Watch(t.Context(), metav1.ListOptions{})
-		if err != nil {
-			return nil, err
-		}
-		go func() { // ends with the API server
-			for event := range secrets.ResultChan() {
-				switch event.Type {
-				case watch.Added:
-					p.patch("colors", onlyLabeled)
-				case watch.Deleted:
-					clock.AfterFunc(2*time.Second, func() { p.patch("colors", allObjects) })
-					clock.isSlow.Store(false)
-				}
+		hadSecret := false
+		clock.onWait = func() {
+			secrets, err := p.client.CoreV1().Secrets("").List(t.Context(), metav1.ListOptions{})
+			hasSecret := err == nil && len(secrets.Items) > 0
+			switch {
+			case hasSecret && !hadSecret:
+				p.patch("colors", onlyLabeled)
+			case hadSecret && !hasSecret:
+				clock.AfterFunc(2*time.Second, func() { p.patch("colors", allObjects) })
 			}
-		}()
+			hadSecret = hasSecret
+		}
 		return newHandler(config)
 	}
 	if report := checkWithClock(t, o, clock); report.Verdict != reports.VerdictPassed || reviews.Load() != 1 {

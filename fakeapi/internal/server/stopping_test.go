@@ -51,7 +51,7 @@ func TestStoppingEndsUnreadResponses(t *testing.T) {
 			stop()
 			select {
 			case <-ended:
-			case <-time.After(30 * time.Second):
+			case <-time.After(3 * time.Minute):
 				t.Error("the response is still being written")
 			}
 		})

@@ -36,9 +36,11 @@ class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
     request_queue_size = 128
 
+    def get_request(self):
+        connection, address = self.socket.accept()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)  # a new one, because the certificate can be renewed
+        context.load_cert_chain(os.environ["CERTS"] + "/tls.crt", os.environ["CERTS"] + "/tls.key")
+        return context.wrap_socket(connection, server_side=True, do_handshake_on_connect=False), address
 
-context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-context.load_cert_chain(os.environ["CERTS"] + "/tls.crt", os.environ["CERTS"] + "/tls.key")
-server = Server(("127.0.0.1", int(os.environ["PORT"])), Handler)
-server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
-server.serve_forever()
+
+Server(("127.0.0.1", int(os.environ["PORT"])), Handler).serve_forever()

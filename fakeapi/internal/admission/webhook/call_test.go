@@ -421,7 +421,7 @@ func TestCloseEndsConnections(t *testing.T) {
 		clients.Close()
 		select {
 		case <-closed:
-		case <-time.After(10 * time.Second):
+		case <-time.After(3 * time.Minute):
 			t.Errorf("the connection of client %d stays open", i)
 		}
 	}

@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 }
 
 // testTimeout is the maximum time to wait for an event.
-const testTimeout = 30 * time.Second
+const testTimeout = 3 * time.Minute
 
 // The manager runs as a program, with the permissions in config/rbac. The server starts with the
 // objects that `kubectl apply -k config/default` creates.

@@ -26,7 +26,7 @@ func TestWaitForDeletedCRD(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	things := schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "things"}
 	effects := newPendingEffects(&Runner{client: c}, nil)

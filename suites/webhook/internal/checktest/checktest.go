@@ -19,7 +19,6 @@ import (
 	"time"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -29,6 +28,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -53,6 +53,8 @@ type Bug struct {
 	Mutate, Validate func(*Review)
 	// Convert converts a widget, whose apiVersion is already the desired one.
 	Convert func(r *Review, widget object) object
+	// Start, if not nil, is called before the server starts. It can set timers.
+	Start func(*Server)
 	// Serve, if not nil, makes the webhook run as a separate process. It is called in that process
 	// before the server starts.
 	Serve func(*Server)
@@ -164,6 +166,8 @@ type Options struct {
 	IsWhole bool
 	// Checks, if not nil, selects the checks.
 	Checks func(id string) bool
+	// Waits, if not nil, changes the waits of the check.
+	Waits func(*project.Waits)
 }
 
 // AllChecks is the value of Options.Checks that selects every check.
@@ -221,12 +225,8 @@ func (f Bug) edit(t testing.TB, sample object) edit.Edit {
 // RunChecks runs checks on a new API server and a new webhook.
 func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 	t.Helper()
-	env, isFixed := undertest.NewWebhook(project.New()), o.IsFixed
-	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, isFixed)
-	env.Waits.Rotation, env.Waits.Caches = time.Second, 300*time.Millisecond
-	if isFixed {
-		env.Waits.Rotation = time.Minute
-	}
+	env := undertest.NewWebhook(project.New())
+	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, o.IsFixed)
 	var options check.Options
 	for _, c := range contract.Checks(env) {
 		if (o.Checks == nil && c.ID == "contract."+f.Rule) || (o.Checks != nil && o.Checks(c.ID)) {
@@ -243,30 +243,7 @@ func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 	if f.Denied != "" || f.Cases != "" {
 		env.Tables = Tables(t, cmp.Or(f.Cases, "{name: denied, expect: denied, create: "+f.Denied+"}"))
 	}
-	var controller sync.WaitGroup
-	defer controller.Wait()
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	if f.Serve == nil {
-		env.Handler = func(config *rest.Config) (http.Handler, error) {
-			config.QPS = -1
-			if f.Bare == "" {
-				controller.Go(func() { runController(ctx, config) })
-			}
-			return f.handler(&Server{IsFixed: isFixed, Client: kubernetes.NewForConfigOrDie(config)}), nil
-		}
-	} else {
-		env.Config.Run = &config.Run{
-			Command: []string{os.Args[0]}, Dir: t.TempDir(), Ready: config.Ready{Path: "/ready"},
-			Env: map[string]string{
-				"GATEHOUSE_BUG": f.Name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
-			},
-		}
-	}
-	defer env.Close()
-	if err := env.Start(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
-		t.Fatal(err)
-	}
+	defer f.start(t, env, o)()
 	summaries, _, err := env.Check(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
@@ -279,6 +256,54 @@ func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 		})
 	}
 	return summaries
+}
+
+// start starts the API server and the webhook, with a fake time; see clock.go.
+func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()) {
+	t.Helper()
+	var controllers sync.WaitGroup
+	ctx, cancel := context.WithCancel(t.Context())
+	stop = func() {
+		_ = env.Close() // many tests break the webhook
+		cancel()
+		controllers.Wait()
+	}
+	timers := newTimers()
+	var program timedProgram
+	if f.Serve == nil {
+		server := &Server{Timers: timers, IsFixed: o.IsFixed}
+		program = server
+		env.Handler = func(config *rest.Config) (http.Handler, error) {
+			f.connect(ctx, server, config, &controllers)
+			return f.handler(server), nil
+		}
+	} else {
+		h := env.Manifests.AllWebhooks()[0]
+		program = &remoteServer{clock: timers.clock, client: func() *deploy.Client { return env.Forwarder.Client(h) }}
+		env.Config.Run = &config.Run{
+			Command: []string{os.Args[0]}, Dir: t.TempDir(),
+			Ready: config.Ready{Path: "/ready", Timeout: hangLimit.String()},
+			Env: map[string]string{
+				"GATEHOUSE_BUG": f.Name, "FIXED": fmt.Sprint(o.IsFixed), "PORT": "${port}", "CERTS": "${certDir}",
+			},
+		}
+	}
+	env.Waits.Shutdown, env.Waits.Response = hangLimit, hangLimit // a signal knows no fake time
+	if o.Waits != nil {
+		o.Waits(&env.Waits)
+	}
+	// The forwarder keeps this first clock. It also waits during the controller's requests, so it
+	// cannot wait for the controller.
+	env.Waits.Clock = waitingClock{timers.clock, program.Sleep}
+	if err := env.Start(ctx, target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
+		stop()
+		t.Fatal(err)
+	}
+	env.Waits.Clock = waitingClock{timers.clock, func(d time.Duration) {
+		awaitWatches(ctx, env, program)
+		program.Sleep(d)
+	}}
+	return stop
 }
 
 func (f Bug) manifests(t testing.TB, isFixed bool) *manifests.Installation {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -53,17 +52,10 @@ func NewProject(t *testing.T, manifestText string) *project.Project {
 	}}
 	p := project.New()
 	p.Config, p.Manifests = &config.File{}, installation
-	p.Waits.Clock, p.Waits.Interval = skippingClock{clocktesting.NewFakeClock(time.Now())}, 250*time.Millisecond
+	timers := newTimers()
+	p.Waits.Clock, p.Waits.Interval = waitingClock{timers.clock, timers.Sleep}, 250*time.Millisecond
 	p.Handler = func(*rest.Config) (http.Handler, error) { return byName.handler(&Server{}), nil }
 	return p
-}
-
-// skippingClock lets each wait end at once.
-type skippingClock struct{ *clocktesting.FakeClock }
-
-func (c skippingClock) After(d time.Duration) <-chan time.Time {
-	defer c.Step(d)
-	return c.FakeClock.After(d)
 }
 
 // Start starts the webhook of a project behind fakeapi, until the test ends.

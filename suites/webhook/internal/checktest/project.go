@@ -3,15 +3,18 @@ package checktest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
@@ -116,26 +119,68 @@ func checkWidget(r *Review) {
 	}
 }
 
-// runController writes an annotation into each widget, until ctx is done.
-func runController(ctx context.Context, config *rest.Config) {
-	client := dynamic.NewForConfigOrDie(config).Resource(schema.GroupVersionResource{
-		Group: "example.com", Version: "v1", Resource: "widgets",
-	})
-	watchOnce := func(ctx context.Context) {
-		watcher, err := client.Watch(ctx, metav1.ListOptions{})
-		if err != nil {
-			return
-		}
-		defer watcher.Stop()
-		for event := range watcher.ResultChan() {
-			if event.Type == watch.Added {
-				u, patch := event.Object.(*unstructured.Unstructured), `{"metadata": {"annotations": {"reconciled": "yes"}}}`
-				_, _ = client.Namespace(u.GetNamespace()).Patch(ctx, u.GetName(), types.MergePatchType, []byte(patch),
-					metav1.PatchOptions{}) // the widget may be gone
+// controller writes an annotation into each new widget, once.
+type controller struct {
+	widgets dynamic.NamespaceableResourceInterface
+
+	mu         sync.Mutex
+	reconciled sets.Set[types.UID]
+	// listedAt is the resource version of the last list that catchUp got, or "".
+	listedAt string
+}
+
+func newController(config *rest.Config) *controller {
+	widgets := schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "widgets"}
+	return &controller{widgets: dynamic.NewForConfigOrDie(config).Resource(widgets), reconciled: sets.New[types.UID]()}
+}
+
+// start returns when the controller watches widgets. The caller must call run, which ends with ctx.
+func (c *controller) start(ctx context.Context) (run func()) {
+	watcher, err := c.widgets.Watch(ctx, metav1.ListOptions{})
+	return func() {
+		wait.UntilWithContext(ctx, func(ctx context.Context) {
+			if err == nil {
+				for event := range watcher.ResultChan() {
+					c.handle(ctx, event)
+				}
 			}
-		}
+			watcher, err = c.widgets.Watch(ctx, metav1.ListOptions{}) // a change of the CRD ends a watch
+		}, 10*time.Millisecond)
 	}
-	wait.UntilWithContext(ctx, watchOnce, 100*time.Millisecond)
+}
+
+func (c *controller) handle(ctx context.Context, event watch.Event) {
+	if event.Type != watch.Added {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	widget := event.Object.(metav1.Object)
+	order, err := resourceversion.CompareResourceVersion(widget.GetResourceVersion(), c.listedAt)
+	if err != nil || order > 0 {
+		c.reconcile(ctx, widget)
+	}
+}
+
+// catchUp handles a list of all widgets, in place of the events that the watch has not delivered yet.
+func (c *controller) catchUp(ctx context.Context, widgets metav1.PartialObjectMetadataList) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.listedAt = widgets.ResourceVersion
+	for _, widget := range widgets.Items {
+		c.reconcile(ctx, &widget)
+	}
+}
+
+func (c *controller) reconcile(ctx context.Context, widget metav1.Object) {
+	if c.reconciled.Has(widget.GetUID()) {
+		return
+	}
+	c.reconciled.Insert(widget.GetUID())
+	// With the uid, a late patch cannot change the next widget of the same name.
+	patch := fmt.Appendf(nil, `{"metadata": {"uid": %q, "annotations": {"reconciled": "yes"}}}`, widget.GetUID())
+	_, _ = c.widgets.Namespace(widget.GetNamespace()).Patch(ctx, widget.GetName(), types.MergePatchType, patch,
+		metav1.PatchOptions{}) // the widget may be gone
 }
 
 // inProject adapts the samples of a Bug to the project: it puts a Shelf first, adds a Widget if

@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -33,13 +34,43 @@ import (
 
 // Server is the state of a test webhook.
 type Server struct {
+	*Timers
 	IsFixed bool
+	Config  *rest.Config
 	Client  *kubernetes.Clientset
 	Shared  sync.Map
-	// Config, TLS and Stop are set only if the webhook runs as a separate process; see [Bug.Serve].
-	Config *rest.Config
-	TLS    *tls.Config
-	Stop   func(*http.Server)
+	// AwaitInformers, if not nil, is called while the check waits and does not hold back watch
+	// events. It must return when the webhook's informers are up to date.
+	AwaitInformers func(context.Context)
+	// TLS and Stop are set only if the webhook runs as a separate process; see [Bug.Serve].
+	TLS  *tls.Config
+	Stop func(*http.Server)
+
+	controller *controller // nil for a bare webhook
+	// unflushed counts the log entries that the check may not have received yet.
+	unflushed atomic.Int64
+}
+
+// connect gives a server its clients, and starts its controllers in a group. They end with ctx.
+func (f Bug) connect(ctx context.Context, s *Server, config *rest.Config, group *sync.WaitGroup) {
+	config.QPS = -1
+	s.Config, s.Client = config, kubernetes.NewForConfigOrDie(config)
+	if f.Bare == "" {
+		s.controller = newController(config)
+		group.Go(s.controller.start(ctx))
+	}
+	if f.Start != nil {
+		f.Start(s)
+	}
+}
+
+func (s *Server) catchUp(ctx context.Context, widgets metav1.PartialObjectMetadataList) {
+	if s.controller != nil {
+		s.controller.catchUp(ctx, widgets)
+	}
+	if s.AwaitInformers != nil {
+		s.AwaitInformers(ctx)
+	}
 }
 
 // Review holds a request to a test webhook, and the response that the webhook is building.
@@ -83,11 +114,16 @@ func (r *Review) DenyWith(code int32, message string) {
 
 // Log prints a line after a short delay, to imitate an asynchronous logger whose output arrives
 // after the response.
-func Log(line string) { time.AfterFunc(80*time.Millisecond, func() { fmt.Println(line) }) }
+func (s *Server) Log(line string) {
+	s.AfterFunc(80*time.Millisecond, func() {
+		fmt.Println(line)
+		s.unflushed.Add(1)
+	})
+}
 
 // LogException logs what Python prints for an exception in a line of the webhook's code.
-func LogException(line int) {
-	Log(fmt.Sprintf("Traceback (most recent call last):\n  File \"webhook.py\", line %d, in decide\nKeyError", line))
+func (s *Server) LogException(line int) {
+	s.Log(fmt.Sprintf("Traceback (most recent call last):\n  File \"webhook.py\", line %d, in decide\nKeyError", line))
 }
 
 // CrashIf aborts the request without a response if crashes is true, unless the webhook is fixed.
@@ -142,6 +178,7 @@ func (f Bug) handler(s *Server) http.Handler {
 			_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: received.TypeMeta, Response: &r.Response})
 		})
 	}
+	s.handleClock(mux)
 	mux.HandleFunc("/ready", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("/convert", func(w http.ResponseWriter, request *http.Request) {
 		var received object
@@ -176,19 +213,16 @@ func Main(m *testing.M, bugs []Bug) {
 	}
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	Must(err)
-	config.QPS = -1
 	s := &Server{
-		IsFixed: os.Getenv("FIXED") == "true", Client: kubernetes.NewForConfigOrDie(config), Config: config,
+		Timers: newTimers(), IsFixed: os.Getenv("FIXED") == "true",
 		TLS:  &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return LoadCertificate() }},
 		Stop: func(server *http.Server) { _ = server.Shutdown(context.Background()) },
 	}
+	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	bugs[i].connect(ctx, s, config, &sync.WaitGroup{})
 	bugs[i].Serve(s)
 	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: bugs[i].handler(s), TLSConfig: s.TLS}
-	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	go func() { _ = server.ListenAndServeTLS("", "") }() // ends with the process
-	if bugs[i].Bare == "" {
-		runController(ctx, config)
-	}
 	<-ctx.Done()
 	s.Stop(server)
 }

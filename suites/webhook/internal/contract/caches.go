@@ -94,6 +94,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	}
 	release()
 	waits.Sleep(p.Context(), 2*waits.Reaction)
+	p.webhook.Program.WaitForCaches(p.Context())
 	return check.Each(early, func(r *check.Result) check.Outcome {
 		later := p.Repeat(r.Named("create-after-"+id, "CREATE a moment after "+needed))
 		var changes []edit.Change

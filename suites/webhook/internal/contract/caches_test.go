@@ -1,23 +1,38 @@
 package contract_test
 
 import (
-	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/informers"
+	"context"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 func cacheBugs() []Bug {
+	const key, want = "validate.example.com create-right-after-namespace", "moment later: unknown namespace"
+	trustsCache := func(r *Review) {
+		_, isKnown := r.Shared.Load(r.Namespace)
+		r.DenyIf(!isKnown && !r.IsFixed, "unknown namespace")
+	}
 	return []Bug{
-		{Rule: "consistent.caches", Name: "trusts its informer",
-			Key: "validate.example.com create-right-after-namespace", Want: "moment later: unknown namespace",
-			Validate: func(r *Review) {
-				factory, _ := r.Shared.LoadOrStore("factory", informers.NewSharedInformerFactory(r.Client, 0))
-				namespaces := factory.(informers.SharedInformerFactory).Core().V1().Namespaces().Lister()
-				factory.(informers.SharedInformerFactory).Start(wait.NeverStop)
-				factory.(informers.SharedInformerFactory).WaitForCacheSync(wait.NeverStop)
-				_, err := namespaces.Get(r.Namespace)
-				r.DenyIf(err != nil && !r.IsFixed, "unknown namespace")
-			}, Serve: func(*Server) {}},
+		{Rule: "consistent.caches", Name: "trusts its informer", Key: key, Want: want,
+			Validate: trustsCache, Start: cachesNamespaces(0)},
+		{Rule: "consistent.caches", Name: "trusts a slow informer", Key: key, Want: want,
+			Validate: trustsCache, Start: cachesNamespaces(700 * time.Millisecond)},
+	}
+}
+
+// cachesNamespaces imitates an informer that puts the name of each namespace into Server.Shared,
+// some time after the proxy has let its event through.
+func cachesNamespaces(lag time.Duration) func(*Server) {
+	return func(s *Server) {
+		s.AwaitInformers = func(ctx context.Context) {
+			namespaces, err := s.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
+			Must(err)
+			for _, namespace := range namespaces.Items {
+				s.AfterFunc(lag, func() { s.Shared.Store(namespace.Name, nil) })
+			}
+		}
 	}
 }

@@ -29,7 +29,7 @@ func ownRequestBugs() []Bug {
 			Key: "validate.example.com update widgets", Want: "an exception: KeyError", Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if isReconciling(r) && !r.IsFixed {
-					LogException(1)
+					r.LogException(1)
 					r.DenyWith(http.StatusInternalServerError, "KeyError")
 				}
 			}},
@@ -37,7 +37,7 @@ func ownRequestBugs() []Bug {
 			Key: "stored example.com/v1 Widget small", Want: "the webhook's process ends", Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if isReconciling(r) && !r.IsFixed {
-					time.AfterFunc(100*time.Millisecond, func() { os.Exit(2) })
+					r.AfterFunc(100*time.Millisecond, func() { os.Exit(2) })
 				}
 			}},
 	}

@@ -225,7 +225,9 @@ func reloadsCertificate(p *pass) check.Outcome {
 		served, err := w.Program.Endpoint().Certificate(p.Context(), client.TLS.ServerName)
 		return err == nil && !served.Equal(client.Certificate)
 	}
-	if w.Waits.Until(p.Context(), w.Waits.Rotation, servesNew) {
+	waits := w.Waits
+	waits.Interval *= 10 // each attempt is a TLS handshake
+	if waits.Until(p.Context(), waits.Rotation, servesNew) {
 		return check.Passed()
 	}
 	return check.Failed(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
@@ -252,17 +254,26 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	_ = connection.SetDeadline(time.Now().Add(w.Waits.Response))
 	half := len(c.Review) / 2
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
-		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:half])
-	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
+		"Expect: 100-continue\r\nConnection: close\r\n\r\n%s",
+		c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:half])
+	// Most servers send "100 Continue" when they begin with the review. Before that, they may drop it.
+	responses := bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes))
+	_ = connection.SetReadDeadline(time.Now().Add(w.Waits.Shutdown))
+	_, _ = responses.Peek(1)
+	_ = connection.SetDeadline(time.Now().Add(w.Waits.Response))
+	w.Waits.Sleep(ctx, w.Waits.Reaction) // some servers send it before they call their handler
 	_ = w.Program.Endpoint().Terminate() // if the process has ended, the review gets no response
 	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint().IsListening(ctx) })
 	w.Waits.Sleep(ctx, w.Waits.Reaction)     // a server that is not graceful closes its connections now
 	_, _ = connection.Write(c.Review[half:]) // if this fails, reading the response fails too
-	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
+	code := finalStatus(responses)
 	_ = connection.Close()
 	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again
-	if err == nil && response.StatusCode == http.StatusOK {
+	switch code {
+	case http.StatusOK:
 		return check.Passed()
+	case http.StatusExpectationFailed:
+		return check.NotCheckedf("the server rejects a review with the header Expect: 100-continue")
 	}
 	f := check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"}
 	if server := w.Program.Endpoint(); !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
@@ -272,4 +283,18 @@ func shutsDownGracefully(p *pass) check.Outcome {
 		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
 	}
 	return check.Failed(f)
+}
+
+// finalStatus returns the status code of the first response that is not "100 Continue", or 0 if
+// there is none.
+func finalStatus(responses *bufio.Reader) int {
+	for {
+		response, err := http.ReadResponse(responses, nil)
+		if err != nil {
+			return 0
+		}
+		if response.StatusCode != http.StatusContinue {
+			return response.StatusCode
+		}
+	}
 }

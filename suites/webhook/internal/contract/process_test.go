@@ -30,7 +30,7 @@ func processBugs() []Bug {
 			Key: "", Want: "expires on",
 			Serve: func(s *Server) { s.OwnCertificate("webhook.webhook.svc", -300, 7) }},
 		{Rule: "availability.cert-rotation", Name: "reads its certificate only at the start",
-			Key: "validate.example.com", Want: "within 1s",
+			Key: "validate.example.com", Want: "within 15s",
 			Serve: func(s *Server) {
 				if certificate, _ := LoadCertificate(); !s.IsFixed {
 					s.TLS = &tls.Config{Certificates: []tls.Certificate{*certificate}}

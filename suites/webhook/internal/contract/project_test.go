@@ -60,7 +60,7 @@ func untidyOperator() Bug {
 	return Bug{
 		Name: "an untidy operator", Replace: []string{"lid:", frameSchema},
 		Admitted: strings.Replace(Widget, "size:", frame, 1),
-		Mutate:   defaultFrame, Validate: func(r *Review) { Log("validated " + r.Name) },
+		Mutate:   defaultFrame, Validate: func(r *Review) { r.Log("validated " + r.Name) },
 		Serve: func(s *Server) { go reconcileLate(s) }, // ends with the process
 	}
 }
@@ -80,7 +80,7 @@ type frame struct {
 func defaultFrame(r *Review) {
 	defer func() {
 		if problem := recover(); problem != nil {
-			Log(fmt.Sprintf("%v\n%s", problem, debug.Stack()))
+			r.Log(fmt.Sprintf("%v\n%s", problem, debug.Stack()))
 			r.DenyWith(http.StatusInternalServerError, "internal error")
 		}
 	}()
@@ -110,11 +110,12 @@ func reconcileLate(s *Server) {
 			continue
 		}
 		widget := event.Object.(*unstructured.Unstructured)
-		time.AfterFunc(150*time.Millisecond, func() {
+		reconcile := func() {
 			patch := []byte(`{"metadata": {"annotations": {"assembled": "yes"}}}`)
 			_, _ = widgets.Namespace(widget.GetNamespace()).Patch(ctx, widget.GetName(), types.MergePatchType, patch,
 				metav1.PatchOptions{}) // the widget may be gone
 			recordEvent(s)
-		})
+		}
+		s.AfterFunc(150*time.Millisecond, func() { go reconcile() })
 	}
 }

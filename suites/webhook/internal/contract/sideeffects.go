@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -25,7 +28,7 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects", Level: reports.LevelFailure,
 			Statement: "The webhook writes nothing during a dry run. The finding is a warning if it writes " +
-				"an Event, or if its process writes shortly after each dry run.",
+				"an Event, or if its response does not wait for the write.",
 			Effect: "The cluster changes during a dry run, such as kubectl diff.",
 			Fix:    "Do not write anything if request.dryRun is true.",
 			Source: source,
@@ -65,6 +68,7 @@ func writeSteps(p *pass, mode check.Mode) (steps []check.Step) {
 }
 
 func declaresWrites(p *pass) check.Outcome {
+	defer withoutOwnReviews(p)()
 	steps := writeSteps(p, check.Real)
 	defer p.webhook.Program.Effects().Undo(p.Context())()
 	search := writeSearch{pass: p, when: "although sideEffects is None", found: writers{}}
@@ -81,6 +85,7 @@ func declaresWrites(p *pass) check.Outcome {
 // sends dry runs for the samples, and then repeats each earlier dry run during which the webhook's
 // process wrote something.
 func dryRunsWriteNothing(p *pass) check.Outcome {
+	defer withoutOwnReviews(p)()
 	steps, effects := writeSteps(p, check.DryRun), p.webhook.Program.Effects()
 	defer effects.Undo(p.Context())()
 	search := writeSearch{pass: p, when: "during a dry run", found: writers{}}
@@ -122,30 +127,64 @@ const repetitions = 5
 // than the calls, or a controller that retries at short intervals would seem to write only during slow calls.
 func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	ctx, program, writes := s.Context(), s.webhook.Program, writesDuring(r)
-	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.isExplained(r, kind) })
-	pause := s.webhook.Waits.Interval
+	maps.DeleteFunc(writes, func(kind string, _ *apiproxy.Request) bool { return s.isExplained(r, kind) })
+	waits := s.webhook.Waits
+	pause := waits.Interval
 	kinds := check.Confirm(slices.Sorted(maps.Keys(writes)), repetitions, func() func(string) bool {
 		program.Effects().Undo(ctx)
 		program.WaitUntilIdle(ctx)
 		between := s.writesAfter(func() {}, pause)
 		release := program.Proxy().HoldEvents() // so that controllers do not react to the stored object
 		defer release()
-		start := time.Now()
+		start := waits.Clock.Now()
 		during := writesDuring(s.Repeat(r.Step))
-		pause = max(pause, 2*time.Since(start))
-		return func(kind string) bool { return during[kind] != "" && between[kind] == "" }
+		pause = max(pause, 2*waits.Clock.Since(start))
+		return func(kind string) bool { return during[kind] != nil && between[kind] == nil }
 	})
 	return check.Join(check.Passed(r), check.Each(kinds, func(kind string) check.Outcome {
-		message := "the webhook writes to the API server " + s.when + ": " + writes[kind]
+		message := fmt.Sprintf("the webhook writes to the API server %s: %s", s.when, writes[kind])
 		f, writers := check.Finding{Result: r, KeyPart: kind, Message: message}, s.writersOf(r, kind, 0)
+		isAwaited := kind == events || slices.ContainsFunc(r.Calls, func(c *check.Call) bool {
+			return slices.Contains(writers, c.Webhook) && !s.writesInBackground(c, *writes[kind])
+		})
 		if len(writers) == 0 { // a write after one response can fall into the call of a slower webhook
-			writers = s.writersOf(r, kind, s.webhook.Waits.Idle)
-			if len(writers) > 0 {
-				f.KeyPart, f.Level = kind+" later", reports.LevelWarning
-			}
+			writers = s.writersOf(r, kind, waits.Idle)
+		}
+		if len(writers) > 0 && !isAwaited {
+			f.KeyPart, f.Level = kind+" later", reports.LevelWarning
 		}
 		return s.blame(writers, kind, f)
 	}))
+}
+
+// writesInBackground reports whether a webhook answers the review of c while the proxy holds its
+// write back. Such a write comes before the response on one machine, and after it on another.
+func (s writeSearch) writesInBackground(c *check.Call, write apiproxy.Request) bool {
+	ctx, waits, proxy := s.Context(), s.webhook.Waits, s.webhook.Program.Proxy()
+	s.webhook.Program.Effects().Undo(ctx)
+	var call sync.WaitGroup
+	defer call.Wait()
+	defer proxy.HoldEvents()()
+	defer proxy.HoldWrites(write.Info().Resource)()
+	requests := proxy.Follow()
+	var hasAnswered atomic.Bool
+	call.Go(func() {
+		defer utilruntime.HandleCrash()
+		_, problem := resend(s.pass, c)
+		hasAnswered.Store(problem == "")
+	})
+	return waits.Until(ctx, waits.HeldWrite, func() bool {
+		return hasAnswered.Load() && writesIn(requests())[kindOf(write)] != nil
+	})
+}
+
+// withoutOwnReviews keeps the requests of the program's controllers from its webhooks, until resume
+// is called. A webhook would write for them too, and so seem to write without a review.
+func withoutOwnReviews(p *pass) (resume func()) {
+	w := p.webhook
+	resume = w.Forwarder.Pause()
+	w.Waits.Until(p.Context(), w.Waits.Response, func() bool { return !w.Forwarder.IsCalling() })
+	return resume
 }
 
 // isExplained reports whether a kind of write during r is already reported: r called a webhook that
@@ -186,24 +225,24 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 	window, pauses := s.webhook.Waits.Idle, 0
 	repeat := func() { s.Repeat(r.Step) }
 	writes := s.writesAfter(repeat, window)
-	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.found[kind] != nil })
+	maps.DeleteFunc(writes, func(kind string, _ *apiproxy.Request) bool { return s.found[kind] != nil })
 	kinds := check.Confirm(slices.Sorted(maps.Keys(writes)), repetitions, func() func(string) bool {
 		between := s.writesAfter(func() {}, window*time.Duration(1+pauses%2))
 		pauses++
 		after := s.writesAfter(repeat, window)
-		return func(kind string) bool { return after[kind] != "" && between[kind] == "" }
+		return func(kind string) bool { return after[kind] != nil && between[kind] == nil }
 	})
 	return check.Each(kinds, func(kind string) check.Outcome {
 		return s.blame(s.writersOf(r, kind, window), kind, check.Finding{
 			Result: r, KeyPart: kind + " later", Level: reports.LevelWarning,
-			Message: "the process writes to the API server shortly after each dry run: " + writes[kind],
+			Message: "the process writes to the API server shortly after each dry run: " + writes[kind].String(),
 		})
 	})
 }
 
 // writesAfter calls do, waits for d, and returns the writes that the webhook's process made in that
 // time.
-func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
+func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]*apiproxy.Request {
 	requests := s.webhook.Program.Proxy().Follow()
 	do()
 	s.webhook.Waits.Sleep(s.Context(), d)
@@ -247,12 +286,10 @@ func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration
 // writesAlone sends the review of c directly to its webhook several times, so that no other webhook
 // is involved, and reports whether the given kind of write follows every time.
 func (s writeSearch) writesAlone(c *check.Call, kind string, delay time.Duration) bool {
-	// Stop forwarding other reviews: a controller's request could make another webhook write.
-	defer s.webhook.Forwarder.Pause()()
 	confirmed := check.Confirm([]string{kind}, repetitions, func() func(string) bool {
 		s.webhook.Program.Effects().Undo(s.Context())
 		after := s.writesAfter(func() { resend(s.pass, c) }, delay)
-		return func(kind string) bool { return after[kind] != "" }
+		return func(kind string) bool { return after[kind] != nil }
 	})
 	return len(confirmed) > 0
 }
@@ -287,20 +324,19 @@ func (s writeSearch) noteUnconfirmed(suspect program.Suspect) check.Outcome {
 	})
 }
 
-func writesDuring(r *check.Result) map[string]string {
+func writesDuring(r *check.Result) map[string]*apiproxy.Request {
 	if len(r.Calls) == 0 {
 		return nil
 	}
 	return writesIn(r.APIRequests)
 }
 
-// writesIn maps each kind of write (see kindOf) among the requests to the description of one such
-// write.
-func writesIn(requests []apiproxy.Request) map[string]string {
-	writes := map[string]string{}
+// writesIn maps each kind of write (see kindOf) among the requests to one such write.
+func writesIn(requests []apiproxy.Request) map[string]*apiproxy.Request {
+	writes := map[string]*apiproxy.Request{}
 	for _, request := range requests {
 		if request.IsWrite() {
-			writes[kindOf(request)] = request.String()
+			writes[kindOf(request)] = &request
 		}
 	}
 	return writes

@@ -3,6 +3,8 @@ package contract_test
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,53 +68,43 @@ func sideEffectBugs() []Bug {
 		{Rule: "no-side-effects", Name: "records an Event from a queue", Level: reports.LevelWarning,
 			IsIdleIfFixed: true,
 			Key:           "validate.example.com events", Want: "shortly after each dry run",
-			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { recordReview(r) }) }},
+			Validate: func(r *Review) { r.AfterFunc(100*time.Millisecond, func() { recordReview(r) }) }},
 		{Rule: "no-side-effects", Name: "writes after its response, while a slower webhook works",
 			Key: "mutate.example.com POST/configmaps later", Want: "dry run", Level: reports.LevelWarning,
 			IsIdleIfFixed: true, Replace: []string{"CREATE, UPDATE, DELETE", "CREATE"},
-			Mutate:   func(r *Review) { time.AfterFunc(60*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },
-			Validate: func(*Review) { time.Sleep(120 * time.Millisecond) }},
+			Mutate:   func(r *Review) { r.AfterFunc(60*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },
+			Validate: func(r *Review) { r.Sleep(120 * time.Millisecond) }},
 		{Rule: "no-side-effects.declared", Name: "writes with sideEffects None",
 			Key: "validate.example.com POST/configmaps", Want: "although sideEffects is None",
 			Fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},
 			Validate: func(r *Review) { r.WriteIf(!*r.DryRun) }},
 		{Rule: "no-side-effects", Name: "writes in dry runs, or has a busy controller",
 			Key: "validate.example.com POST/configmaps", Want: "during a dry run",
-			Validate: func(r *Review) { r.WriteIf(!r.IsFixed) },
-			Serve: func(s *Server) {
-				go func() { // ends with the process
-					for s.IsFixed {
-						s.WriteIf(true)
-					}
-				}()
-			}},
+			Validate: writesOrTakes(10 * time.Millisecond), Start: writesEvery(10 * time.Millisecond)},
 		{Rule: "no-side-effects", Name: "writes in dry runs, or is slower than the retries of its controller",
 			Key: "validate.example.com POST/configmaps", Want: "during a dry run",
-			Validate: func(r *Review) {
-				r.WriteIf(!r.IsFixed)
-				if r.IsFixed {
-					time.Sleep(250 * time.Millisecond)
-				}
-			},
-			Serve: func(s *Server) {
-				go func() { // ends with the process
-					for range time.Tick(200 * time.Millisecond) {
-						s.WriteIf(s.IsFixed)
-					}
-				}()
-			}},
+			Validate: writesOrTakes(250 * time.Millisecond), Start: writesEvery(200 * time.Millisecond)},
 		{Rule: "no-side-effects", Name: "writes after its response, or has a controller with a period",
 			Key: "validate.example.com POST/configmaps later", Want: "shortly after each dry run",
 			Level:    reports.LevelWarning,
-			Validate: func(r *Review) { time.AfterFunc(100*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },
-			Serve: func(s *Server) {
-				go func() { // ends with the process
-					for range time.Tick(2 * project.DefaultWaits().Idle) {
-						s.WriteIf(s.IsFixed)
-					}
-				}()
-			}},
+			Validate: func(r *Review) { r.AfterFunc(100*time.Millisecond, func() { r.WriteIf(!r.IsFixed) }) },
+			Start:    writesEvery(2 * project.DefaultWaits().Idle)},
 	}
+}
+
+// writesOrTakes returns a webhook that writes during each review. The fixed one only takes some time.
+func writesOrTakes(d time.Duration) func(*Review) {
+	return func(r *Review) {
+		r.WriteIf(!r.IsFixed)
+		if r.IsFixed {
+			r.Sleep(d)
+		}
+	}
+}
+
+// writesEvery gives the fixed webhook a controller that writes periodically.
+func writesEvery(period time.Duration) func(*Server) {
+	return func(s *Server) { s.Every(period, func() { s.WriteIf(s.IsFixed) }) }
 }
 
 func recordEvent(s *Server) {
@@ -132,22 +124,61 @@ func TestWriteIsBlamedOnItsWebhook(t *testing.T) {
 	// The controller is late: it sends a request while the first webhook works on a review.
 	withController := func(r *Review) {
 		if !strings.HasPrefix(r.UserInfo.Username, "system:serviceaccount:") {
-			r.Client.RESTClient().Post().AbsPath("/apis/example.com/v1/namespaces/default/widgets").
-				Param("dryRun", "All").SetHeader("Content-Type", "application/yaml").Body([]byte("---\n" + Widget)).
-				Do(r.HTTP.Context())
+			tryWidget(r.HTTP.Context(), r.Server)
 		}
 	}
-	for want, first := range map[string]func(*Review){
-		"[validate.example.com]": withController, "[mutate.example.com validate.example.com]": write,
-		"[validate.example.com mutate.example.com]": func(r *Review) { r.WriteIf(r.Operation == "DELETE") },
+	const both = "[mutate.example.com validate.example.com]"
+	for name, test := range map[string]struct {
+		first func(*Review)
+		want  string
+	}{
+		"a late controller":            {withController, "[validate.example.com]"},
+		"both always write":            {write, both},
+		"one writes only for a DELETE": {func(r *Review) { r.WriteIf(r.Operation == "DELETE") }, both},
 	} {
 		var got []string
-		both := Bug{Rule: "no-side-effects.declared", Mutate: first, Validate: write}
-		for _, f := range both.Run(t, Options{}).Findings {
+		bug := Bug{Rule: "no-side-effects.declared", Mutate: test.first, Validate: write}
+		for _, f := range bug.Run(t, Options{}).Findings {
 			got = append(got, f.Webhook.Name)
 		}
-		if fmt.Sprint(got) != want {
-			t.Errorf("got findings for %s, want %s", got, want)
+		slices.Sort(got)
+		if fmt.Sprint(got) != test.want {
+			t.Errorf("%s: got findings for %s, want %s", name, got, test.want)
 		}
 	}
+}
+
+// TestControllerDoesNotHideAWrite has a controller whose requests make the webhook write in each
+// pause of the check.
+func TestControllerDoesNotHideAWrite(t *testing.T) {
+	t.Parallel()
+	Bug{
+		Rule: "no-side-effects", Key: "validate.example.com POST/configmaps", Want: "during a dry run",
+		Validate: func(r *Review) { r.WriteIf(true) },
+		Start:    func(s *Server) { s.AwaitInformers = func(ctx context.Context) { tryWidget(ctx, s) } },
+	}.ExpectFound(t, Options{})
+}
+
+// TestBackgroundWriteHasOneLevel has a write that the response does not need, but that is faster
+// unless the check holds it back. It must get the same key and level as a slower one.
+func TestBackgroundWriteHasOneLevel(t *testing.T) {
+	t.Parallel()
+	Bug{
+		Rule: "no-side-effects", Key: "validate.example.com POST/configmaps later", Level: reports.LevelWarning,
+		Validate: func(r *Review) {
+			mayRespond := make(chan struct{}, 2)
+			r.AfterFunc(time.Millisecond, func() { mayRespond <- struct{}{} })
+			go func() { // ends with the request
+				r.WriteIf(true)
+				mayRespond <- struct{}{}
+			}()
+			<-mayRespond
+		},
+	}.ExpectFound(t, Options{Waits: func(w *project.Waits) { w.HeldWrite = math.MaxInt64 }})
+}
+
+// tryWidget creates a widget in a dry run, as the webhook's own process.
+func tryWidget(ctx context.Context, s *Server) {
+	s.Client.RESTClient().Post().AbsPath("/apis/example.com/v1/namespaces/default/widgets").
+		Param("dryRun", "All").SetHeader("Content-Type", "application/yaml").Body([]byte("---\n" + Widget)).Do(ctx)
 }

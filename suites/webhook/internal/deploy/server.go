@@ -136,6 +136,11 @@ func (s *Endpoint) Exit(ctx context.Context) error {
 	if s.program == nil {
 		return nil
 	}
+	// The port of an ending process can stay open longer than its connections. A handshake returns
+	// only when the process has answered, or the port is closed.
+	inTime, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_, _ = s.Certificate(inTime, "")
 	limit := 10 * time.Millisecond
 	if !s.IsListening(ctx) {
 		limit = 5 * time.Second

@@ -23,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 )
 
@@ -37,7 +38,7 @@ type Run struct {
 	Permissions []permissions.Access
 	// HasStarted means that the program became ready.
 	HasStarted bool
-	Responses  Responses
+	Responses  reach.Responses
 	// Requests are the requests that the webhook's program sent to the API server.
 	Requests []apiproxy.Request
 	// Redactor knows the values of Secrets.

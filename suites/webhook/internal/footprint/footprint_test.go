@@ -16,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 )
 
 // configuration returns the manifest of a webhook with some fields.
@@ -36,7 +37,7 @@ func newRun(t *testing.T, text string) footprint.Run {
 	checktest.NoError(t, err)
 	set, err := manifests.New(objects)
 	checktest.NoError(t, err)
-	return footprint.Run{Manifests: set, HasStarted: true, Responses: footprint.Responses{}}
+	return footprint.Run{Manifests: set, HasStarted: true, Responses: reach.Responses{}}
 }
 
 // linesOf returns the lines of the fact with a name.
@@ -152,18 +153,18 @@ func podCall(run footprint.Run, name string, response admissionv1.AdmissionRespo
 
 func TestDenials(t *testing.T) {
 	run := newRun(t, configuration(rules("pods")))
-	deny := func(origin footprint.Origin, name, message string) {
+	deny := func(origin reach.Origin, name, message string) {
 		response := admissionv1.AdmissionResponse{Result: &metav1.Status{Message: message}}
 		run.Responses.Add(podCall(run, name, response), origin)
 	}
-	deny(footprint.Generated, "a", `the name "a" is short`)
-	deny(footprint.Generated, "b", `the name "b" is short`)
+	deny(reach.Generated, "a", `the name "a" is short`)
+	deny(reach.Generated, "b", `the name "b" is short`)
 	for i := range 202 {
-		deny(footprint.Generated, "a", fmt.Sprintf(`rule "%d"`, i))
+		deny(reach.Generated, "a", fmt.Sprintf(`rule "%d"`, i))
 	}
-	deny(footprint.FromSample, "a", "no owner")
-	deny(footprint.FromCase, "x", `rule "x"`)
-	deny(footprint.FromCase, "y", `rule "y"`)
+	deny(reach.FromSample, "a", "no owner")
+	deny(reach.FromCase, "x", `rule "x"`)
+	deny(reach.FromCase, "y", `rule "y"`)
 	lines := linesOf(footprint.Describe(run).Tables[0].Rows[0].Details, "denied")
 	expectLines(t, append(lines[:6:6], lines[len(lines)-1]), `Pod: “rule "x"”`, `Pod: “rule "y"”`, "Pod: “no owner”",
 		`Pod: “the name "a" is short” (and 1 like it)`, `Pod: “rule "0"”`, `Pod: “rule "1"”`,
@@ -180,7 +181,7 @@ func TestChanges(t *testing.T) {
 		})
 		checktest.NoError(t, err)
 		response := admissionv1.AdmissionResponse{Allowed: true, Patch: patch}
-		run.Responses.Add(podCall(run, "a", response), footprint.FromCase)
+		run.Responses.Add(podCall(run, "a", response), reach.FromCase)
 		return linesOf(footprint.Describe(run).Tables[0].Rows[0].Details, "changed")
 	}
 	annotations := map[string]string{"a": "on", "b": "on"}

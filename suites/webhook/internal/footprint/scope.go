@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 )
 
 // This file says which requests a webhook gets.
@@ -264,7 +265,7 @@ func conditions(run Run, h *manifests.Webhook) (lines []string) {
 		lines = append(lines, "only objects "+run.Redactor.ServerText(selector))
 	}
 	for _, condition := range h.MatchConditions {
-		lines = append(lines, "depends on: "+cut(run.Redactor.Text(condition.Expression)))
+		lines = append(lines, "depends on: "+reach.Cut(run.Redactor.Text(condition.Expression)))
 	}
 	return lines
 }

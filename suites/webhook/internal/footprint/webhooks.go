@@ -96,17 +96,14 @@ func conversionRow(run Run, group []*manifests.Webhook) reports.Row {
 func admissionRow(run Run, group []*manifests.Webhook) (row reports.Row) {
 	all, rules := describeRules(run, group)
 	var unreached []string
-	var recorded []*responses
 	for _, h := range group {
-		if r := run.Responses[h]; r != nil {
-			recorded = append(recorded, r)
-		} else {
+		if run.Responses[h] == nil {
 			unreached = append(unreached, h.QualifiedName())
 		}
 	}
 	row.Details.Add("rules", rules...)
-	row.Details.Add("denied", denied(recorded)...)
-	row.Details.Add("changed", changed(recorded)...)
+	row.Details.Add("denied", run.Responses.Denied(group)...)
+	row.Details.Add("changed", run.Responses.Changed(group)...)
 	row.Details.Add("without a response in this run", unreached...)
 
 	first := group[0]

@@ -13,11 +13,13 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // fixture is a forwarder with one webhook behind it. The tests take the place of the API server.
@@ -31,17 +33,47 @@ type fixture struct {
 const (
 	user        = "jane"
 	programUser = "system:serviceaccount:test:default"
+
+	configuration = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: test}
+webhooks:
+- name: test.example.com
+  clientConfig: {service: {name: test, namespace: test}}
+`
 )
 
+// decideByName denies objects named "deny", and crashes for objects named "crash".
+func decideByName(w http.ResponseWriter, r *http.Request) {
+	var review admissionv1.AdmissionReview
+	if json.NewDecoder(r.Body).Decode(&review) != nil || review.Request.Name == "crash" {
+		panic(http.ErrAbortHandler)
+	}
+	review.Response = &admissionv1.AdmissionResponse{Allowed: review.Request.Name != "deny"}
+	_ = json.NewEncoder(w).Encode(review) // the client may be gone
+}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func start(t *testing.T, manifestText string) fixture {
-	p := checktest.NewProject(t, manifestText)
+	objects, err := manifest.Parse("test.yaml", []byte(manifestText))
+	noError(t, err)
+	p := project.New()
+	p.Config, p.Waits.StackTrace = &config.File{}, 0
+	p.Manifests, err = manifests.New(objects)
+	noError(t, err)
 	authority, err := certs.NewAuthority("test")
-	checktest.NoError(t, err)
-	handler, _ := p.Handler(nil)
-	endpoint, err := deploy.Serve(handler, authority, nil)
-	checktest.NoError(t, err)
+	noError(t, err)
+	endpoint, err := deploy.Serve(http.HandlerFunc(decideByName), authority, nil)
+	noError(t, err)
 	s, err := forwarder.Start(p, authority)
-	checktest.NoError(t, err)
+	noError(t, err)
 	h, roots := p.Manifests.Webhooks[0], x509.NewCertPool()
 	s.Connect(endpoint, map[*manifests.Webhook]*deploy.Client{h: endpoint.NewClient(t.Context(), "localhost", nil)})
 	roots.AddCert(authority.Certificate)
@@ -49,7 +81,7 @@ func start(t *testing.T, manifestText string) fixture {
 	t.Cleanup(func() {
 		client.CloseIdleConnections()
 		s.Disconnect()
-		checktest.NoError(t, errors.Join(s.Stop(), endpoint.Stop()))
+		noError(t, errors.Join(s.Stop(), endpoint.Stop()))
 	})
 	return fixture{s, t, *s.Forward(h).URL, client}
 }
@@ -60,13 +92,13 @@ func (f fixture) allows(username, name string) bool {
 	review.Request.UserInfo.Username = username
 	body, _ := json.Marshal(review)
 	response, err := f.client.Post(f.url, "application/json", bytes.NewReader(body))
-	checktest.NoError(f.t, err)
+	noError(f.t, err)
 	defer response.Body.Close()
 	return json.NewDecoder(response.Body).Decode(&review) == nil && review.Response.Allowed
 }
 
 func TestStepGetsOnlyItsOwnCalls(t *testing.T) {
-	f, r := start(t, checktest.ConfigMaps), &check.Result{}
+	f, r := start(t, configuration), &check.Result{}
 	f.allows(user, "before")
 	stop := f.Collect(r, check.User{Username: user})
 	f.allows(user, "during")
@@ -79,7 +111,7 @@ func TestStepGetsOnlyItsOwnCalls(t *testing.T) {
 }
 
 func TestStepWithoutAWebhook(t *testing.T) {
-	f := start(t, checktest.ConfigMaps)
+	f := start(t, configuration)
 	for without, want := range map[check.Webhooks]bool{check.ValidatingWebhooks: true, check.MutatingWebhooks: false} {
 		stop := f.Collect(&check.Result{Step: check.Step{Without: without}}, check.User{Username: user})
 		if got := f.allows(user, "deny"); got != want {
@@ -90,7 +122,7 @@ func TestStepWithoutAWebhook(t *testing.T) {
 }
 
 func TestPausesAreCounted(t *testing.T) {
-	f := start(t, checktest.ConfigMaps)
+	f := start(t, configuration)
 	defer f.Collect(&check.Result{}, check.User{Username: user})()
 	resumeFirst, resumeSecond := f.Pause(), f.Pause()
 	resumeFirst()
@@ -104,7 +136,7 @@ func TestPausesAreCounted(t *testing.T) {
 }
 
 func TestCrashesOutsideStepsAreRecorded(t *testing.T) {
-	f := start(t, checktest.ConfigMaps+"  failurePolicy: Ignore")
+	f := start(t, configuration+"  failurePolicy: Ignore")
 	if !f.allows(programUser, "crash") {
 		t.Error("the program's request fails, although its failurePolicy is Ignore")
 	}
@@ -123,7 +155,7 @@ func TestCrashesOutsideStepsAreRecorded(t *testing.T) {
 }
 
 func TestCollectOwn(t *testing.T) {
-	f := start(t, checktest.ConfigMaps)
+	f := start(t, configuration)
 	f.allows(programUser, "deny")
 	take, stop := f.CollectOwn()
 	defer stop()

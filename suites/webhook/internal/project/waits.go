@@ -15,7 +15,7 @@ type Waits struct {
 	Clock clock.WithDelayedExecution
 	// Interval is the polling interval.
 	Interval time.Duration
-	// Reaction is the time that the process gets to see a change or to read a request.
+	// Reaction is the time that the process gets to see a change.
 	Reaction time.Duration
 	// StackTrace is the time that the process gets to print the stack trace of a call after its response.
 	StackTrace time.Duration
@@ -36,7 +36,11 @@ type Waits struct {
 	// Caches is the time that the informers of the process get to see a write. Checks for stale
 	// caches delay watch events by the same time.
 	Caches time.Duration
-	// Shutdown is the time that the process gets to close its port.
+	// HeldWrite is the time that the process gets to answer a review while one of its writes is held
+	// back. After that, the response counts as waiting for the write.
+	HeldWrite time.Duration
+	// Shutdown is the time that the process gets to begin with a review before SIGTERM, and to close
+	// its port after it.
 	Shutdown time.Duration
 	// Response is the time that the process gets to answer a review while it shuts down. It also
 	// limits the wait for the inspection of the program's own requests.
@@ -56,6 +60,7 @@ func DefaultWaits() Waits {
 		Issuer:     5 * time.Second,
 		Rotation:   DefaultRotation,
 		Caches:     config.MinCacheWait,
+		HeldWrite:  2 * time.Second,
 		Shutdown:   time.Second,
 		Response:   30 * time.Second,
 	}

@@ -86,9 +86,9 @@ func nearlyWaivedBugs() []Bug {
 				if r.Operation == "CREATE" && r.Get("spec", "size") == nil {
 					r.DenyWith(http.StatusInternalServerError, "no size")
 					if r.IsFixed {
-						Log(`{"stacktrace": "main.decide\n\t/src/main.go:1"}`)
+						r.Log(`{"stacktrace": "main.decide\n\t/src/main.go:1"}`)
 					} else {
-						LogException(1)
+						r.LogException(1)
 					}
 				}
 			}},
@@ -102,7 +102,7 @@ func nearlyWaivedBugs() []Bug {
 					r.DenyWith(http.StatusInternalServerError, "internal error")
 				}
 				if crashes && !r.IsFixed {
-					LogException(1)
+					r.LogException(1)
 				}
 			}},
 		{Rule: "answers", Name: "has an exception with the text of a case, or denies that case with one",
@@ -114,7 +114,7 @@ func nearlyWaivedBugs() []Bug {
 				r.DenyIf(r.Get("spec", "color") == "red", "wrong color")
 				if (r.Operation == "CREATE" && r.Get("spec", "color") == nil) || (r.IsFixed && !r.Response.Allowed) {
 					r.DenyWith(http.StatusInternalServerError, "no color")
-					LogException(1)
+					r.LogException(1)
 				}
 			}},
 		{Rule: "valid-result", Name: "copies a value that only its field allows, or that the validator denies",
@@ -258,10 +258,10 @@ func nearlyWaivedBugs() []Bug {
 				r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative")
 				isSmall := r.Operation == "CREATE" && r.Get("spec", "color") != nil
 				if isSmall && r.Get("spec", "size") == nil && !r.IsFixed {
-					LogException(1)
+					r.LogException(1)
 				}
 				if !r.Response.Allowed {
-					LogException(2)
+					r.LogException(2)
 				}
 			}},
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 )
 
 // Object is a Kubernetes object as decoded JSON.
@@ -29,7 +28,7 @@ type Counts struct {
 	calls, responses map[*manifests.Webhook]int
 	decisions        map[*manifests.Webhook]reports.Decisions
 	// reactions records what the webhooks denied and changed.
-	reactions footprint.Responses
+	reactions Responses
 	// requests is the number of requests that checks and cases sent to the API server.
 	requests int
 	// ofChecks is the number of webhook calls that checks, not cases, caused.
@@ -50,11 +49,11 @@ func NewCounts() *Counts {
 		calls: map[*manifests.Webhook]int{}, responses: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
-		reactions: footprint.Responses{},
+		reactions: Responses{},
 	}
 }
 
-func (n *Counts) countCalls(r *check.Result, origin footprint.Origin) {
+func (n *Counts) countCalls(r *check.Result, origin Origin) {
 	n.withoutToken.Insert(addedWithoutToken(r)...)
 	for _, c := range r.Calls {
 		n.calls[c.Webhook]++
@@ -115,17 +114,17 @@ func (n *Counts) AddStep() { n.requests++ }
 // AddForCase counts a request of a case, and its calls.
 func (n *Counts) AddForCase(r *check.Result) {
 	n.requests++
-	n.countCalls(r, footprint.FromCase)
+	n.countCalls(r, FromCase)
 }
 
 // AddForInput counts the calls of a step that a check has evaluated for an input.
 func (n *Counts) AddForInput(r *check.Result, in check.Input) {
-	origin := footprint.Generated
+	origin := Generated
 	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
 		sample := cmp.Or(in.Sample.Workload, in.Sample)
 		n.samples[sample]++
 		if sample.Position.File != "" {
-			origin = footprint.FromSample
+			origin = FromSample
 		}
 	}
 	n.ofChecks += len(r.Calls)
@@ -160,7 +159,7 @@ func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum
 func (n *Counts) Decisions(h *manifests.Webhook) reports.Decisions { return n.decisions[h] }
 
 // Reactions returns what the webhooks denied and changed. The caller must not modify the result.
-func (n *Counts) Reactions() footprint.Responses { return n.reactions }
+func (n *Counts) Reactions() Responses { return n.reactions }
 
 // ContainersWithoutToken returns the names of the containers that webhooks added to pods and that
 // do not mount the service account token.

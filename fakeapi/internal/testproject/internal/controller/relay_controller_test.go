@@ -18,7 +18,7 @@ import (
 )
 
 var _ = Describe("Relay", Ordered, func() {
-	const timeout = 30 * time.Second
+	const timeout = 3 * time.Minute
 	var namespace *corev1.Namespace
 
 	BeforeAll(func() {

@@ -304,6 +304,18 @@ func (p *Proxy) HoldEvents() (release func()) {
 	return sync.OnceFunc(func() { close(released) })
 }
 
+// IsHoldingEvents reports whether the events of the last HoldEvents are still held back.
+func (p *Proxy) IsHoldingEvents() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	select {
+	case <-p.released:
+		return false
+	default:
+		return p.released != nil
+	}
+}
+
 // waitForRelease waits while the events of a watch are held back.
 func (p *Proxy) waitForRelease(ctx context.Context, watch *Request) {
 	p.mu.Lock()

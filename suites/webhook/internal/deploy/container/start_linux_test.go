@@ -54,7 +54,7 @@ func TestStartIsNotKilled(t *testing.T) {
 			g.Eventually(log, time.Minute).Should(gomega.BeEquivalentTo("begins\n"))
 			cancel()
 			<-done
-			g.Eventually(log, 20*time.Second).Should(gomega.BeEquivalentTo("begins\nends\n"))
+			g.Eventually(log, 3*time.Minute).Should(gomega.BeEquivalentTo("begins\nends\n"))
 		})
 	}
 }

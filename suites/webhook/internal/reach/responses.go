@@ -1,4 +1,4 @@
-package footprint
+package reach
 
 import (
 	"cmp"
@@ -58,7 +58,8 @@ type parent struct {
 // maxEntries limits the entries in each map of responses, and maxText the characters in a text.
 const maxEntries, maxText = 200, 1000
 
-func cut(text string) string {
+// Cut shortens a text of a webhook to the length that reports show.
+func Cut(text string) string {
 	if short := fmt.Sprintf("%.*s", maxText, text); short != text {
 		return fmt.Sprintf("%s... (%d more bytes)", short, len(text)-len(short))
 	}
@@ -119,7 +120,7 @@ func (r *responses) addDenial(c *check.Call, origin Origin) {
 	case denials[key] != nil:
 		denials[key].count++
 	case len(denials) < maxEntries:
-		denials[key] = &denial{origin: origin, text: c.Request.Kind.Kind + ": “" + cut(message) + "”", count: 1}
+		denials[key] = &denial{origin: origin, text: c.Request.Kind.Kind + ": “" + Cut(message) + "”", count: 1}
 	default:
 		r.omittedDenials++
 	}
@@ -127,21 +128,33 @@ func (r *responses) addDenial(c *check.Call, origin Origin) {
 
 func (r *responses) addChange(kind string, field edit.Path) {
 	last := len(field) - 1
-	p, key := parent{kind, cut(field[:last].String()), field[0] == "metadata"}, cut(field[last])
+	p, key := parent{kind, Cut(field[:last].String()), field[0] == "metadata"}, Cut(field[last])
 	isFull := r.changes[p].Len() >= maxEntries || (r.changes[p] == nil && len(r.changes) >= maxEntries)
 	if isFull && !r.changes[p].Has(key) {
 		r.omittedChanges++
 		return
 	}
-	insert(r.changes, p, key)
+	if !r.changes[p].Has(key) {
+		r.changes[p] = r.changes[p].Union(sets.New(key))
+	}
 }
 
-// denied returns a report line for each distinct reason of a denial. The lines are sorted by
+// of returns the records of those webhooks that have responded.
+func (all Responses) of(webhooks []*manifests.Webhook) (recorded []*responses) {
+	for _, h := range webhooks {
+		if all[h] != nil {
+			recorded = append(recorded, all[h])
+		}
+	}
+	return recorded
+}
+
+// Denied returns a report line for each distinct reason of a denial. The lines are sorted by
 // Origin, and then with the most frequent first.
-func denied(all []*responses) (lines []string) {
+func (all Responses) Denied(webhooks []*manifests.Webhook) (lines []string) {
 	var denials []*denial
 	omitted := 0
-	for _, r := range all {
+	for _, r := range all.of(webhooks) {
 		for _, byReason := range r.denials {
 			denials = slices.AppendSeq(denials, maps.Values(byReason))
 		}
@@ -167,12 +180,12 @@ func denied(all []*responses) (lines []string) {
 	return withOmitted(lines, omitted, "other denial")
 }
 
-// changed returns lines such as "Pod: spec.{containers, volumes}". Those for metadata come last.
-func changed(all []*responses) []string {
+// Changed returns lines such as "Pod: spec.{containers, volumes}". Those for metadata come last.
+func (all Responses) Changed(webhooks []*manifests.Webhook) []string {
 	changes, omitted := map[parent]sets.Set[string]{}, 0
-	for _, r := range all {
+	for _, r := range all.of(webhooks) {
 		for p, keys := range r.changes {
-			insert(changes, p, keys.UnsortedList()...)
+			changes[p] = changes[p].Union(keys)
 		}
 		omitted += r.omittedChanges
 	}
