@@ -94,6 +94,7 @@ func checkVerdicts(t *testing.T, server string) {
 		{with("both: a, warn: a") + ", expect: {warned: violates both}", warns},
 		{with("audit: a") + ", expect: {" + audited + "}", passes},
 		{"setup: [" + configMap("warn: a") + "], update: " + configMap("") + ", expect: allowed", passes},
+		{"setup: [{apiVersion: v1, kind: Secret, metadata: {name: a, lables: {}}}], " + with(""), fails},
 		{with("") + ", user: {name: 'system:apiserver'}, expect: allowed", passes},
 
 		{serviceAccount + ", expect: denied", fails},

@@ -193,6 +193,7 @@ func TestCases(t *testing.T) {
 		{"not-skipped", "create: blue.yaml, expect: {skipped: validate.example.com}", "validate.example.com was called"},
 		{"unreached", "create: red.yaml, namespace: {labels: {shop: a}}", isGap},
 		{"older", "setup: [red.yaml], patch: red.yaml, merge: {data: null}, expect: {object: {metadata: {annotations: {}}}}", passes},
+		{"typo-in-setup", "setup: [" + configMap("b, lables: {}", "") + "], create: blue.yaml", "metadata.lables"},
 		{"delete", "setup: [gold.yaml], delete: gold.yaml, expect: denied", passes},
 		{"token", "create: pod.yaml, expect: {object: {spec: {volumes: null}}, stored: {spec: {volumes: null}}}", passes},
 		{"pod-update", "setup: [pod.yaml], patch: pod.yaml, merge: {spec: {containers: [{name: a, image: b}]}}", passes},

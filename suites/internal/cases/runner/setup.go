@@ -63,14 +63,11 @@ func Rejection(m *manifest.Object, f reports.Failure) *manifest.InvalidError {
 	return &manifest.InvalidError{Position: m.Position, Object: m.GetKind() + " " + m.GetName(), Err: problem}
 }
 
-// create creates an object of the setup, which must succeed. For manifests, unknown fields are
-// errors, as with kubectl.
+// create creates an object of the setup, which must succeed. Unknown fields are errors, as with
+// kubectl. m is the manifest of the object, or nil.
 func (r *run) create(ctx context.Context, object format.Object, m *manifest.Object) error {
 	r.last = nil
-	step := format.Step{Create: object}
-	if m != nil {
-		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
-	}
+	step := format.Step{Create: object, Options: format.Object{"fieldValidation": metav1.FieldValidationStrict}}
 	r.dialect.beforeSetupOf(ctx, object)
 	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
 	if err != nil {

@@ -32,48 +32,6 @@ var stepFields = slices.DeleteFunc(tree.FieldNames(reflect.TypeFor[format.Step](
 	return slices.Contains(tree.FieldNames(reflect.TypeFor[format.Case]()), name)
 })
 
-// expandCase returns a case for each object that an entry in the list of cases creates or updates:
-// several if the entry names a directory, or a file with several objects. A case without a name is
-// named after the object's file.
-func (l *loader) expandCase(entry *tree.Node) []*tree.Node {
-	file := entry.Get("create")
-	if file == nil {
-		file = entry.Get("update")
-	}
-	if file == nil || file.Kind != tree.String || strings.Contains(file.Text, "${") {
-		return []*tree.Node{entry}
-	}
-	samples := l.samples(file, true)
-	name, _, _ := strings.Cut(file.Text, "#")
-	if len(samples) == 1 && samples[0].Position.File == filepath.ToSlash(besideTable(file, name)) {
-		return []*tree.Node{withName(entry, samples[0].name)}
-	}
-	var entries []*tree.Node
-	for _, sample := range samples {
-		at := &tree.Node{Pos: sample.Position}
-		one := &tree.Node{Kind: tree.Map, Pos: sample.Position}
-		for _, field := range entry.Fields {
-			if field.Value == file {
-				field.Value = tree.Place(sample.value(), at)
-			}
-			one.Fields = append(one.Fields, field)
-		}
-		if !l.dialect.Grow(file, one.Size()) {
-			return nil
-		}
-		entries = append(entries, withName(one, sample.name))
-	}
-	return entries
-}
-
-// withName returns the case with its field name set, unless it already has a name.
-func withName(entry *tree.Node, name string) *tree.Node {
-	if entry.Get("name") != nil {
-		return entry
-	}
-	return entry.With("name", tree.Place(tree.FromAny(name), entry))
-}
-
 // sample is an object that a case sends.
 type sample struct {
 	*manifest.Object
@@ -83,11 +41,17 @@ type sample struct {
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
+func asCaseName(text string) string { return strings.Trim(notInNames.ReplaceAllString(text, "-"), "-") }
+
+// isLiteral reports whether n is a string without a reference such as ${file}.
+func isLiteral(n *tree.Node) bool {
+	return n != nil && n.Kind == tree.String && !strings.Contains(n.Text, "${")
+}
+
 // samples returns the objects that a path in a table refers to. FILE means all objects in the file,
 // and FILE#NAME the object with that name. DIR means the objects in a directory and its
-// subdirectories, except for files that an earlier case tests. tested is true if the case creates
-// or updates the objects in a step, and false for other uses, such as the setup.
-func (l *loader) samples(n *tree.Node, tested bool) []sample {
+// subdirectories.
+func (l *loader) samples(n *tree.Node) []sample {
 	if !l.dialect.Grow(n, 0) {
 		return nil
 	}
@@ -110,10 +74,10 @@ func (l *loader) samples(n *tree.Node, tested bool) []sample {
 	var samples []sample
 	for _, found := range paths {
 		file := l.read(found)
-		if file == nil || (info.IsDir() && (file.tested || file.table)) {
+		if file == nil || (info.IsDir() && file.table) {
 			continue
 		}
-		file.used, file.tested = true, file.tested || tested
+		file.used = true
 		inside, err := filepath.Rel(path, found)
 		if err != nil || inside == "." {
 			inside = filepath.Base(found)
@@ -125,7 +89,7 @@ func (l *loader) samples(n *tree.Node, tested bool) []sample {
 				name += "-" + strings.ToLower(object.GetKind()) + "-" + object.GetName()
 			}
 			if !one || object.GetName() == wanted {
-				samples = append(samples, sample{m, strings.Trim(notInNames.ReplaceAllString(name, "-"), "-")})
+				samples = append(samples, sample{m, asCaseName(name)})
 			}
 		}
 	}
@@ -172,7 +136,7 @@ func (l *loader) fullSetup(setup *tree.Node) *tree.Node {
 	out := *setup
 	out.Items = nil
 	for _, item := range setup.Items {
-		out.Items = append(out.Items, l.objectsOf(item, false)...)
+		out.Items = append(out.Items, l.objectsOf(item)...)
 	}
 	return &out
 }
@@ -223,7 +187,8 @@ func (l *loader) fullStep(step *tree.Node) *tree.Node {
 	for _, field := range step.Fields {
 		switch field.Key {
 		case "create", "update", "raw", "apply":
-			step = step.With(field.Key, l.objectOf(field.Value, true))
+			l.markSent(l.requestOf(step, field.Key))
+			step = step.With(field.Key, l.objectOf(field.Value))
 		case "patch", "delete", "get", "connect":
 			step = step.With(field.Key, l.identityOf(field.Value))
 		case "expect":
@@ -235,12 +200,12 @@ func (l *loader) fullStep(step *tree.Node) *tree.Node {
 
 // objectsOf returns the objects in the file that a node names. If there are none, it records a
 // problem and returns one tree.Unknown node as a placeholder. It returns a node that is not a file
-// name unchanged. For tested, see samples.
-func (l *loader) objectsOf(n *tree.Node, tested bool) (objects []*tree.Node) {
-	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
+// name unchanged.
+func (l *loader) objectsOf(n *tree.Node) (objects []*tree.Node) {
+	if !isLiteral(n) {
 		return []*tree.Node{n}
 	}
-	for _, sample := range l.samples(n, tested) {
+	for _, sample := range l.samples(n) {
 		object := tree.Place(sample.value(), n)
 		objects = append(objects, object)
 		if !l.dialect.Grow(n, object.Size()) {
@@ -255,8 +220,8 @@ func (l *loader) objectsOf(n *tree.Node, tested bool) (objects []*tree.Node) {
 
 // objectOf is like objectsOf, for a field that takes exactly one object. It records a problem if
 // the file contains several.
-func (l *loader) objectOf(n *tree.Node, tested bool) *tree.Node {
-	objects := l.objectsOf(n, tested)
+func (l *loader) objectOf(n *tree.Node) *tree.Node {
+	objects := l.objectsOf(n)
 	if len(objects) > 1 {
 		name := cmp.Or(objects[0].Get("metadata").Get("name"), tree.FromAny("NAME"))
 		l.problems.Addf(n, "%s contains %d objects; name one of them, as in %s#%s", n.Text, len(objects), n.Text,
@@ -272,7 +237,7 @@ func unknownAt(n *tree.Node) *tree.Node {
 
 // identityOf is like objectOf, but the object has only the fields that identify it.
 func (l *loader) identityOf(n *tree.Node) *tree.Node {
-	object := l.objectOf(n, false)
+	object := l.objectOf(n)
 	if object == n || object.Kind != tree.Map {
 		return object
 	}
@@ -293,10 +258,10 @@ func (l *loader) identityOf(n *tree.Node) *tree.Node {
 // fullExpect expands the short forms of expect: a single word (allowed, denied, invalid or skipped)
 // becomes a mapping, and a file name in expect.object or expect.stored becomes the file's object.
 func (l *loader) fullExpect(n *tree.Node) *tree.Node {
-	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
+	if !isLiteral(n) {
 		for _, name := range []string{"object", "stored"} {
 			if object := n.Get(name); object != nil {
-				n = n.With(name, l.objectOf(object, false))
+				n = n.With(name, l.objectOf(object))
 			}
 		}
 		return n

@@ -21,6 +21,7 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -132,6 +133,7 @@ func Load(options Options, paths ...string) (*Loaded, error) {
 	for _, table := range tables {
 		load(table)
 	}
+	l.sentByTables = l.sent.Clone()
 	for _, folder := range l.caseFolders(paths) {
 		load(folder)
 		tables = append(tables, folder)
@@ -207,14 +209,14 @@ var folderExpectations = map[string]string{"valid": "allowed", "invalid": "inval
 	"denied": "denied"}
 
 // caseFolders generates a table for each directory below paths that has a name in
-// folderExpectations, such as denied/. It skips a directory if other tables already test all its
-// files.
+// folderExpectations, such as denied/. It skips a directory if other tables already send all its
+// objects unchanged.
 func (l *loader) caseFolders(paths []string) []*tableFile {
 	folders := map[string]bool{}
 	for name, file := range l.files {
 		for _, path := range paths {
 			folder := caseFolder(filepath.Clean(path), name)
-			if folder != "" && file != nil && !file.table && !file.tested {
+			if folder != "" && file != nil && !file.table && !l.sentByTables.HasAll(file.manifests...) {
 				folders[folder] = true
 			}
 		}
@@ -289,13 +291,16 @@ type loader struct {
 	errs     []error // in manifests
 
 	writtenKinds map[*manifest.Object]schema.GroupVersionKind
+	// sent has the objects that cases send unchanged. sentByTables is its state after the user's
+	// tables. It is empty until then, so only the tables of caseFolders skip its objects.
+	sent, sentByTables sets.Set[*manifest.Object]
 }
 
 func newLoader(options Options) *loader {
-	l := &loader{options: options, files: map[string]*tableFile{}}
+	l := &loader{options: options, files: map[string]*tableFile{}, sent: sets.New[*manifest.Object]()}
 	l.writtenKinds = map[*manifest.Object]schema.GroupVersionKind{}
 	l.dialect = &format.Dialect{
-		FileFields: []string{"manifests", "bind"}, CaseFields: stepFields, Cases: l.expandCase, FullForm: l.fullForms,
+		FileFields: []string{"manifests", "bind"}, CaseFields: stepFields, Cases: l.expandCases, FullForm: l.fullForms,
 		Lines:    func(file string) []string { return l.files[filepath.FromSlash(file)].lines() },
 		Problems: &l.problems,
 	}
@@ -317,8 +322,6 @@ type tableFile struct {
 	// used means that a case refers to this file. Its objects then do not count as manifests, which
 	// are created before every case.
 	used bool
-	// tested reports whether a case creates or updates objects from this file.
-	tested bool
 }
 
 // find reads a file or directory and returns its tables. It returns an error only if the path
