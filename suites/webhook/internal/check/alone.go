@@ -115,17 +115,14 @@ func (b *batcher) withDottedNames(limit int) []Input {
 	if !b.Base().Allowed() {
 		return nil
 	}
-	names := slices.DeleteFunc(generate.DottedNames(b.Sample.Object, b.SchemaOf(b.Sample.Object)), b.isTried)
-	own := b.newBatcher(limit/2, b.tried)
+	names := generate.DottedNames(b.Sample.Object, b.SchemaOf(b.Sample.Object))
+	own := &batcher{Pass: b.Pass, probesLeft: limit / 2}
 	allowed := own.allowedPart(names)
 	inputs := append(own.failed, b.input(allowed...))
 	alone := slices.Concat(own.rejected, own.undecided)
 	alone = alone[:min(len(alone), 1+limit/inputsPerExtra)]
 	for _, added := range alone {
 		inputs = append(inputs, b.input(added))
-	}
-	for _, added := range slices.Concat(allowed, alone) {
-		b.tried.Insert(b.kind + added.Key)
 	}
 	return b.distinct(inputs, len(inputs))
 }

@@ -344,7 +344,7 @@ func transfer(c edit.Change, sample, variation Object) (edits edit.Edits) {
 		ownFields, isObject := own.(Object)
 		addedItems, addsList := c.New.([]any)
 		switch {
-		case at.Get(variation) == nil && parent.Get(sample) != nil: // the variation omits the parent of the field
+		case omitsParent(sample, parent, variation, at):
 		case reflect.DeepEqual(own, c.Path.Get(sample)) && c.IsRemoval():
 			edits = append(edits, edit.Edit{Op: edit.Remove, Path: path})
 		case reflect.DeepEqual(own, c.Path.Get(sample)):
@@ -358,6 +358,17 @@ func transfer(c edit.Change, sample, variation Object) (edits edit.Edits) {
 		}
 	}
 	return edits
+}
+
+// omitsParent reports whether a variation lacks the object at inVariation, or one around it, that
+// its sample has. inSample is the same path, apart from the indexes of list items.
+func omitsParent(sample Object, inSample edit.Path, variation Object, inVariation edit.Path) bool {
+	for length := min(len(inSample), len(inVariation)); length > 0; length-- {
+		if inSample[:length].Get(sample) != nil {
+			return inVariation[:length].Get(variation) == nil
+		}
+	}
+	return false
 }
 
 // appending returns the edits that append items to a list in object. It skips an item if the list

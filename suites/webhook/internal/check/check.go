@@ -88,9 +88,11 @@ type Environment struct {
 	User *User
 	// Controller is the user of the controllers in the webhook's process.
 	Controller *User
-	// AddsFinalizer reports whether the webhook's process adds a finalizer to the object that the
-	// step stores.
-	AddsFinalizer func(context.Context, Step) bool
+	// AddedFinalizers returns the finalizers that the mutating webhooks, or the controllers in their
+	// process, add to a sample.
+	AddedFinalizers func(context.Context, *Sample) []string
+	// HasFailed reports whether the case with an id ran and failed.
+	HasFailed func(id string) bool
 	// Managers returns the field managers that the webhook's process has used in its writes.
 	Managers func() sets.Set[string]
 	// IsExpectedDenial reports whether one of the user's cases expects the denial of a request that

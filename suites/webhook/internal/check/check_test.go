@@ -64,7 +64,7 @@ func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
 
 func sample() *check.Sample {
 	return &check.Sample{Source: check.Admitted, Object: check.Object{
-		"kind": "Disk", "metadata": check.Object{"name": "a"},
+		"apiVersion": "v1", "kind": "Disk", "metadata": check.Object{"name": "a"},
 		"spec": check.Object{"size": int64(1), "speed": "fast", "zone": "north"},
 	}}
 }
@@ -143,8 +143,9 @@ func TestOutcomes(t *testing.T) {
 		"some are checked": {
 			passed, skipped, "checked; 2 of 3 inputs were not checked for w (validating); the first one: no time",
 		},
-		"another one is checked": {passed, skipped.For("second"), "gap rule r second: second: no time"},
-		"a finding counts":       {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
+		"only the sample is not checked": {skipped, passed, "gap rule r v1 Disk a: v1 Disk a: no time"},
+		"another one is checked":         {passed, skipped.For("second"), "gap rule r second: second: no time"},
+		"a finding counts":               {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
 	} {
 		c := &check.Check{Rule: reports.Rule{ID: "r"}, Scope: check.Inputs}
 		c.Run = func(p *check.Pass) check.Outcome {
@@ -156,6 +157,36 @@ func TestOutcomes(t *testing.T) {
 		}
 		if got := listed(run(t, &fake{}, check.Options{Checks: []*check.Check{c}, Inputs: 2})); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+// TestOnlyItsOwnFindingExplainsASkip has a rule that cannot check the sample, because it is denied.
+func TestOnlyItsOwnFindingExplainsASkip(t *testing.T) {
+	skipping := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		if r := p.Created(); p.IsEdited() {
+			return check.Passed(r)
+		}
+		return check.NotCheckedf("it is denied")
+	}}
+	creation := check.Creation(sample().Object)
+	for name, test := range map[string]struct {
+		step  check.Step
+		level reports.Level
+		isGap bool
+	}{
+		"a warning for the request":     {creation, reports.LevelWarning, false},
+		"a note for the request":        {creation, reports.LevelNote, true},
+		"a failure for another request": {check.Annotating(creation.Body), reports.LevelFailure, true},
+	} {
+		reporting := &check.Check{Scope: check.Samples, Run: func(p *check.Pass) check.Outcome {
+			return check.Failed(check.Finding{Result: p.Do(test.step), Level: test.level})
+		}}
+		tested := &fake{denies: func(check.Object) bool { return true }}
+		got := run(t, tested, check.Options{Checks: []*check.Check{skipping, reporting}, Inputs: 2})
+		state := got.Tests([]*manifests.Webhook{webhook})[0].State
+		if (got.Gap().Reason != "") != test.isGap || (state == reports.TestNotChecked) != test.isGap {
+			t.Errorf("%s: got the gap %q and the state %q", name, got.Gap().Reason, state)
 		}
 	}
 }
@@ -256,7 +287,7 @@ func TestBatchIsDivided(t *testing.T) {
 	}
 }
 
-func TestSamplesShareAbsentFields(t *testing.T) {
+func TestEachSampleGetsAbsentFields(t *testing.T) {
 	withField := map[*check.Sample]bool{}
 	c := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
 		if has(p.Object(), "f99") {
@@ -265,8 +296,8 @@ func TestSamplesShareAbsentFields(t *testing.T) {
 		return check.Passed()
 	}}
 	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{sample(), sample()}, Inputs: 30}
-	if _, _, err := check.Run(t.Context(), wide(), o); err != nil || len(withField) != 1 {
-		t.Errorf("got the error %v, and the field in %d samples, want 1", err, len(withField))
+	if _, _, err := check.Run(t.Context(), wide(), o); err != nil || len(withField) != 2 {
+		t.Errorf("got the error %v, and the field in %d samples, want 2", err, len(withField))
 	}
 }
 

@@ -55,7 +55,8 @@ func Failedf(r *Result, format string, args ...any) Outcome {
 	return Failed(Finding{Result: r, Message: fmt.Sprintf(format, args...)})
 }
 
-// NotApplicable means that the rule says nothing about the input.
+// NotApplicable means that the rule says nothing about the input. If a request that the rule needs
+// went wrong, use [WentWrong].
 func NotApplicable(reason string) Outcome {
 	return Outcome{[]part{{state: notApplicable, why: reports.Gap{Reason: reason}}}}
 }
@@ -154,6 +155,15 @@ func Unanswered(r *Result) Outcome {
 		return NotChecked(r.Gap)
 	}
 	return Join()
+}
+
+// WentWrong returns the NotChecked outcome for a rule that needs another result for a request. why
+// is its gap, unless the request is [Unanswered].
+func WentWrong(r *Result, why reports.Gap) Outcome {
+	if outcome := Unanswered(r); outcome.IsNotChecked() {
+		return outcome
+	}
+	return NotChecked(why)
 }
 
 // CorrectFirst is the fix for a gap that is only the consequence of a finding, such as a crash.

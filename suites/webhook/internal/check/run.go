@@ -106,6 +106,7 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	r.readLateStackTraces() // before a check restarts the process
 	runOnce(false)
 	r.readLateStackTraces()
+	r.dropReportedSkips()
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
 		summary.Findings = withoutNested(summary.Findings)
@@ -180,13 +181,12 @@ func (r *run) runInputs() {
 	}
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
 	inputs := slices.Clone(r.ExtraInputs)
-	added := sets.New[string]()
 	for _, s := range r.Samples {
 		limit := r.Inputs
 		if s.Source != Admitted && generated > 1 {
 			limit = (limit + 1) / 2
 		}
-		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).variations(limit, added)...)
+		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
 		r.readRecordedCalls()
 	}
 	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
@@ -236,9 +236,11 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	}
 	a.findings = nil
 	clear(a.states)
-	r.newPass(c, in, a).run()
+	p := r.newPass(c, in, a)
+	p.run()
 	for rule, part := range a.states {
 		r.summaries[rule.check].add(part)
+		r.summaries[rule.check].addSkipped(p, part)
 	}
 	r.keepFindings(in, a)
 	r.readRecordedCalls()

@@ -27,6 +27,8 @@ type Sample struct {
 	Position tree.Position
 	// IsFromCase means that one of the user's cases sends the object and checks the response.
 	IsFromCase bool
+	// Case is the id of the case that creates the object and expects it to be allowed or denied, or "".
+	Case string
 	// User creates the object. The default is [Environment.User].
 	User *User
 	// Setup are the objects that exist during the steps for the sample; see Step.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -385,4 +386,9 @@ func AsWritten(object Object) Object {
 		edits = append(edits, edit.Edit{Op: edit.Remove, Path: edit.Path{"metadata", name}})
 	}
 	return edits.Apply(object)
+}
+
+// FinalizersOf returns metadata.finalizers.
+func FinalizersOf(object Object) []string {
+	return (&unstructured.Unstructured{Object: object}).GetFinalizers()
 }

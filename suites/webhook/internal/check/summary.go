@@ -24,6 +24,7 @@ type Summary struct {
 
 	tallies map[string]tally // by the names of the webhooks or samples
 	whole   tally            // for outcomes that name no webhook or sample
+	skipped []skip
 }
 
 // tally counts the inputs for which a rule was and was not checked.
@@ -78,11 +79,12 @@ func (s Summary) testedWith(matches func(tally) bool) []string {
 	})
 }
 
+const maxNamesInGap = 2
+
 // Gap returns why the rule counts as not checked: the check was skipped, no input could be checked
-// for some webhook, or a finding other than a crash was not reproducible. Otherwise, it returns the
-// zero value.
+// for some webhook, a finding other than a crash was not reproducible, or an object of the user was
+// not checked. Otherwise, it returns the zero value.
 func (s Summary) Gap() reports.Gap {
-	const maxNames = 2
 	if s.SkipReason.Reason != "" {
 		return s.SkipReason
 	}
@@ -91,7 +93,7 @@ func (s Summary) Gap() reports.Gap {
 		gap := s.tallies[names[0]].why
 		gap.Key = strings.Join(append([]string{cmp.Or(gap.Key, RuleItem(s.Check.ID).String())}, names...), " ")
 		names = slices.DeleteFunc(names, func(name string) bool { return s.tallies[name].why.Reason != gap.Reason })
-		gap.Reason = reports.Some(names, maxNames) + ": " + gap.Reason
+		gap.Reason = reports.Some(names, maxNamesInGap) + ": " + gap.Reason
 		return gap
 	}
 	if s.whole.notChecked > 0 && !s.IsChecked() {
@@ -105,6 +107,9 @@ func (s Summary) Gap() reports.Gap {
 			Reason: "Gatehouse could not reproduce a finding: " + s.Unconfirmed[i].Message,
 			Fix:    "Run the check again. If the gap stays, find out why equal requests get different responses.",
 		}
+	}
+	if len(s.skipped) > 0 {
+		return s.skippedGap()
 	}
 	return reports.Gap{}
 }
@@ -167,8 +172,9 @@ func (s Summary) stateOfRule() reports.TestState {
 func (s Summary) stateFor(tested string) reports.TestState {
 	own, isCounted := s.tallies[tested]
 	isInconclusive := len(s.Unconfirmed) > 0 && s.Gap().Reason != ""
+	hasSkipped := slices.ContainsFunc(s.skipped, func(s skip) bool { return s.tested == tested || s.tested == wholeRule })
 	switch {
-	case s.SkipReason.Reason != "", isInconclusive, isCounted && own.checked == 0:
+	case s.SkipReason.Reason != "", isInconclusive, hasSkipped, isCounted && own.checked == 0:
 		return reports.TestNotChecked
 	case isCounted:
 		return ""

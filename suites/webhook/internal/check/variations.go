@@ -16,11 +16,7 @@ import (
 // Variations returns about limit variations of p.Sample: first those that change its existing
 // fields, then those that add absent fields. The extra inputs of alone.go follow; their number also
 // depends on limit.
-func (p *Pass) Variations(limit int) []Input { return p.variations(limit, sets.New[string]()) }
-
-// variations implements Variations. tried holds the field values that were already added to other
-// samples. variations skips them, and records the values that it adds.
-func (p *Pass) variations(limit int, tried sets.Set[string]) []Input {
+func (p *Pass) Variations(limit int) []Input {
 	if !p.Sample.IsVaried() || limit <= 0 {
 		return nil
 	}
@@ -34,7 +30,7 @@ func (p *Pass) variations(limit int, tried sets.Set[string]) []Input {
 	}
 	total := limit + min(len(fromDenied), limit) // values from denied cases get a separate budget
 	changed := p.distinct(append(fromDenied, p.changes()...), total)
-	b := p.newBatcher(limit, tried)
+	b := &batcher{Pass: p, probesLeft: limit}
 	added := b.inputs(max(limit/3, total-len(changed)))
 	further := slices.Concat(b.failingAlone(added, limit), b.otherMembers(limit), b.withDottedNames(limit))
 	return slices.Concat(changed[:min(len(changed), total-len(added))], b.failed, added, further)
@@ -84,10 +80,6 @@ func (p *Pass) seesStatus() bool {
 // batcher finds inputs that set many absent fields of a sample at once.
 type batcher struct {
 	*Pass
-	// tried is shared by all samples, and holds kind+Key for each addition that was already tried.
-	// kind is equal for samples of one resource that the webhooks treat alike.
-	tried sets.Set[string]
-	kind  string
 	// probesLeft limits the requests that only find out which fields are allowed together.
 	probesLeft int
 	// failed holds the inputs that may have shown a bug while the batches were put together. The
@@ -100,22 +92,11 @@ type batcher struct {
 	batched []generate.Addition
 }
 
-func (p *Pass) newBatcher(probes int, tried sets.Set[string]) *batcher {
-	// Samples share their tried additions only if the webhooks treat them alike. A webhook that
-	// ignores a field in one sample may still mishandle it in a sample that it patches.
-	base := p.Base()
-	kind := fmt.Sprint(p.ResourceOf(p.Sample.Object).Empty(), sets.New(base.reached()...), base.Code, base.IsChanged())
-	return &batcher{Pass: p, tried: tried, kind: kind, probesLeft: probes}
-}
-
-func (b *batcher) isTried(added generate.Addition) bool { return b.tried.Has(b.kind + added.Key) }
-
 // inputs returns up to limit inputs that add absent fields: first the allowed batches, then single
 // fields, because in a batch one field can hide the bug that another would trigger.
 func (b *batcher) inputs(limit int) (inputs []Input) {
 	base := b.Base()
 	for _, batch := range generate.Additions(b.Sample.Object, b.SchemaOf(b.Sample.Object)) {
-		batch = slices.DeleteFunc(batch, b.isTried)
 		switch {
 		case len(batch) == 0, len(inputs) == limit, batch[0].Field[0] == "status" && !b.seesStatus():
 		case !base.Allowed():
@@ -143,9 +124,6 @@ func (b *batcher) inputs(limit int) (inputs []Input) {
 	alone = alone[:min(len(alone), limit-len(inputs))]
 	for _, added := range alone {
 		inputs = append(inputs, b.input(added))
-	}
-	for _, added := range slices.Concat(alone, b.accepted) {
-		b.tried.Insert(b.kind + added.Key)
 	}
 	return b.distinct(inputs, limit)
 }

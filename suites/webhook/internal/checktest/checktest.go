@@ -53,6 +53,8 @@ type Bug struct {
 	Mutate, Validate func(*Review)
 	// Convert converts a widget, whose apiVersion is already the desired one.
 	Convert func(r *Review, widget object) object
+	// Finalizer, if not "", is the finalizer that the project's controller adds to each widget.
+	Finalizer string
 	// Start, if not nil, is called before the server starts. It can set timers.
 	Start func(*Server)
 	// Serve, if not nil, makes the webhook run as a separate process. It is called in that process
@@ -274,6 +276,7 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 		server := &Server{Timers: timers, IsFixed: o.IsFixed}
 		program = server
 		env.Handler = func(config *rest.Config) (http.Handler, error) {
+			server.Proxy = env.Program.Proxy()
 			f.connect(ctx, server, config, &controllers)
 			return f.handler(server), nil
 		}

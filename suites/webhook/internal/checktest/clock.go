@@ -102,7 +102,7 @@ type timedProgram interface {
 
 // awaitWatches returns when a webhook has reacted to the watch events that the proxy has let through.
 func awaitWatches(ctx context.Context, w *undertest.Webhook, program timedProgram) {
-	if w.Program.Proxy().IsHoldingEvents() {
+	if proxy := w.Program.Proxy(); proxy.IsHoldingEvents() || proxy.IsHoldingWrites("widgets") {
 		return
 	}
 	var widgets metav1.PartialObjectMetadataList

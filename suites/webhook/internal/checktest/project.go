@@ -3,7 +3,7 @@ package checktest
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"encoding/json"
 	"net/url"
 	"slices"
 	"sync"
@@ -119,9 +119,10 @@ func checkWidget(r *Review) {
 	}
 }
 
-// controller writes an annotation into each new widget, once.
+// controller writes an annotation into each new widget, once. It adds its finalizer, if it has one.
 type controller struct {
-	widgets dynamic.NamespaceableResourceInterface
+	widgets   dynamic.NamespaceableResourceInterface
+	finalizer string
 
 	mu         sync.Mutex
 	reconciled sets.Set[types.UID]
@@ -129,9 +130,12 @@ type controller struct {
 	listedAt string
 }
 
-func newController(config *rest.Config) *controller {
+func newController(config *rest.Config, finalizer string) *controller {
 	widgets := schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "widgets"}
-	return &controller{widgets: dynamic.NewForConfigOrDie(config).Resource(widgets), reconciled: sets.New[types.UID]()}
+	return &controller{
+		widgets: dynamic.NewForConfigOrDie(config).Resource(widgets), finalizer: finalizer,
+		reconciled: sets.New[types.UID](),
+	}
 }
 
 // start returns when the controller watches widgets. The caller must call run, which ends with ctx.
@@ -178,7 +182,11 @@ func (c *controller) reconcile(ctx context.Context, widget metav1.Object) {
 	}
 	c.reconciled.Insert(widget.GetUID())
 	// With the uid, a late patch cannot change the next widget of the same name.
-	patch := fmt.Appendf(nil, `{"metadata": {"uid": %q, "annotations": {"reconciled": "yes"}}}`, widget.GetUID())
+	metadata := object{"uid": widget.GetUID(), "annotations": object{"reconciled": "yes"}}
+	if c.finalizer != "" && len(widget.GetFinalizers()) == 0 {
+		metadata["finalizers"] = []string{c.finalizer}
+	}
+	patch, _ := json.Marshal(object{"metadata": metadata}) // no error for plain data
 	_, _ = c.widgets.Namespace(widget.GetNamespace()).Patch(ctx, widget.GetName(), types.MergePatchType, patch,
 		metav1.PatchOptions{}) // the widget may be gone
 }

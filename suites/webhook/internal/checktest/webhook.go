@@ -28,6 +28,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
 // This file has the server of a test webhook.
@@ -42,6 +43,8 @@ type Server struct {
 	// AwaitInformers, if not nil, is called while the check waits and does not hold back watch
 	// events. It must return when the webhook's informers are up to date.
 	AwaitInformers func(context.Context)
+	// Proxy gets the requests of Client. It is nil if the webhook runs as a separate process.
+	Proxy *apiproxy.Proxy
 	// TLS and Stop are set only if the webhook runs as a separate process; see [Bug.Serve].
 	TLS  *tls.Config
 	Stop func(*http.Server)
@@ -53,10 +56,10 @@ type Server struct {
 
 // connect gives a server its clients, and starts its controllers in a group. They end with ctx.
 func (f Bug) connect(ctx context.Context, s *Server, config *rest.Config, group *sync.WaitGroup) {
-	config.QPS = -1
+	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	s.Config, s.Client = config, kubernetes.NewForConfigOrDie(config)
 	if f.Bare == "" {
-		s.controller = newController(config)
+		s.controller = newController(config, f.Finalizer)
 		group.Go(s.controller.start(ctx))
 	}
 	if f.Start != nil {

@@ -102,8 +102,13 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 			changes = properties.Lasting(p.Pass, r.Mutated, later.Mutated, varyingIn(p, later))
 		}
 		switch {
+		case !later.Allowed() && id == "namespace":
+			return check.NotApplicable("the object needs something that only its own namespace has")
 		case !later.Allowed():
-			return check.NotApplicable("the object is not allowed later either")
+			return check.WentWrong(later, reports.Gap{
+				Reason: "an allowed sample is not allowed after its setup was created again: " + later.Reason(),
+				Fix:    "If the webhook needs more time to see new objects, raise cacheWait in gatehouse.yaml.",
+			})
 		case r.Denied():
 			return check.Failedf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
 		case len(changes) > 0:

@@ -85,9 +85,12 @@ func survivesStorage(p *pass) check.Outcome {
 		if s.Role == samples.Usable { // it may need its defaults
 			admitted = p.Do(s.Creation()).Stored()
 		}
+		if admitted == nil {
+			return check.NotApplicable("the object is not stored, which its case or the rule for samples reports")
+		}
 		read := p.Convert(admitted, resource.Version)
 		if !read.Allowed() {
-			return check.NotApplicable("the API server rejects the sample")
+			return properties.NotStored(read)
 		}
 		lost := slices.DeleteFunc(p.Diff(admitted, read.Object), func(c edit.Change) bool {
 			return !c.IsRemoval() || edit.IsZero(c.Old) || c.Path[0] == "metadata" || c.Path[0] == "status"

@@ -40,12 +40,16 @@ func answersOwnRequests(p *pass) check.Outcome {
 	case !isWatched && !slices.ContainsFunc([]string{"", "status"}, mayUpdate):
 		return check.NotApplicable("no update by the webhook's own service account reaches a webhook")
 	case !p.Created().Allowed():
-		return check.NotApplicable("the object is not allowed")
+		return properties.NotAllowed(p.Pass)
 	}
 	step := p.Sample.Creation().Named("create-real", "CREATE that is not a dry run")
 	step.Mode = check.Real
 	output := p.webhook.Program.Follow()
-	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
+	var created *check.Result
+	failed := p.webhook.Reconcile(p.Context(), func() *check.Result {
+		created = p.Repeat(step)
+		return created
+	})
 	if ending := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
 			Result:  &check.Result{Step: step, Output: stacktrace.Excerpt(output())},
@@ -54,6 +58,9 @@ func answersOwnRequests(p *pass) check.Outcome {
 			Effect:  "The process ends again after each restart, so the webhook answers no review.",
 			Fix:     "Fix the controller in the webhook's process, or make the webhook deny the object.",
 		})
+	}
+	if created.Object == nil {
+		return properties.NotStored(created)
 	}
 	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {
 		if r.Denied() {

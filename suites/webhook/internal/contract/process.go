@@ -18,10 +18,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -57,8 +59,9 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.availability.cert-rotation", Level: reports.LevelWarning,
-			Statement: "If something in the manifests renews the certificate, the webhook serves the new one.",
-			Effect:    "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
+			Statement: "If something in the manifests renews the certificate, the webhook serves the new one. The " +
+				"finding is a note if the process exits without an error, so that it is started again.",
+			Effect: "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
 			Fix: "Read the certificate again when its files change. If the webhook needs more time for " +
 				"that, increase --rotation-wait.",
 			Source: caBundle,
@@ -218,21 +221,50 @@ func reloadsCertificate(p *pass) check.Outcome {
 	case !w.Program.IsOwn(client.Certificate):
 		return check.NotApplicable("the process makes its own certificate")
 	}
+	output := w.Program.Follow()
 	if err := w.Program.RotateCertificate(p.Context()); err != nil {
 		return check.NotCheckedf("Gatehouse cannot replace the webhook's certificate: %v", err)
 	}
-	servesNew := func() bool {
+	var exit error
+	hasReacted := func() bool {
 		served, err := w.Program.Endpoint().Certificate(p.Context(), client.TLS.ServerName)
-		return err == nil && !served.Equal(client.Certificate)
+		if err != nil {
+			exit = w.Program.Endpoint().Exit(p.Context())
+			return exit != nil
+		}
+		return !served.Equal(client.Certificate)
 	}
 	waits := w.Waits
 	waits.Interval *= 10 // each attempt is a TLS handshake
-	if waits.Until(p.Context(), waits.Rotation, servesNew) {
+	isInTime := waits.Until(p.Context(), waits.Rotation, hasReacted)
+	if exit != nil {
+		f := exitForCertificate(exit)
+		f.Webhook, f.Result = h, &check.Result{Output: stacktrace.Excerpt(output())}
+		w.Registration.Recover(p.Context())
+		return check.Failed(f)
+	}
+	if isInTime {
 		return check.Passed()
 	}
 	return check.Failed(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
 		"Gatehouse replaced tls.crt and tls.key, but the server does not present the new certificate within %s",
 		w.Waits.Rotation)})
+}
+
+// exitForCertificate returns the finding for a process that has ended after its certificate was
+// replaced. Some programs do that on purpose, so that the kubelet starts them with the new one.
+func exitForCertificate(exit error) check.Finding {
+	f := check.Finding{
+		KeyPart: "exit", Level: reports.LevelNote, IsCertain: true,
+		Message: "the process exits for a new certificate, and Gatehouse started it again",
+		Effect:  "After the certificate is renewed, the webhook is down until the kubelet has restarted it.",
+		Fix:     "Read the certificate again when its files change, instead of exiting.",
+	}
+	if !errors.Is(exit, process.ErrSucceeded) && !deploy.IsTerminated(exit) {
+		f.KeyPart, f.Level = "error", reports.LevelWarning
+		f.Message = "the process ends with an error after Gatehouse replaced its certificate: " + exit.Error()
+	}
+	return f
 }
 
 // shutsDownGracefully sends half of a review, asks the process to end, and then sends the rest.

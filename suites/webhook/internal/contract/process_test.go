@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"net/http"
+	"os"
 	"strings"
+	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -36,6 +38,10 @@ func processBugs() []Bug {
 					s.TLS = &tls.Config{Certificates: []tls.Certificate{*certificate}}
 				}
 			}},
+		{Rule: "availability.cert-rotation", Name: "exits for a new certificate", Level: reports.LevelNote,
+			Key: "validate.example.com exit", Want: "started it again", Serve: exitsForCertificate(0)},
+		{Rule: "availability.cert-rotation", Name: "crashes for a new certificate", Level: reports.LevelWarning,
+			Key: "validate.example.com error", Want: "exit status 2", Serve: exitsForCertificate(2)},
 		{Rule: "availability.graceful-shutdown", Name: "ends at once",
 			Key: "check.example.com", Want: "a review in progress",
 			Serve: func(s *Server) {
@@ -59,6 +65,32 @@ func processBugs() []Bug {
 					Must(err)
 				}
 			}},
+	}
+}
+
+func exitsForCertificate(status int) func(*Server) {
+	return func(s *Server) {
+		first, err := LoadCertificate()
+		Must(err)
+		s.TLS.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			current, err := LoadCertificate()
+			if err == nil && !current.Leaf.Equal(first.Leaf) && !s.IsFixed {
+				os.Exit(status)
+			}
+			return current, err
+		}
+	}
+}
+
+func TestExitForACertificateBlamesNoRequest(t *testing.T) {
+	t.Parallel()
+	isSelected := func(id string) bool {
+		return id == "contract.answers" || strings.HasSuffix(id, "cert-rotation") || strings.HasSuffix(id, "shutdown")
+	}
+	for _, s := range Named(processBugs(), "exits for a new certificate").RunChecks(t, Options{Checks: isSelected}) {
+		if found := append(WithoutNotes(s.Findings), s.Unconfirmed...); len(found) > 0 || s.Gap().Reason != "" {
+			t.Errorf("%s: got the gap %q and the findings\n%s", s.Check.ID, s.Gap().Reason, Describe(found))
+		}
 	}
 }
 

@@ -173,9 +173,12 @@ func (s writeSearch) writesInBackground(c *check.Call, write apiproxy.Request) b
 		_, problem := resend(s.pass, c)
 		hasAnswered.Store(problem == "")
 	})
-	return waits.Until(ctx, waits.HeldWrite, func() bool {
-		return hasAnswered.Load() && writesIn(requests())[kindOf(write)] != nil
-	})
+	held := func() *apiproxy.Request { return writesIn(requests())[kindOf(write)] }
+	if !waits.Until(ctx, waits.HeldWrite, func() bool { return hasAnswered.Load() && held() != nil }) {
+		return false
+	}
+	// A webhook that waits for its write with a timeout answers too, but it has canceled the write.
+	return !waits.Until(ctx, waits.Idle, func() bool { return held().Code != 0 })
 }
 
 // withoutOwnReviews keeps the requests of the program's controllers from its webhooks, until resume

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -11,9 +12,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
@@ -173,6 +176,35 @@ func TestBackgroundWriteHasOneLevel(t *testing.T) {
 				mayRespond <- struct{}{}
 			}()
 			<-mayRespond
+		},
+	}.ExpectFound(t, Options{Waits: func(w *project.Waits) { w.HeldWrite = math.MaxInt64 }})
+}
+
+// TestWriteWithATimeoutStaysAFailure has a webhook that waits for its write, but gives up if the
+// check holds it back.
+func TestWriteWithATimeoutStaysAFailure(t *testing.T) {
+	t.Parallel()
+	giveUp := func(r *Review) {
+		requests := r.Proxy.Follow()
+		awaitCode := func(code int) {
+			hasCode := func(sent apiproxy.Request) bool { return sent.Method == http.MethodPost && sent.Code == code }
+			_ = wait.PollUntilContextCancel(r.HTTP.Context(), time.Millisecond, true,
+				func(context.Context) (bool, error) { return slices.ContainsFunc(requests(), hasCode), nil })
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		go r.Client.CoreV1().ConfigMaps("default").Create(ctx, &corev1.ConfigMap{}, metav1.CreateOptions{})
+		awaitCode(0)
+		cancel()
+		awaitCode(http.StatusBadGateway)
+	}
+	Bug{
+		Rule: "no-side-effects", Key: "validate.example.com POST/configmaps",
+		Validate: func(r *Review) {
+			if r.Proxy.IsHoldingWrites("configmaps") {
+				giveUp(r)
+			} else {
+				r.WriteIf(true)
+			}
 		},
 	}.ExpectFound(t, Options{Waits: func(w *project.Waits) { w.HeldWrite = math.MaxInt64 }})
 }

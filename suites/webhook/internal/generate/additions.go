@@ -15,8 +15,7 @@ type Addition struct {
 	edit.Edit
 	// Field is the path of the field.
 	Field edit.Path
-	// Key identifies the field and the choice of value. It is the same for all objects with the
-	// same schema.
+	// Key identifies the field and the choice of value.
 	Key string
 	// IsObject means that the value is a struct or a map.
 	IsObject bool

@@ -3,7 +3,10 @@ package properties
 import (
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -58,6 +61,8 @@ func findBypass(p *check.Pass) check.Outcome {
 		return check.NotApplicable("a new object has no status")
 	case p.IsEdited() && !p.Base().Allowed():
 		return sampleNotAllowed(p)
+	case !created.Denied() && p.Sample.Source == check.Denied:
+		return unlikeCase(p)
 	case !created.Denied():
 		return uncheckedCreation(p)
 	case !p.IsEdited():
@@ -93,36 +98,30 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 }
 
 // bySubresource sends step, which tries to set the denied value through a subresource such as
-// scale, and reports a bypass if it is allowed without a patch.
+// scale, and reports a bypass if it is allowed, and no patch corrects the value.
 func bySubresource(p *check.Pass, step check.Step, how string, isSame sameChange) check.Outcome {
 	r := p.Do(step)
-	if r.Allowed() && !r.IsChanged() {
+	if r.Allowed() && !slices.ContainsFunc(r.Calls, mayCorrectValue) {
 		return bypassed(p, r, how, isSame)
 	}
 	return check.Passed(r)
 }
 
-// inLaterRequests looks for a way around the denial of the input. It starts from the allowed
-// sample, and tries to make the same edits with an update, through a subresource, or in another
+// mayCorrectValue reports whether a patch removes something, or changes one of the fields that the
+// check sets through subresources.
+func mayCorrectValue(c *check.Call) bool {
+	isTried := sets.New("replicas", "image", "securityContext", "resources").Has
+	return slices.ContainsFunc(c.Changes(), func(change edit.Change) bool {
+		return change.IsRemoval() || slices.ContainsFunc(change.Path, isTried)
+	})
+}
+
+// inLaterRequests looks for all ways around the denial of the input. It starts from the allowed
+// sample, and tries to make the same edits with an update, through a subresource, and in another
 // container.
 func inLaterRequests(p *check.Pass) check.Outcome {
 	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
-	updated := p.ApplyTo(old)
-	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
-		return check.NotApplicable("the value is not denied with the defaults of the stored sample")
-	}
-	if r := p.Do(p.Editing()); r.Allowed() && hasEdits(p, r.Object, updated) {
-		byUpdate := bypassed(p, r, "an update can make the same change later", sameUpdate(p, updated))
-		if byUpdate.HasFailed() {
-			return byUpdate
-		}
-	}
-	outcome := check.Passed(p.Created())
-	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
-		scale := scaling(old, path.Get(updated))
-		isSame := sameValue(edit.Path{"spec", "replicas"})
-		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later", isSame))
-	}
+	outcome := inUpdates(p, old)
 	spec, pods := podSpecPath(resource), p.ResourceOf(object{"apiVersion": "v1", "kind": "Pod"})
 	// A workload is not a bypass if the webhook checks its pods later, when they are created.
 	mayCheckPods := resource != pods && p.Matches(pods, "", "CREATE")
@@ -133,6 +132,35 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 		}))
 	}
 	return outcome
+}
+
+// inUpdates tries to make the edits of the input in old, the stored sample.
+func inUpdates(p *check.Pass, old object) check.Outcome {
+	updated := p.ApplyTo(old)
+	if recreate(p, check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Allowed() {
+		return check.NotApplicable("the value is allowed with the defaults of the stored sample")
+	}
+	outcome := check.Passed(p.Created())
+	if r := p.Do(p.Editing()); r.Allowed() && hasEdits(p, r.Object, updated) {
+		outcome = bypassed(p, r, "an update can make the same change later", sameUpdate(p, updated))
+	}
+	if path := replicasPath(p.ResourceOf(old)); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
+		scale := scaling(old, path.Get(updated))
+		isSame := sameValue(edit.Path{"spec", "replicas"})
+		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later", isSame))
+	}
+	return outcome
+}
+
+// recreate creates an object that already has the changes of the mutating webhooks. One that is not
+// idempotent can make it invalid before the webhook that denies the input sees it. Then recreate
+// returns the result without the mutating webhooks.
+func recreate(p *check.Pass, step check.Step) *check.Result {
+	denier, r := p.Created().Denial.Webhook, p.Do(step)
+	if !r.Allowed() && !r.Called(denier) && !denier.Mutating {
+		return p.Control(step, check.MutatingWebhooks)
+	}
+	return r
 }
 
 // hasEdits reports whether got has the same values as want in the fields that the input edits. An
@@ -199,9 +227,12 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 	return check.Each(resource.Versions(), func(version string) check.Outcome {
 		converted := convert(p.Created(), version)
 		if converted == nil {
-			return check.NotApplicable("the denied object cannot be converted to version " + version)
+			return unconvertible(p, version)
 		}
 		r := p.Do(check.Creation(converted).Named("create-in-"+version, "CREATE in version "+version))
+		if isMadeInvalid(p, r) {
+			return check.NotCheckedf("a patch makes the denied object invalid in version %s", version)
+		}
 		if !r.Allowed() {
 			return check.Passed(r)
 		}
@@ -210,12 +241,20 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 		if back == nil {
 			return notConverted()
 		}
-		second := p.Do(check.Creation(back).Named("create-converted", "CREATE of the converted object"))
+		second := recreate(p, check.Creation(back).Named("create-converted", "CREATE of the converted object"))
 		if second.Denied() {
 			return bypassed(p, r, "users can create the same object in version "+version, sameObject(back))
 		}
 		return check.Passed(second)
 	})
+}
+
+// unconvertible returns the outcome for a denied object that cannot be converted to a version.
+func unconvertible(p *check.Pass, version string) check.Outcome {
+	return check.NotChecked(reports.Gap{
+		Reason: "Gatehouse cannot convert the denied object to version " + version,
+		Fix:    "Add a case that expects the denial in that version, and accept this gap in a baseline.",
+	}).For(p.Created().Denial.Webhook.Title())
 }
 
 // inOtherContainers looks for ways to get the settings of a denied container into the allowed

@@ -43,7 +43,7 @@ func createAsCase(p *check.Pass, o object, places []check.CaseNamespace) (result
 			step.Body = edit.With(step.Body, place.Namespace, "metadata", "namespace")
 		}
 		step.Setup = slices.Concat(p.Sample.Setup, place.Setup)
-		results = append(results, p.Do(step))
+		results = append(results, recreate(p, step))
 	}
 	return results
 }
@@ -79,7 +79,7 @@ func sameUpdate(p *check.Pass, updated object) sameChange {
 			undo = append(undo, restoring(field, bypass.Old))
 		}
 		rest := check.Creation(undo.Apply(updated)).Named("create-rest", "CREATE without the change of a case")
-		if len(undo) == 0 || !p.Do(rest).Allowed() {
+		if len(undo) == 0 || !recreate(p, rest).Allowed() {
 			return nil
 		}
 		return expected.Whole

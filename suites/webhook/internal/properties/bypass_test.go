@@ -68,6 +68,33 @@ func bypassBugs() []Bug {
 	}
 }
 
+// TestAllBypassesInOneRun has a validator for the containers of new pods, and an injector that is
+// not idempotent. The injector also patches the other requests, without correcting them.
+func TestAllBypassesInOneRun(t *testing.T) {
+	t.Parallel()
+	f := Named(bypassBugs(), "ignores init containers")
+	f.Replace = append(f.Replace, "IfNeeded", "Never")
+	f.Mutate = func(r *Review) {
+		r.Set(string(r.Operation), "metadata", "annotations", "seen")
+		if r.Operation == "CREATE" {
+			r.Set(append(r.Get("spec", "containers").([]any), object{"name": "agent", "image": "a:v1"}), "spec", "containers")
+		}
+	}
+	f.Validate = func(r *Review) {
+		if r.Operation == "CREATE" {
+			denyLatest(r, "initContainers")
+		}
+	}
+	var got []string
+	for _, found := range f.Run(t, Options{}).Findings {
+		got = append(got, found.KeyPart)
+	}
+	slices.Sort(got)
+	if want := []string{"create-with-initContainers", "ephemeralcontainers", "update"}; !slices.Equal(got, want) {
+		t.Errorf("got the bypasses %q, want %q", got, want)
+	}
+}
+
 // TestInjectorNeedsNoUpdates tests that a mutating webhook may deny the new pods that it cannot change.
 func TestInjectorNeedsNoUpdates(t *testing.T) {
 	t.Parallel()

@@ -61,7 +61,7 @@ func sameDecision(p *check.Pass) check.Outcome {
 func sameInVersion(p *check.Pass, stored object, version string) check.Outcome {
 	converted := p.Convert(stored, version)
 	if !converted.Allowed() {
-		return withoutConversion(converted)
+		return withoutConversion(p, converted)
 	}
 	other := p.Do(check.Creation(converted.Object).Named("create-in-"+version, "CREATE in version "+version))
 	// Compare with the mutated object in its original version, not with the sample: it may be

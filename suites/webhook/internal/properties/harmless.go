@@ -79,7 +79,7 @@ func harmlessUpdate(p *check.Pass) check.Outcome {
 	case p.Edits.Touch("status"):
 		return check.NotApplicable("a new object has no status")
 	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
-		return notAllowed(p)
+		return NotAllowed(p)
 	}
 	old := p.Created().Stored()
 	return check.Join(

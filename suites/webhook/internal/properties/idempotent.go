@@ -36,10 +36,10 @@ const ownResult = "create-result"
 func idempotent(p *check.Pass) check.Outcome {
 	first := p.Created()
 	if !first.IsChanged() {
-		return notChanged()
+		return withoutPatch(p)
 	}
 	if !first.Allowed() || first.Mutated == nil {
-		return notAllowed(p)
+		return NotAllowed(p)
 	}
 	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of the webhook's own result"))
 	finding := func(problem string) check.Finding {

@@ -11,9 +11,11 @@ import (
 	"unicode/utf8"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -53,10 +55,11 @@ func messageChecks() []*check.Check {
 		}),
 		newCheck(warningProblems, reports.Rule{
 			ID: "contract.messages.warnings", Level: reports.LevelWarning,
-			Statement: `A warning is one line of at most 256 characters, without the prefix "Warning:".`,
-			Effect:    "Users may see only a part of the warning, or nothing.",
-			Fix:       `Write each warning in one line, preferably of at most 120 characters. Clients add "Warning:".`,
-			Source:    source + "warnings",
+			Statement: "API servers pass each warning on: it has no control characters, and those before it " +
+				"have at most 4096 characters.",
+			Effect: "Users do not see the warning.",
+			Fix:    "Write each warning in one line. Combine many similar warnings into one.",
+			Source: source + "warnings",
 		}),
 		newCheck(annotationProblems, reports.Rule{
 			ID: "contract.messages.audit-annotations", Level: reports.LevelWarning,
@@ -79,12 +82,14 @@ func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
 	}
 	texts := fmt.Sprint(cmp.Or(c.Response.Result, &metav1.Status{}).Message, c.Response.Warnings,
 		c.Response.AuditAnnotations)
+	identity := fmt.Sprintln(c.Request.Namespace, c.Request.Name, edit.Get(r.Sent, "metadata", "generateName"))
 	data, _ := r.Sent["data"].(object)
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		encoded, _ := data[key].(string)
 		value, _ := base64.StdEncoding.DecodeString(encoded)
 		const minBytes = 6 // a text may contain shorter values by coincidence
-		if len(value) >= minBytes && (strings.Contains(texts, string(value)) || strings.Contains(texts, encoded)) {
+		isSecret := len(value) >= minBytes && !strings.Contains(identity, string(value))
+		if isSecret && (strings.Contains(texts, string(value)) || strings.Contains(texts, encoded)) {
 			return []check.Finding{problem("value", "the response contains the value of data[%s]", key)}
 		}
 	}
@@ -106,17 +111,25 @@ func denialProblems(r *check.Result, c *check.Call) []check.Finding {
 	return nil
 }
 
+// warningProblems finds the warnings that API servers drop. If all together are too long, they cut
+// each one, and drop those after the limit; see k8s.io/apiserver/pkg/endpoints/filters.
 func warningProblems(_ *check.Result, c *check.Call) []check.Finding {
+	const maxTotal, cutAt = 4096, 256 // characters
 	var found []check.Finding
-	for i, warning := range c.Warnings() {
-		switch length := utf8.RuneCountInString(c.Response.Warnings[i]); {
-		case length > 256:
-			found = append(found, problem("length", "a warning has %d characters: API servers may cut it at 256", length))
+	seen, total, totalIfCut := sets.New(""), 0, 0
+	for i, redacted := range c.Warnings() {
+		switch warning := c.Response.Warnings[i]; {
+		case seen.Has(warning):
 		case strings.ContainsFunc(warning, unicode.IsControl):
 			found = append(found,
-				problem("control", "API servers drop the warning %q: it has control characters", warning))
-		case strings.HasPrefix(strings.ToLower(strings.TrimSpace(warning)), "warning:"):
-			found = append(found, problem("prefix", `the warning %q begins with "Warning:"`, warning))
+				problem("control", "API servers drop the warning %q: it has control characters", redacted))
+		case total > maxTotal && totalIfCut >= maxTotal:
+			return append(found,
+				problem("total", "API servers drop warning %d: those before it have %d characters", i+1, total))
+		default:
+			seen.Insert(warning)
+			total += utf8.RuneCountInString(warning)
+			totalIfCut += min(utf8.RuneCountInString(warning), cutAt)
 		}
 	}
 	return found

@@ -22,10 +22,25 @@ func messageBugs() []Bug {
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1), map[bool]string{true: "the size is negative"}[r.IsFixed])
 			}},
-		{Rule: "messages.warnings", Name: "has a long warning",
-			Key: "validate.example.com length", Want: "has 257 characters",
+		{Rule: "messages.secrets", Name: "repeats a password, or only a name that contains a value",
+			Key: "validate.example.com value", Want: "data[word]",
+			Replace: []string{Widgets, strings.Replace(Pods, "pods", "secrets", 1)}, IsIdleIfFixed: true,
+			Admitted: "{apiVersion: v1, kind: Secret, metadata: {name: postgres-login}, " +
+				"stringData: {user: postgres, word: postgres123}}",
 			Validate: func(r *Review) {
-				r.Response.Warnings = []string{strings.Repeat("x", map[bool]int{false: 257, true: 256}[r.IsFixed])}
+				r.Response.Warnings = []string{r.Name + map[bool]string{false: " has postgres123"}[r.IsFixed]}
+			}},
+		{Rule: "messages.warnings", Name: "has a warning of two lines, or a long one",
+			Key: "validate.example.com control", Want: "control characters",
+			Validate: func(r *Review) {
+				r.Response.Warnings = []string{strings.Repeat("x", 300) + map[bool]string{false: "\nx"}[r.IsFixed]}
+			}},
+		{Rule: "messages.warnings", Name: "has too many warnings", IsIdleIfFixed: true,
+			Key: "validate.example.com total", Want: "drop warning 17",
+			Validate: func(r *Review) {
+				for i := range map[bool]int{false: 17, true: 16}[r.IsFixed] {
+					r.Response.Warnings = append(r.Response.Warnings, strings.Repeat("x", 300+i))
+				}
 			}},
 		{Rule: "messages.audit-annotations", Name: "has a key with a domain",
 			Key: "validate.example.com key", Want: "example.com/result",

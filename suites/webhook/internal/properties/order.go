@@ -46,21 +46,47 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 			return notChanged()
 		}
 		if !created.Allowed() {
-			return notAllowed(p)
+			return NotAllowed(p)
 		}
-		first := check.Creation(created.Body).Named("create-after-peer", "CREATE after a simulated webhook")
-		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before a simulated webhook")
-		first.Before, last.After = peerEdits(p, created), peerEdits(p, created)
-		before := p.Do(first)
-		if before.Denied() && isReinvocation(before, before.Denial) { // a later webhook has changed the object too
+		metadata, containers := peerMetadata(), peerContainers(p, created)
+		before := afterPeer(p, slices.Concat(metadata, containers))
+		var note check.Outcome
+		if !isComparable(before) && !before.HasCrashed() && len(containers) > 0 {
+			note = check.Failed(check.Finding{
+				Result: before, Level: reports.LevelNote, KeyPart: "containers",
+				Message: "the simulated webhook adds only metadata, because its containers are not allowed: " +
+					withoutName(before),
+				Fix: "Nothing, if no other webhook may add containers.",
+			})
+			before = afterPeer(p, metadata)
+		}
+		if !isComparable(before) {
+			return check.WentWrong(before, reports.Gap{
+				Key:    "peer",
+				Reason: "the request fails after a simulated webhook adds metadata: " + withoutName(before),
+				Fix:    "Allow the labels and annotations of other webhooks, or accept this gap in a baseline.",
+			})
+		}
+		if before.Denied() {
 			return compare(p, before, before)
 		}
-		if !before.Allowed() {
-			return check.NotApplicable("the request was rejected after Gatehouse's simulated webhook changed the " +
-				"object, so the orders cannot be compared")
-		}
-		return compare(p, before, p.Do(last))
+		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before a simulated webhook")
+		last.After = before.Before
+		return check.Join(note, compare(p, before, p.Do(last)))
 	}
+}
+
+// afterPeer creates the input, which a simulated webhook edits before the webhooks under test get it.
+func afterPeer(p *check.Pass, edits edit.Edits) *check.Result {
+	step := check.Creation(p.Object()).Named("create-after-peer", "CREATE after a simulated webhook")
+	step.Before = edits
+	return p.Do(step)
+}
+
+// isComparable reports whether the edits of the simulated webhook are acceptable in themselves. If
+// only a reinvocation denies them, a later webhook has changed the object too.
+func isComparable(r *check.Result) bool {
+	return r.Allowed() || (r.Denied() && isReinvocation(r, r.Denial))
 }
 
 // isReinvocation reports whether a call is not the first one of its webhook for a request.
@@ -69,32 +95,36 @@ func isReinvocation(r *check.Result, c *check.Call) bool {
 	return slices.ContainsFunc(earlier, func(other *check.Call) bool { return other.Webhook == c.Webhook })
 }
 
-// peerEdits returns the changes that the simulated other webhook makes: it adds a label and an
-// annotation and, if the object has a pod spec, a container and an init container.
-func peerEdits(p *check.Pass, created *check.Result) edit.Edits {
-	edits := edit.Edits{
+// peerMetadata returns the label and the annotation that the simulated webhook adds.
+func peerMetadata() edit.Edits {
+	return edit.Edits{
 		{Op: edit.Set, Path: edit.Path{"metadata", "labels", "peer.gatehouse.example.com/seen"}, Value: "yes"},
 		{Op: edit.Set, Path: edit.Path{"metadata", "annotations", "peer.gatehouse.example.com/touched"}, Value: "yes"},
 	}
+}
+
+// peerContainers returns the container and the init container that the simulated webhook adds, or
+// nil if the object has no pod spec.
+func peerContainers(p *check.Pass, created *check.Result) edit.Edits {
 	spec := podSpecPath(p.ResourceOf(created.Body))
-	if model := changedContainer(created, spec); model != nil {
-		added := object{"terminationMessagePolicy": "File"}
-		// Copy these fields from an existing container, so that validating webhooks allow the new
-		// one and the API server adds no defaults to it.
-		for _, name := range []string{
-			"image", "resources", "securityContext", "imagePullPolicy", "terminationMessagePath",
-		} {
-			if model[name] != nil {
-				added[name] = model[name]
-			}
-		}
-		edits = append(edits,
-			edit.Edit{Op: edit.Append, Path: spec.Child("containers"),
-				Value: edit.With(added, "peer", "name")},
-			edit.Edit{Op: edit.Prepend, Path: spec.Child("initContainers"),
-				Value: edit.With(added, "peer-first", "name")})
+	model := changedContainer(created, spec)
+	if model == nil {
+		return nil
 	}
-	return edits
+	added := object{"terminationMessagePolicy": "File"}
+	// Copy these fields from an existing container, so that validating webhooks allow the new one and
+	// the API server adds no defaults to it.
+	for _, name := range []string{
+		"image", "resources", "securityContext", "imagePullPolicy", "terminationMessagePath",
+	} {
+		if model[name] != nil {
+			added[name] = model[name]
+		}
+	}
+	return edit.Edits{
+		{Op: edit.Append, Path: spec.Child("containers"), Value: edit.With(added, "peer", "name")},
+		{Op: edit.Prepend, Path: spec.Child("initContainers"), Value: edit.With(added, "peer-first", "name")},
+	}
 }
 
 // changedContainer returns the first container that admission changes, or else the first one, or nil.

@@ -1,6 +1,8 @@
 package properties_test
 
 import (
+	"strconv"
+
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
@@ -14,6 +16,15 @@ func orderBugs() []Bug {
 				r.DenyIf(labels["seen"] != nil && len(labels) > 1 && !r.IsFixed, "somebody has changed the object")
 				r.Set("yes", "metadata", "labels", "seen")
 			}},
+		{Rule: "order", Name: "denies changes after its own, beside a validator that denies init containers",
+			Key: "mutate.example.com create-before-peer", Want: "called again after Gatehouse's",
+			Admitted: Pod, Replace: ForPods,
+			Mutate: func(r *Review) {
+				labels, _ := r.Get("metadata", "labels").(object)
+				r.DenyIf(labels["was-alone"] == "true" && len(labels) > 1 && !r.IsFixed, "somebody has added a label")
+				r.Set(strconv.FormatBool(len(labels) == 0), "metadata", "labels", "was-alone")
+			},
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "initContainers") != nil, "no init containers") }},
 		{Rule: "order.result", Name: "is not called again",
 			Key: "mutate.example.com create-before-peer", Want: "spec.containers[1].workingDir",
 			Admitted: Pod,

@@ -53,10 +53,10 @@ func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) che
 	return func(p *check.Pass) check.Outcome {
 		created := p.Created()
 		if !created.IsChanged() {
-			return notChanged()
+			return withoutPatch(p)
 		}
 		if !created.Allowed() || created.Mutated == nil {
-			return notAllowed(p)
+			return NotAllowed(p)
 		}
 		return run(p, created)
 	}

@@ -48,10 +48,10 @@ const (
 
 type object = check.Object
 
-// notAllowed returns the outcome for a rule that needs an allowed object when the input is not
+// NotAllowed returns the outcome for a rule that needs an allowed object when the input is not
 // allowed. For a variation, the rule just does not apply. For a sample that should be allowed, the
 // outcome is a gap.
-func notAllowed(p *check.Pass) check.Outcome {
+func NotAllowed(p *check.Pass) check.Outcome {
 	if p.IsEdited() {
 		return check.NotApplicable("the variation is not allowed")
 	}
@@ -64,6 +64,9 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 	if p.Base().HasCrashed() {
 		return check.Unanswered(p.Base())
 	}
+	if p.Sample.Source == check.Similar && p.Sample.Case != "" {
+		return unlikeCase(p)
+	}
 	if !p.Sample.IsVaried() {
 		return check.NotApplicable("the sample need not be allowed")
 	}
@@ -71,6 +74,26 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 		Key: "allowed-sample", Reason: "the rule needs an allowed object, but the sample is rejected",
 		Fix: "Add a case or a sample that is allowed, for each kind.",
 	})
+}
+
+// unlikeCase returns the outcome for the object of a case that does not get the result that the case
+// expects, for example because it depends on an earlier step.
+func unlikeCase(p *check.Pass) check.Outcome {
+	if p.Environment().HasFailed(p.Sample.Case) {
+		return check.NotApplicable("the case reports that the object gets another result")
+	}
+	return check.WentWrong(p.Base(), reports.Gap{
+		Key: "case-alone", Reason: "the object of a case gets another result without the rest of that case",
+		Fix: "Put the objects on which the result depends into the setup of the case, instead of earlier steps.",
+	})
+}
+
+// withoutPatch returns the outcome of a rule for patches if the creation of the input got none.
+func withoutPatch(p *check.Pass) check.Outcome {
+	if created := p.Created(); created.Denied() && created.Denial.Webhook.Mutating {
+		return NotAllowed(p)
+	}
+	return notChanged()
 }
 
 func notChanged() check.Outcome { return check.NotApplicable("admission does not change the object") }

@@ -117,9 +117,15 @@ func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
 		step = step.Named(step.ID+"-without-setup", step.Title+", after the setup was deleted")
 		step.Setup = protected
 		r := p.Do(step)
-		if r.Denied() {
-			return failedForKind(p, r, "the object stays forever if the objects of its setup are deleted first")
+		if !r.Denied() {
+			return check.Passed(r)
 		}
-		return check.Passed(r)
+		stays := "stays forever"
+		if step.IsDeleting {
+			own := s.Complete(finalizingOwn(p, s, old))
+			own.Setup, own.Timing = protected, check.AfterCaches
+			stays = staysWith(p.DoUnobserved(own))
+		}
+		return failedForKind(p, r, "if the objects of its setup are deleted first, the object "+stays)
 	})
 }

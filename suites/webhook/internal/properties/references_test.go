@@ -29,14 +29,21 @@ func referenceBugs() []Bug {
 				}
 			}},
 		{Rule: "removable.references", Name: "needs another object until the end",
-			Key: "validate.example.com Widget finalize-without-setup", Want: "deleted first: unknown color",
+			Key: "validate.example.com Widget finalize-without-setup", Want: "as Argo CD does: unknown color",
 			Setup: palette,
 			Validate: func(r *Review) {
 				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
 				r.DenyIf(err != nil && r.Object != nil && !(r.IsDeleting() && r.IsFixed), "unknown color")
 			}},
+		{Rule: "removable.references", Name: "needs another object for the finalizers of others",
+			Key: "validate.example.com Widget finalize-without-setup", Want: "only with other finalizers",
+			Setup: palette, Finalizer: ownFinalizer,
+			Validate: func(r *Review) {
+				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
+				r.DenyIf(err != nil && r.Object != nil && !mayFinalize(r), "unknown color")
+			}},
 		{Rule: "removable.references", Name: "does not protect an object that it needs", Setup: palette,
-			Key: "validate.example.com Widget finalize-without-setup", Want: "deleted first: unknown color",
+			Key: "validate.example.com Widget finalize-without-setup", Want: "as Argo CD does: unknown color",
 			Replace: []string{Widgets, Widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
 				`resources: [configmaps]}`},
 			Validate: func(r *Review) {

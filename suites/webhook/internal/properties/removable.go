@@ -3,7 +3,6 @@ package properties
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -19,18 +18,19 @@ func removableChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.removable", Level: reports.LevelFailure,
-			Statement: "An object that the webhook has allowed can be removed, including by Kubernetes' controllers.",
-			Effect:    "Some objects can never be removed, nor can their namespaces.",
-			Fix:       allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
-			Source:    source,
+			Statement: "An object that the webhook has allowed can be removed, including by Kubernetes' " +
+				"controllers. The finding is a warning if only the operator's own finalizer cannot be removed.",
+			Effect: "Some objects can never be removed, nor can their namespaces.",
+			Fix:    allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
+			Source: source,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.removable.older", Level: reports.LevelNote,
 			Statement: "An object that was created before the webhook was installed can be corrected and " +
-				"removed. The finding is a warning if the webhook's own process adds finalizers to " +
-				"objects of this kind.",
+				"removed. The finding is a warning if the webhook's own process adds a finalizer that it " +
+				"cannot remove.",
 			Effect: "Objects that are older than a validation may be impossible to correct or to remove.",
 			Fix:    allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
 			Source: source,
@@ -59,31 +59,6 @@ func deletingAll(old object) check.Step {
 		User: check.ServiceAccount("kube-system", "namespace-controller")}
 }
 
-// finalizing returns the update with which a controller removes the finalizers of a deleted object.
-func finalizing(p *check.Pass, old object) check.Step {
-	step := check.Step{
-		ID: "finalize", Title: "UPDATE that removes the last finalizers", Verb: check.Patch, IsDeleting: true,
-		Body: object{"metadata": object{"finalizers": nil}}, User: p.Environment().Controller,
-	}
-	if old != nil {
-		finalizers := edit.Path{"metadata", "finalizers"}
-		step.Old = edit.Edits{
-			{Op: edit.Append, Path: finalizers, Value: "example.com/first"},
-			{Op: edit.Append, Path: finalizers, Value: "example.com/second"},
-		}.Apply(old)
-	}
-	return step
-}
-
-// finalizingOne returns the update with which the garbage collector removes one of several finalizers.
-func finalizingOne(p *check.Pass, old object) check.Step {
-	step := finalizing(p, old).Named("finalize-one", "UPDATE that removes one of several finalizers")
-	if all, _ := edit.Get(step.Old, "metadata", "finalizers").([]any); len(all) > 0 {
-		step.Body, step.User = edit.With(step.Body, all[:len(all)-1], "metadata", "finalizers"), garbageCollector()
-	}
-	return step
-}
-
 // correcting returns the UPDATE that reverts old, a stored variation, to the unedited sample.
 func correcting(p *check.Pass, old object) check.Step {
 	base := p.Base().Stored()
@@ -98,15 +73,6 @@ func isProtected(p *check.Pass, old object) bool {
 	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(Deleting(old)).Denied()
 }
 
-// finalize sends an update that removes all finalizers of a deleted object, and then one that
-// removes a single finalizer. It returns the first result that is denied, or else the last result.
-func finalize(p *check.Pass, old object) *check.Result {
-	if r := p.Do(finalizing(p, old)); r.Denied() {
-		return r
-	}
-	return p.Do(finalizingOne(p, old))
-}
-
 func removable(p *check.Pass) check.Outcome {
 	switch {
 	case !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE"):
@@ -114,7 +80,7 @@ func removable(p *check.Pass) check.Outcome {
 	case p.Edits.Touch("status"):
 		return check.NotApplicable("a new object has no status")
 	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
-		return notAllowed(p)
+		return NotAllowed(p)
 	}
 	old := p.Created().Stored()
 	return check.Join(finalizable(p, old), deletable(p, old))
@@ -165,9 +131,16 @@ func finalizable(p *check.Pass, old object) check.Outcome {
 	if r.Allowed() && r.IsChanged() && hasFinalizers(r) && !hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
 		return check.Failedf(r, "the object stays forever, because a patch adds a finalizer again during its deletion")
 	}
-	return allowsIfValid(p, finalize(p, old),
-		"the object stays forever if it has a finalizer, because the webhook denies the update that removes it")
+	others, own := finalize(p, old), p.Do(finalizingOwn(p, p.Sample, old))
+	problem := "the object " + staysWith(own) + deniesRemoval
+	if own.Denied() && !others.Denied() {
+		message := problem + ": " + own.Reason()
+		return check.Failed(check.Finding{Result: own, Level: reports.LevelWarning, Message: message})
+	}
+	return allowsIfValid(p, others, problem)
 }
+
+const deniesRemoval = ", because the webhook denies the update that removes the finalizer"
 
 func removableIfOlder(p *check.Pass) check.Outcome {
 	if !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE") {
@@ -214,33 +187,19 @@ func finalizableIfOlder(p *check.Pass, old object) check.Outcome {
 	if isProtected(p, old) {
 		return check.NotApplicable("the object cannot be deleted")
 	}
-	r := finalize(p, old)
-	if !r.Denied() {
-		return check.Passed(r)
+	// The warning has its own key, so that the note for another object cannot hide it.
+	own := p.Do(finalizingOwn(p, p.Sample, old))
+	f := check.Finding{Result: own, Level: reports.LevelWarning}
+	if !own.Denied() {
+		f = check.Finding{Result: finalize(p, old)}
 	}
-	f := check.Finding{Result: r, KeyPart: p.ResourceOf(old).Kind + " " + r.ID}
-	condition := "if it has a finalizer or is deleted in the foreground, as Argo CD does"
-	if addsFinalizer(p) {
-		f.Level, condition = reports.LevelWarning, "with the finalizer that the operator puts on it"
+	if !f.Result.Denied() {
+		return check.Passed(f.Result)
 	}
-	f.Message = fmt.Sprintf("a stored object that the webhook would not allow now stays forever %s, because the "+
-		"webhook denies the update that removes the finalizer: %s", condition, r.Reason())
+	f.KeyPart = p.ResourceOf(old).Kind + " " + f.Result.ID
+	f.Message = fmt.Sprintf("a stored object that the webhook would not allow now %s%s: %s",
+		staysWith(own), deniesRemoval, f.Result.Reason())
 	return check.Failed(f)
-}
-
-// addsFinalizer reports whether a webhook or a controller in its process puts a finalizer on the kind of the input.
-func addsFinalizer(p *check.Pass) bool {
-	for _, s := range p.Samples {
-		if !s.IsVaried() || s.Object["kind"] != p.Sample.Object["kind"] {
-			continue
-		}
-		if r := p.DoUnobserved(s.Creation()); r.Allowed() {
-			path := edit.Path{"metadata", "finalizers"}
-			return !reflect.DeepEqual(path.Get(r.Sent), path.Get(r.Mutated)) ||
-				p.Environment().AddsFinalizer(p.Context(), s.Complete(check.Step{Old: r.Stored()}))
-		}
-	}
-	return false
 }
 
 func correctableIfOlder(p *check.Pass, old object) check.Outcome {
@@ -275,7 +234,7 @@ func someAreDeletable(p *check.Pass) check.Outcome {
 		return notMatched("DELETE")
 	}
 	if !p.Created().Allowed() {
-		return notAllowed(p)
+		return NotAllowed(p)
 	}
 	r := p.Do(Deleting(p.Created().Stored()))
 	switch {

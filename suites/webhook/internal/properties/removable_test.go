@@ -2,9 +2,12 @@ package properties_test
 
 import (
 	"net/http"
+	"slices"
+	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -45,7 +48,7 @@ func removableBugs() []Bug {
 			}},
 		{Rule: "removable.older", Name: "adds a finalizer, and validates its removal", Level: reports.LevelWarning,
 			Edit: "spec.size: -1",
-			Key:  "validate.example.com Widget finalize", Want: "the finalizer that the operator puts on it",
+			Key:  "validate.example.com Widget finalize-own", Want: "the finalizer that the operator puts on it",
 			Mutate: func(r *Review) {
 				if r.Operation == "CREATE" {
 					r.Set([]any{"example.com/own"}, "metadata", "finalizers")
@@ -54,6 +57,24 @@ func removableBugs() []Bug {
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
 			}},
+		{Rule: "removable.older", Name: "validates the removal of its controller's finalizer",
+			Edit: "spec.size: -1", Finalizer: ownFinalizer, Level: reports.LevelWarning,
+			Key: "validate.example.com Widget finalize-own", Want: "the finalizer that the operator puts on it",
+			Validate: func(r *Review) {
+				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
+			}},
+		{Rule: "removable.older", Name: "lets only its controller's finalizer go",
+			Edit: "spec.size: -1", Finalizer: ownFinalizer,
+			Key: "validate.example.com Widget finalize", Want: "only with other finalizers",
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "size") == int64(-1) && !mayFinalize(r), "negative") }},
+		{Rule: "removable", Name: "lets no other finalizer of an allowed object go",
+			Finalizer: ownFinalizer, IsIdleIfFixed: true,
+			Key: "validate.example.com finalize example.com/v1 Widget small", Want: "only with other finalizers",
+			Validate: func(r *Review) { r.DenyIf(r.IsDeleting() && !mayFinalize(r), "it is being deleted") }},
+		{Rule: "removable", Name: "protects its finalizer from its own controller",
+			Finalizer: ownFinalizer, IsIdleIfFixed: true, Level: reports.LevelWarning,
+			Key: "validate.example.com finalize-own example.com/v1 Widget small", Want: "that the operator puts on it",
+			Validate: func(r *Review) { r.DenyIf(removesOwnFinalizer(r) && !r.IsFixed, "it is protected") }},
 		{Rule: "removable.older", Name: "validates the old object",
 			Edit: "spec.size: -1",
 			Key:  "validate.example.com Widget update-correct", Want: "users cannot correct an object",
@@ -70,3 +91,21 @@ func removableBugs() []Bug {
 			}},
 	}
 }
+
+// TestControllerCannotFinalizeFirst guards against a race that would change the old object of a review.
+func TestControllerCannotFinalizeFirst(t *testing.T) {
+	t.Parallel()
+	Bug{Rule: "removable", Finalizer: ownFinalizer, Validate: func(r *Review) {
+		r.DenyIf(r.IsDeleting() && !r.Proxy.IsHoldingWrites("widgets"), "the controller can write")
+	}}.ExpectFixed(t, Options{})
+}
+
+const ownFinalizer = "example.com/cleanup"
+
+func removesOwnFinalizer(r *Review) bool {
+	has := func(o object) bool { return slices.Contains(check.FinalizersOf(o), ownFinalizer) }
+	return r.IsDeleting() && has(r.Old) && !has(r.Object)
+}
+
+// mayFinalize exempts the removal of ownFinalizer, and that of all finalizers if the webhook is fixed.
+func mayFinalize(r *Review) bool { return removesOwnFinalizer(r) || (r.IsFixed && r.IsDeleting()) }

@@ -57,7 +57,7 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 	}
 	created, name := p.Created(), converterOf(p).Title()
 	if !isValid(created) || (p.Edits.Touch("status") && !isValid(p.Do(p.Editing()))) {
-		return notAllowed(p).For(name)
+		return NotAllowed(p).For(name)
 	}
 	original := p.Input.Object()
 	if created.Allowed() {
@@ -89,11 +89,22 @@ func converterOf(p *check.Pass) *manifests.Webhook {
 }
 
 // withoutConversion returns the outcome of a rule that needs a conversion which has not succeeded.
-func withoutConversion(r *check.Result) check.Outcome {
-	if r.Code == 0 {
-		return check.NotApplicable("the API server rejects the object")
+func withoutConversion(p *check.Pass, r *check.Result) check.Outcome {
+	switch {
+	case r.Code != 0:
+		return notConverted()
+	case p.IsEdited():
+		return check.NotApplicable("the API server rejects the variation")
 	}
-	return notConverted()
+	return NotStored(r)
+}
+
+// NotStored returns the outcome of a rule that has to store an allowed object, but could not.
+func NotStored(r *check.Result) check.Outcome {
+	return check.WentWrong(r, reports.Gap{
+		Key: "stored-sample", Reason: "the rule needs a stored object, but the request fails: " + withoutName(r),
+		Fix: "Use a sample that is valid in all versions, and whose name no other object has.",
+	})
 }
 
 func notConverted() check.Outcome {
@@ -105,13 +116,17 @@ func notConverted() check.Outcome {
 func converts(p *check.Pass) check.Outcome {
 	return InOtherVersions(p, func(r *check.Result) check.Outcome {
 		if r.Allowed() {
-			r = p.Convert(r.Object, p.ResourceOf(r.Old).Version)
+			back := p.Convert(r.Object, p.ResourceOf(r.Old).Version)
+			if back.Code == 0 {
+				return check.NotApplicable("admission does not allow the converted object")
+			}
+			r = back
 		}
 		switch {
 		case r.Allowed():
 			return check.Passed(r)
 		case r.Code < http.StatusInternalServerError:
-			return withoutConversion(r)
+			return withoutConversion(p, r)
 		}
 		kind, message := conversionProblem(r)
 		return check.Failed(check.Finding{
@@ -139,14 +154,14 @@ func conversionProblem(r *check.Result) (kind, message string) {
 func roundTrip(p *check.Pass) check.Outcome {
 	return InOtherVersions(p, func(there *check.Result) check.Outcome {
 		if !there.Allowed() {
-			return withoutConversion(there)
+			return withoutConversion(p, there)
 		}
 		back := p.Convert(there.Object, p.ResourceOf(there.Old).Version)
 		switch {
 		case back.Code == 0:
 			return invalidRoundTrip(p, there, back)
 		case !back.Allowed():
-			return withoutConversion(back)
+			return withoutConversion(p, back)
 		}
 		lost, added := differences(p, there.Old, back.Object)
 		return check.Join(check.Passed(there, back), losses(p, there, *back, lost, added))

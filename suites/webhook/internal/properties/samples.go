@@ -62,7 +62,7 @@ func admits(sources ...check.Source) check.Func {
 		case r.Allowed() && !r.HasReached():
 			return InOtherVersions(p, func(converted *check.Result) check.Outcome {
 				if !converted.Allowed() {
-					return withoutConversion(converted)
+					return withoutConversion(p, converted)
 				}
 				return check.Passed(converted)
 			})

@@ -53,10 +53,11 @@ func validResultChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
-			Statement: "A mutating webhook does not copy metadata.name if the API server generates the name.",
-			Effect:    "Objects with a generated name, such as the pods of a Deployment, get an incomplete value.",
-			Fix:       "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
-			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
+			Statement: "A mutating webhook does not use metadata.name if the API server generates the name.",
+			Effect: "Objects with a generated name, such as the pods of a Deployment, get an incomplete value, " +
+				"or are denied.",
+			Fix:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
+			Source: "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
 		Scope: check.Samples, Run: ifPatched(generatedName),
 	}, {
@@ -164,8 +165,14 @@ func noUnknownFields(_ *check.Pass, r *check.Result) check.Outcome {
 // allowsDefaults checks a variation that only omits fields of an allowed sample. It fails if a
 // validating webhook denies a default that a mutating webhook sets.
 func allowsDefaults(p *check.Pass) check.Outcome {
-	if !p.IsEdited() || !p.OnlyOmits() || !p.Base().Allowed() {
-		return check.NotApplicable("the variation does not omit a field of an allowed sample")
+	if !p.IsEdited() || !p.OnlyOmits() {
+		return check.NotApplicable("the variation does not omit a field")
+	}
+	if !reachesMutating(p.Base()) {
+		return notChanged()
+	}
+	if !p.Base().Allowed() {
+		return sampleNotAllowed(p)
 	}
 	r := p.Created()
 	switch {
@@ -246,13 +253,16 @@ func withoutName(r *check.Result) string {
 	return r.Reason()
 }
 
+// namePrefix is short, because many webhooks limit the length of names.
+const namePrefix = "gh-"
+
 func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 	name, _ := edit.Get(created.Stored(), "metadata", "name").(string)
 	withName := p.Do(check.Creation(edit.With(p.Sample.Object, name, "metadata", "name")))
-	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
+	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), namePrefix, "metadata", "generateName")
 	r := p.Do(check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName"))
 	if !r.Allowed() {
-		return check.NotApplicable("a generated name is not allowed")
+		return failsWithoutName(p, r)
 	}
 	for _, change := range p.Diff(withName.Mutated, r.Mutated) {
 		text, _ := change.Old.(string)
@@ -265,4 +275,33 @@ func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 		}
 	}
 	return check.Passed(r)
+}
+
+// failsWithoutName evaluates r, a CREATE with generateName that is not allowed. It sends the object
+// again with a name such as the API server generates, so only the mutating webhooks see a difference.
+func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
+	if r.Denied() && r.Denial.Webhook.Mutating {
+		return check.NotApplicable("the mutating webhook demands a name")
+	}
+	step := check.Creation(edit.With(r.Body, namePrefix+"x7k2p", "metadata", "name"))
+	named := p.Do(step.Named("create-generated-name", "CREATE with a name that looks generated"))
+	if !named.Allowed() {
+		return check.NotApplicable("such a name is not allowed")
+	}
+	if !r.Denied() || r.Mutated == nil {
+		return check.WentWrong(r, reports.Gap{
+			Reason: "the API server rejects the object with generateName", Fix: check.CorrectFirst,
+		})
+	}
+	varying := p.Diff(named.Mutated, p.Repeat(named.Step).Mutated)
+	for _, change := range Lasting(p, named.Mutated, r.Mutated, varying) {
+		if named.IsChanged() && !reflect.DeepEqual(change.Old, change.Path.Get(named.Sent)) {
+			return check.Failed(check.Finding{
+				Result: r, Webhook: named.Changer(change.Path),
+				Message: fmt.Sprintf("the webhook makes %s from metadata.name, which is still empty, and %s denies "+
+					"the result: %s", change.Path, r.Denial.Webhook, r.Reason()),
+			})
+		}
+	}
+	return check.NotApplicable("the validating webhook demands a name")
 }

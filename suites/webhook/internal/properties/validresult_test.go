@@ -35,6 +35,13 @@ func validResultBugs() []Bug {
 					r.Set("of "+r.Name, "metadata", "annotations", "name")
 				}
 			}},
+		{Rule: "valid-result.generated-name", Name: "makes a default from the name, which its validator checks",
+			Key: "mutate.example.com create-generate-name", Want: "validate.example.com denies the result: unknown account",
+			Mutate: setAccount,
+			Validate: func(r *Review) {
+				account := r.Get("metadata", "annotations", "account")
+				r.DenyIf(account != nil && account != "of-"+edit.NameOf(r.Object), "unknown account")
+			}},
 		{Rule: "valid-result", Name: "fills an empty object with a zero", Level: reports.LevelWarning,
 			Edit: "spec.lid: {}",
 			Key:  "mutate.example.com create zeros example.com/v1 Widget spec.lid", Want: "spec.lid.weight",
@@ -127,6 +134,54 @@ func TestGeneratedObjectThatIsDeniedIsAWarning(t *testing.T) {
 		f.RunChecks(t, Options{Checks: withTLS}) // its requests have no input
 		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
 			t.Errorf("want the level %q for\n%s", want, Describe(found))
+		}
+	}
+}
+
+func setAccount(r *Review) {
+	if r.Name != "" || !r.IsFixed {
+		r.Set("of-"+r.Name, "metadata", "annotations", "account")
+	}
+}
+
+func TestWebhookMayDemandAName(t *testing.T) {
+	t.Parallel()
+	for name, f := range map[string]Bug{
+		"in the defaulter": {Mutate: func(r *Review) {
+			setAccount(r)
+			r.DenyIf(r.Name == "", "set a name")
+		}},
+		"in the validator": {
+			Mutate: setAccount, Validate: func(r *Review) { r.DenyIf(r.Get("metadata", "generateName") != nil, "set a name") },
+		},
+		"a certain one": {Mutate: setAccount, Validate: func(r *Review) { r.DenyIf(r.Name != "small", "call it small") }},
+	} {
+		f.Rule = "valid-result.generated-name"
+		if got := f.Run(t, Options{}); len(got.Findings) > 0 || got.Gap().Reason != "" {
+			t.Errorf("%s: got the gap %q and the findings\n%s", name, got.Gap().Reason, Describe(got.Findings))
+		}
+	}
+}
+
+// TestObjectWithoutItsSpec has a defaulter that adds an invalid zero to an object without a spec. It
+// also has a default below a field that the schema adds.
+func TestObjectWithoutItsSpec(t *testing.T) {
+	t.Parallel()
+	const top = "openAPIV3Schema:\n"
+	f := Bug{
+		Rule: "valid-result", Edit: "-spec", Bare: "the project's defaulter adds a valid spec",
+		Replace: []string{"lid: {type: object,", "lid: {type: object, default: {},"},
+		Fix:     []string{top, top + "        required: [spec]\n"},
+		Mutate: func(r *Review) {
+			if r.Get("spec") == nil {
+				r.Set("", "spec", "color")
+			}
+			r.Set(int64(1), "spec", "lid", "weight")
+		},
+	}
+	for _, isRequired := range []bool{false, true} {
+		if found := WithoutNotes(f.Run(t, Options{IsFixed: isRequired}).Findings); isRequired != (len(found) == 0) {
+			t.Errorf("spec is required: %t; got the findings\n%s", isRequired, Describe(found))
 		}
 	}
 }

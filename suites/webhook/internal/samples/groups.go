@@ -120,16 +120,16 @@ func groupOf(
 		}
 		for _, object := range []format.Object{step.Create, step.Update} {
 			if object != nil && step.Subresource == "" {
-				s.add(object, step, shared)
+				s.add(c, object, step, shared)
 			}
 		}
 		for _, object := range setup {
 			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
 				changed = append(changed, object)
-				s.add(object, step, shared)
+				s.add(c, object, step, shared)
 			}
 			if isSameAs(object)(step.Patch) && step.Merge != nil && step.Subresource == "" && !step.Expect.Fails() {
-				s.add(edit.Merged(object, step.Merge), step, shared)
+				s.add(c, edit.Merged(object, step.Merge), step, shared)
 			}
 		}
 	}
@@ -169,7 +169,7 @@ func (s *caseGroup) moveFrom(namespace string) {
 
 // add adds the object of a step as a sample. If the table's shared setup contains an object with
 // the same name, the sample gets the suffix "-copy", so that creating it does not conflict.
-func (s *caseGroup) add(object format.Object, step format.Step, shared []format.Object) {
+func (s *caseGroup) add(c *format.LoadedCase, object format.Object, step format.Step, shared []format.Object) {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")
 	if step.Namespace != nil {
@@ -181,6 +181,9 @@ func (s *caseGroup) add(object format.Object, step format.Step, shared []format.
 	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info(), IsFromCase: true}
 	if step.Create != nil && step.Expect.Denied != nil {
 		sample.Source = check.Denied
+	}
+	if sample.Source == check.Denied || (step.Create != nil && !step.Expect.Fails()) {
+		sample.Case = c.ID
 	}
 	s.Samples = append(s.Samples, sample)
 }

@@ -197,15 +197,20 @@ func (s *Sampler) mayReach(created *check.Result) bool {
 	return created.HasReached() || !s.project.Matches(s.api.ResourceOf(created.Body), "", "CREATE")
 }
 
-// moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
+// moveDeniedSamples moves a generated custom resource to the webhook's own namespace if the
+// webhook allows it only there. It is not enough that the webhook is not called there.
 func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 	for _, sample := range s.usable {
 		if sample.Source != check.FromSchema || edit.Get(sample.Object, "metadata", "namespace") != check.Namespace {
 			continue
 		}
 		moved := edit.With(sample.Object, s.project.Manifests.Namespace, "metadata", "namespace")
-		if s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() &&
-			s.sender.Send(ctx, sample.Complete(check.Creation(moved)).InMode(check.DryRun)).Allowed() {
+		here := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun))
+		if !here.Denied() {
+			continue
+		}
+		there := s.sender.Send(ctx, sample.Complete(check.Creation(moved)).InMode(check.DryRun))
+		if there.Allowed() && there.Called(here.Denial.Webhook) {
 			sample.Object = moved
 		}
 	}

@@ -1,11 +1,16 @@
 package samples_test
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -146,5 +151,28 @@ func TestEachSetupWithADenialGetsVariations(t *testing.T) {
 	varied := slices.DeleteFunc(usableFor(t, checktest.Start(t, p)), func(s *check.Sample) bool { return !s.IsVaried() })
 	if len(varied) != 2 {
 		t.Errorf("got variations for %v, want them for a sample of each setup", varied)
+	}
+}
+
+// TestDeniedObjectStaysInReach has a webhook that allows objects only in its own namespace.
+func TestDeniedObjectStaysInReach(t *testing.T) {
+	t.Parallel()
+	const crd = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: boxes.example.com},
+ spec: {group: example.com, scope: Namespaced, names: {plural: boxes, kind: Box},
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
+	const notInOwn = "  namespaceSelector: {matchExpressions: " +
+		"[{key: kubernetes.io/metadata.name, operator: NotIn, values: [test]}]}"
+	boxes := strings.NewReplacer(`""`, "example.com", "configmaps", "boxes").Replace(checktest.ConfigMaps)
+	handle := func(_ context.Context, r admission.Request) admission.Response {
+		return admission.ValidationResponse(r.Namespace == "test", "")
+	}
+	for selector, want := range map[string]string{"": "test", notInOwn: check.Namespace} {
+		p := checktest.NewProject(t, boxes+selector+"\n---\n"+crd)
+		p.Handler = func(*rest.Config) (http.Handler, error) {
+			return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
+		}
+		if got := edit.NamespaceOf(usableFor(t, checktest.Start(t, p))[0].Object); got != want {
+			t.Errorf("with the selector %q, got the namespace %s, want %s", selector, got, want)
+		}
 	}
 }

@@ -14,16 +14,16 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -57,8 +57,8 @@ type Sender struct {
 	storage    *storage
 	exits      exits
 	reconnects int
-	// finalizes caches the results of AddsFinalizer.
-	finalizes map[schema.GroupResource]bool
+	// finalizers caches the results of AddedFinalizers.
+	finalizers map[*check.Sample][]string
 }
 
 // New returns a sender that has stored nothing, and makes dry runs by default.
@@ -68,7 +68,7 @@ func New(
 ) *Sender {
 	s := &Sender{
 		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
-		registration: registration, counts: counts, exits: newExits(), finalizes: map[schema.GroupResource]bool{},
+		registration: registration, counts: counts, exits: newExits(), finalizers: map[*check.Sample][]string{},
 	}
 	s.storage = &storage{
 		api: api, clock: p.Waits.Clock, program: program, registration: registration, deleteAsUser: s.DeleteAsUser,
@@ -128,6 +128,9 @@ func (s *Sender) mayLackSetup(step check.Step) bool {
 }
 
 func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
+	if step.IsDeleting && s.canSend(step) {
+		defer s.holdControllers(ctx, step)()
+	}
 	r := &check.Result{Step: step}
 	switch {
 	case s.program.RestartError() != nil && step.Without != check.AllWebhooks:
@@ -143,6 +146,19 @@ func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 		r.Gap = s.storage.state.gap
 	}
 	return r
+}
+
+// holdControllers keeps the program from writing the object of a step, until release is called. A
+// controller would remove its finalizer before the step does. The hold also ends after a while,
+// because a webhook may wait for such a write.
+func (s *Sender) holdControllers(ctx context.Context, step check.Step) (release func()) {
+	s.arrangeFor(ctx, check.Step{Body: step.Old, Setup: step.Setup}) // the setup may need the program
+	resume := sync.OnceFunc(s.program.Proxy().HoldWrites(s.api.ResourceOf(step.Old).Resource))
+	timer := s.project.Waits.Clock.AfterFunc(s.project.Waits.HeldWrite, resume)
+	return func() {
+		timer.Stop()
+		resume()
+	}
 }
 
 // arrange gives the API server the objects and the webhooks for a step. It reports whether the API
@@ -395,17 +411,33 @@ func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
 		})
 }
 
-// AddsFinalizer reports whether a controller in the webhook's process adds a finalizer to step.Old.
-// It stores the object and waits, so the result is cached for each resource.
-func (s *Sender) AddsFinalizer(ctx context.Context, step check.Step) bool {
-	kind := s.api.ResourceOf(step.Old).GroupResource()
-	hasNew := func() bool {
-		stored, err := s.api.Read(ctx, step.Old)
-		finalizers := edit.Path{"metadata", "finalizers"}
-		return err == nil && !reflect.DeepEqual(finalizers.Get(stored), finalizers.Get(s.storage.state.stored))
+// AddedFinalizers returns the finalizers that the mutating webhooks, or the controllers in their
+// process, add to a sample. It stores the object and waits, so the result is cached.
+func (s *Sender) AddedFinalizers(ctx context.Context, sample *check.Sample) []string {
+	if _, isKnown := s.finalizers[sample]; !isKnown {
+		all := sets.New(s.awaitFinalizers(ctx, sample)...)
+		s.finalizers[sample] = sets.List(all.Delete(check.FinalizersOf(sample.Object)...))
 	}
-	if _, isKnown := s.finalizes[kind]; !isKnown && s.program.Proxy().IsUsed() && s.arrange(ctx, step) {
-		s.finalizes[kind] = s.project.Waits.Until(ctx, s.project.Waits.Caches, hasNew)
+	return s.finalizers[sample]
+}
+
+// awaitFinalizers returns the finalizers that a sample has shortly after its creation.
+func (s *Sender) awaitFinalizers(ctx context.Context, sample *check.Sample) []string {
+	created := s.Send(ctx, sample.Creation())
+	if !created.Allowed() {
+		return nil
 	}
-	return s.finalizes[kind]
+	object := created.Stored()
+	finalizers := check.FinalizersOf(object)
+	isWatched := s.program.Proxy().HasListed(s.api.ResourceOf(object).GroupResource())
+	if !isWatched || !s.arrange(ctx, sample.Complete(check.Step{Old: object})) {
+		return finalizers
+	}
+	s.project.Waits.Until(ctx, s.project.Waits.Caches, func() bool {
+		if stored, err := s.api.Read(ctx, object); err == nil {
+			finalizers = check.FinalizersOf(stored)
+		}
+		return !slices.Equal(finalizers, check.FinalizersOf(object))
+	})
+	return finalizers
 }

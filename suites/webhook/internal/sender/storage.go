@@ -41,7 +41,6 @@ type storage struct {
 type state struct {
 	setup      []Object
 	object     Object      // at most one, so that inputs do not affect each other
-	stored     Object      // object as the API server returned it
 	user       *check.User // of the step, or nil
 	isDeleting bool
 	isChanged  bool // the stored object may differ from object, so it cannot be reused
@@ -105,7 +104,6 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 			Fix: "Check the conversion webhook for the kind of that object.",
 		}
 	}
-	s.state.stored = response.Fields()
 	if response.Err() == nil && isDeleting {
 		response = s.api.Do(ctx, http.MethodDelete, s.api.PathOf(object), apiclient.DeleteNow())
 	}

@@ -154,9 +154,10 @@ func (w *Webhook) Environment() check.Environment {
 	serviceAccount := w.Manifests.WebhookServiceAccount()
 	return check.Environment{
 		Webhooks: w.Manifests.AllWebhooks(), Manifests: w.Manifests.All,
-		Controller:    check.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name),
-		AddsFinalizer: w.Sender.AddsFinalizer,
-		Managers:      w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
+		Controller:      check.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name),
+		AddedFinalizers: w.Sender.AddedFinalizers,
+		HasFailed:       func(id string) bool { return w.Cases.ResultOf(id).Outcome == reports.Fail },
+		Managers:        w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
 		User: w.API.User(),
 	}
 }

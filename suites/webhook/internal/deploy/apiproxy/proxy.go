@@ -49,7 +49,8 @@ type Request struct {
 	DryRun bool
 	// Manager is the field manager of the request, as it appears in metadata.managedFields.
 	Manager string
-	// Code is the status code of the response, or 0 while there is no response yet.
+	// Code is the status code of the response, or 0 while there is no response yet. It is 502
+	// if the client gave up before the response.
 	Code int
 	// LacksPermission is true if authorization denied the request. Code does not show that, because
 	// admission can return 403 too.
@@ -368,20 +369,19 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 		if info.Verb == "list" || info.Verb == "watch" {
 			p.listed.Store(received.GroupResource(), nil)
 		}
+		setCode := func(code int) {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			received.Code = code
+		}
 		if received.IsWrite() {
-			lock := p.lockOf(info.Resource)
-			lock.RLock()
-			defer lock.RUnlock()
+			defer p.beginWrite(r, info.Resource, func() { setCode(http.StatusBadGateway) })()
 			if p.OnWrite != nil {
 				p.OnWrite(*received)
 			}
 		}
 		isWatch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
-		next.ServeHTTP(&responseWriter{ResponseWriter: w, record: func(code int) {
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			received.Code = code
-		}, write: func(part []byte) {
+		next.ServeHTTP(&responseWriter{ResponseWriter: w, record: setCode, write: func(part []byte) {
 			p.mu.Lock()
 			if received.Code == http.StatusForbidden && bytes.Contains(bytes.ToLower(part), []byte("forbidden: user ")) {
 				received.LacksPermission = true
@@ -394,10 +394,32 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 	})
 }
 
+// beginWrite waits while the writes of a resource are held back, and calls onCancel if the client
+// gives up in that time. HoldWrites then waits until end is called.
+func (p *Proxy) beginWrite(r *http.Request, resource string, onCancel func()) (end func()) {
+	lock := p.lockOf(resource)
+	if !lock.TryRLock() {
+		bodyOf(r) // only then does net/http notice a closed connection
+		defer context.AfterFunc(r.Context(), onCancel)()
+		lock.RLock()
+	}
+	return lock.RUnlock
+}
+
 // HoldWrites waits for the running writes of a resource, and holds back new ones until release is called.
 func (p *Proxy) HoldWrites(resource string) (release func()) {
 	p.lockOf(resource).Lock()
 	return p.lockOf(resource).Unlock
+}
+
+// IsHoldingWrites reports whether HoldWrites holds back the writes of a resource.
+func (p *Proxy) IsHoldingWrites(resource string) bool {
+	lock := p.lockOf(resource)
+	if !lock.TryRLock() {
+		return true
+	}
+	lock.RUnlock()
+	return false
 }
 
 func (p *Proxy) lockOf(resource string) *sync.RWMutex {

@@ -1,0 +1,38 @@
+package properties_test
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+// TestNoRuleGivesUpSilently has an object of the user that a rule cannot check, and one that it can.
+func TestNoRuleGivesUpSilently(t *testing.T) {
+	t.Parallel()
+	red := strings.NewReplacer("green", "red", "small", "red").Replace(Widget)
+	isRed := func(r *Review) bool { return r.Get("spec", "color") == "red" }
+	denyRed := func(r *Review) {
+		r.DenyIf(isRed(r), "not red")
+		if !isRed(r) {
+			r.Set("yes", "metadata", "annotations", "seen")
+		}
+	}
+	for _, f := range []Bug{
+		{Rule: "idempotent", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
+		{Rule: "preserves", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
+		{Rule: "own-requests", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
+		{Rule: "order", Setup: red, Want: "Widget red: the request fails after a simulated webhook adds metadata",
+			Validate: func(r *Review) { r.DenyIf(isRed(r) && r.Get("metadata", "labels") != nil, "no labels") }},
+		{Rule: "no-bypass", Denied: red, Want: "another result without the rest of that case"},
+		{Rule: "harmless-update", Cases: "{name: red, create: " + red + "}", Mutate: denyRed,
+			Want: "red: the object of a case gets another result"},
+	} {
+		t.Run(f.Rule, func(t *testing.T) {
+			t.Parallel()
+			if got := f.Run(t, Options{}).Gap().Reason; !strings.Contains(got, f.Want) {
+				t.Errorf("got the gap %q, want one with %q", got, f.Want)
+			}
+		})
+	}
+}
