@@ -1,12 +1,11 @@
 package tables
 
 import (
-	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
@@ -20,6 +19,8 @@ type request struct {
 	path     *tree.Node // nil for all other cases and steps
 	samples  []sample
 	hasMerge bool
+	// circumstances identifies the other fields that make it a different request, such as the user.
+	circumstances [sha256.Size]byte
 }
 
 // requestOf returns the request of a case or a step, if it has a path for one of the verbs.
@@ -29,10 +30,26 @@ func (l *loader) requestOf(n *tree.Node, verbs ...string) request {
 		if path := n.Get(verb); isLiteral(path) {
 			samples := l.samples(path)
 			l.dialect.Grow(path, sampleSize*len(samples))
-			return request{verb: verb, path: path, samples: samples, hasMerge: n.Get("merge") != nil}
+			return request{
+				verb: verb, path: path, samples: samples, hasMerge: n.Get("merge") != nil,
+				circumstances: circumstancesOf(n),
+			}
 		}
 	}
 	return request{}
+}
+
+// circumstancesOf returns request.circumstances for a case, or for a case and its step.
+func circumstancesOf(nodes ...*tree.Node) [sha256.Size]byte {
+	var text []byte
+	for _, name := range []string{"user", "namespace", "setup", "subresource"} {
+		for _, n := range nodes {
+			if field := n.Get(name); field != nil {
+				text = fmt.Appendln(text, name, field.Any())
+			}
+		}
+	}
+	return sha256.Sum256(text)
 }
 
 // unchanged returns the samples that the request sends as they are in their files.
@@ -60,7 +77,7 @@ func (r request) namesOneObject() bool {
 	return len(r.samples) == 1 && r.samples[0].Position.File == filepath.ToSlash(r.file())
 }
 
-// precision orders the paths that lead to one object: DIR, DIR/FILE, DIR/FILE#NAME.
+// precision orders the paths that lead to one object by their length: DIR, DIR/FILE, DIR/FILE#NAME.
 func (r request) precision() int {
 	if r.namesOneObject() {
 		return len(r.file()) + 1
@@ -72,20 +89,21 @@ func (r request) precision() int {
 type claims map[claim]int
 
 type claim struct {
-	verb   string
-	object *manifest.Object
+	verb          string
+	object        *manifest.Object
+	circumstances [sha256.Size]byte
 }
 
 func (c claims) add(r request) {
 	for _, s := range r.unchanged() {
-		key := claim{r.verb, s.Object}
+		key := claim{r.verb, s.Object, r.circumstances}
 		c[key] = max(c[key], r.precision())
 	}
 }
 
 // hasOwnCase reports whether a more precise path gives a sample of r its own expectation.
 func (c claims) hasOwnCase(r request, s sample) bool {
-	return !r.hasMerge && c[claim{r.verb, s.Object}] > r.precision()
+	return !r.hasMerge && c[claim{r.verb, s.Object, r.circumstances}] > r.precision()
 }
 
 // expandCases returns the cases for the entries of a table. An entry that creates or updates a
@@ -93,22 +111,18 @@ func (c claims) hasOwnCase(r request, s sample) bool {
 // A case without a name is named after the object's file.
 func (l *loader) expandCases(entries []*tree.Node) (cases []*tree.Node) {
 	entries = slices.Clone(entries)
-	requests, claimed, names := make([]request, len(entries)), claims{}, sets.New[string]()
+	requests, claimed, names := make([]request, len(entries)), claims{}, caseNames{}
 	for i, entry := range entries {
 		r := l.requestOf(entry, "create", "update")
 		requests[i] = r
 		l.markSent(r)
 		claimed.add(r)
-		for _, step := range cmp.Or(entry.Get("steps"), &tree.Node{}).Items {
-			if step.Get("expect") != nil { // other steps may only prepare the case
-				claimed.add(l.requestOf(step, "create", "update"))
-			}
-		}
+		claimed.add(l.firstStepOf(entry))
 		if r.namesOneObject() {
 			entries[i] = withName(entry, r.samples[0].name)
 		}
 		if name := entries[i].Get("name"); name != nil {
-			names.Insert(name.Text)
+			names[name.Text] = 1
 		}
 	}
 	for i, r := range requests {
@@ -121,8 +135,34 @@ func (l *loader) expandCases(entries []*tree.Node) (cases []*tree.Node) {
 	return cases
 }
 
-// casesOf returns a case for each object of an entry that needs one. It adds their names to names.
-func (l *loader) casesOf(entry *tree.Node, r request, claimed claims, names sets.Set[string]) (cases []*tree.Node) {
+// firstStepOf returns the request of the first step of a case, if it has an expectation. Without
+// one, it may only prepare the case. Later steps depend on it, as on a setup.
+func (l *loader) firstStepOf(entry *tree.Node) request {
+	steps := entry.Get("steps")
+	if steps == nil || len(steps.Items) == 0 || steps.Items[0].Get("expect") == nil {
+		return request{}
+	}
+	r := l.requestOf(steps.Items[0], "create", "update")
+	r.circumstances = circumstancesOf(entry, steps.Items[0])
+	return r
+}
+
+// caseNames counts how often each name was wanted in a table.
+type caseNames map[string]int
+
+// take returns wanted, or the first free name of wanted-2, wanted-3 and so on.
+func (n caseNames) take(wanted string) string {
+	name := wanted
+	for n[name] > 0 {
+		n[wanted]++
+		name = fmt.Sprint(wanted, "-", n[wanted])
+	}
+	n[name] = 1
+	return name
+}
+
+// casesOf returns a case for each object of an entry that needs one.
+func (l *loader) casesOf(entry *tree.Node, r request, claimed claims, names caseNames) (cases []*tree.Node) {
 	for _, s := range r.samples {
 		if claimed.hasOwnCase(r, s) || l.sentByTables.Has(s.Object) {
 			continue
@@ -132,12 +172,7 @@ func (l *loader) casesOf(entry *tree.Node, r request, claimed claims, names sets
 		if !l.dialect.Grow(r.path, one.Size()) {
 			return nil
 		}
-		name := s.name
-		if names.Has(name) {
-			name = asCaseName(r.path.Text + "-" + name)
-		}
-		names.Insert(name)
-		cases = append(cases, withName(one, name))
+		cases = append(cases, withName(one, names.take(s.name)))
 	}
 	return cases
 }

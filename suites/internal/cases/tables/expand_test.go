@@ -29,6 +29,8 @@ func TestDirectoryLosesNoObject(t *testing.T) {
 		{form: "{name: NAME, create: PATH}", isSent: true, isOwnCase: true},
 		{form: "{name: NAME, steps: [{create: PATH, expect: allowed}]}", isSent: true, isOwnCase: true},
 		{form: "{name: NAME, steps: [{create: PATH}, {delete: PATH}]}", isSent: true},
+		{form: "{create: PATH, user: {name: admin}}", isSent: true},
+		{form: "{name: NAME, namespace: {labels: {a: b}}, steps: [{create: PATH, expect: allowed}]}", isSent: true},
 		{form: "{update: PATH}", isSent: true},
 		{form: "{create: PATH, merge: {data: {x: z}}}"},
 		{form: "{name: NAME, steps: [{create: PATH, merge: {data: {x: z}}, expect: allowed}]}"},
@@ -46,7 +48,7 @@ func TestDirectoryLosesNoObject(t *testing.T) {
 			var entries []string
 			hasDirectory := random.IntN(3) == 0
 			if hasDirectory {
-				entries = append(entries, "{create: denied/, expect: denied}")
+				entries = append(entries, "{create: denied/, expect: denied}", "{create: denied/, user: {name: root}}")
 			}
 			for _, name := range objects {
 				use := uses[random.IntN(len(uses))]

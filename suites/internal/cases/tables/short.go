@@ -41,8 +41,6 @@ type sample struct {
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
-func asCaseName(text string) string { return strings.Trim(notInNames.ReplaceAllString(text, "-"), "-") }
-
 // isLiteral reports whether n is a string without a reference such as ${file}.
 func isLiteral(n *tree.Node) bool {
 	return n != nil && n.Kind == tree.String && !strings.Contains(n.Text, "${")
@@ -89,7 +87,7 @@ func (l *loader) samples(n *tree.Node) []sample {
 				name += "-" + strings.ToLower(object.GetKind()) + "-" + object.GetName()
 			}
 			if !one || object.GetName() == wanted {
-				samples = append(samples, sample{m, asCaseName(name)})
+				samples = append(samples, sample{m, strings.Trim(notInNames.ReplaceAllString(name, "-"), "-")})
 			}
 		}
 	}
