@@ -215,7 +215,8 @@ func TestCaseSettlesABypass(t *testing.T) {
 		}
 		return sets.List(sets.New(steps...)), shown
 	}
-	_, update := run("")
+	_, all := run("")
+	update := all[:strings.Index(all, "\n- ")+1] // the first case
 	for name, other := range map[string]string{
 		"user":    update + "  user: {name: alice}\n",
 		"value":   strings.Replace(update, "image: red", "image: green", 1),

@@ -106,7 +106,11 @@ func TestDefaultObjectsOfNamespaces(t *testing.T) {
 			configMap("plain, namespace: kube-public", "") + "\n---\n" + configMap("kube-root-ca.crt", ""),
 	})
 	o.Focus, o.Inputs = "-[0-9]|samples|harmless", 1
-	wantPassed(t, o)
+	// The case own-2 replaces the webhook's own service account, which the rules cannot do.
+	report, want := check(t, o), []string{"gap case-alone test/own-2"}
+	if len(keys(report, reports.LevelFailure, reports.LevelWarning)) > 0 || !slices.Equal(gapKeys(report), want) {
+		t.Errorf("got the gaps %q, want only %q:\n%s", gapKeys(report), want, text(report))
+	}
 }
 
 func TestOwnersOfAPodExist(t *testing.T) {

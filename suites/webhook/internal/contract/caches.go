@@ -102,8 +102,8 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 			changes = properties.Lasting(p.Pass, r.Mutated, later.Mutated, varyingIn(p, later))
 		}
 		switch {
-		case !later.Allowed() && id == "namespace":
-			return check.NotApplicable("the object needs something that only its own namespace has")
+		case (later.Denied() || later.Rejected()) && id == "namespace":
+			return check.NotApplicable("the object is not allowed in another namespace")
 		case !later.Allowed():
 			return check.WentWrong(later, reports.Gap{
 				Reason: "an allowed sample is not allowed after its setup was created again: " + later.Reason(),

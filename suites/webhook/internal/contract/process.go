@@ -60,7 +60,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.availability.cert-rotation", Level: reports.LevelWarning,
 			Statement: "If something in the manifests renews the certificate, the webhook serves the new one. The " +
-				"finding is a note if the process exits without an error, so that it is started again.",
+				"finding is a note if the process exits for it without an error.",
 			Effect: "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
 			Fix: "Read the certificate again when its files change. If the webhook needs more time for " +
 				"that, increase --rotation-wait.",

@@ -1,12 +1,10 @@
 package properties
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
-
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -98,22 +96,20 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 }
 
 // bySubresource sends step, which tries to set the denied value through a subresource such as
-// scale, and reports a bypass if it is allowed, and no patch corrects the value.
-func bySubresource(p *check.Pass, step check.Step, how string, isSame sameChange) check.Outcome {
+// scale, and reports a bypass if it is allowed. A patch may have corrected the value. So asNew puts
+// the value of the response into a new object, which the webhook must still deny.
+func bySubresource(
+	p *check.Pass, step check.Step, how string, isSame sameChange, asNew func(response object) object,
+) check.Outcome {
 	r := p.Do(step)
-	if r.Allowed() && !slices.ContainsFunc(r.Calls, mayCorrectValue) {
-		return bypassed(p, r, how, isSame)
+	if !r.Allowed() {
+		return check.Passed(r)
 	}
-	return check.Passed(r)
-}
-
-// mayCorrectValue reports whether a patch removes something, or changes one of the fields that the
-// check sets through subresources.
-func mayCorrectValue(c *check.Call) bool {
-	isTried := sets.New("replicas", "image", "securityContext", "resources").Has
-	return slices.ContainsFunc(c.Changes(), func(change edit.Change) bool {
-		return change.IsRemoval() || slices.ContainsFunc(change.Path, isTried)
-	})
+	patched := check.Creation(asNew(r.Object)).Named("create-patched", "CREATE with the patched value")
+	if r.IsChanged() && !p.Do(patched).Denied() {
+		return check.Passed(r)
+	}
+	return bypassed(p, r, how, isSame)
 }
 
 // inLaterRequests looks for all ways around the denial of the input. It starts from the allowed
@@ -147,7 +143,11 @@ func inUpdates(p *check.Pass, old object) check.Outcome {
 	if path := replicasPath(p.ResourceOf(old)); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
 		scale := scaling(old, path.Get(updated))
 		isSame := sameValue(edit.Path{"spec", "replicas"})
-		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later", isSame))
+		asNew := func(scale object) object { // a Scale omits 0 replicas
+			return edit.With(p.Sample.Object, cmp.Or[any](edit.Get(scale, "spec", "replicas"), int64(0)), path...)
+		}
+		outcome = check.Join(outcome,
+			bySubresource(p, scale, "kubectl scale can make the same change later", isSame, asNew))
 	}
 	return outcome
 }
@@ -249,12 +249,14 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 	})
 }
 
-// unconvertible returns the outcome for a denied object that cannot be converted to a version.
+// unconvertible returns the note for a denied object that cannot be converted to a version. It is
+// not a gap, because a correct conversion webhook may reject an invalid value.
 func unconvertible(p *check.Pass, version string) check.Outcome {
-	return check.NotChecked(reports.Gap{
-		Reason: "Gatehouse cannot convert the denied object to version " + version,
-		Fix:    "Add a case that expects the denial in that version, and accept this gap in a baseline.",
-	}).For(p.Created().Denial.Webhook.Title())
+	return check.Failed(check.Finding{
+		Result: p.Created(), Level: reports.LevelNote, KeyPart: "unconverted-" + version,
+		Message: "Gatehouse cannot convert the denied object, so it did not try it in version " + version,
+		Fix:     "If that version can have the denied value, add a case for it.",
+	})
 }
 
 // inOtherContainers looks for ways to get the settings of a denied container into the allowed
@@ -276,15 +278,15 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		maps.DeleteFunc(container, func(_ string, value any) bool { return value == nil })
 		return container
 	}
-	replacing := func(names ...string) object {
+	replacing := func(container any, names ...string) object {
 		pod := p.Sample.Object
 		for _, name := range names {
-			pod = edit.With(pod, edit.Get(denied, name), first.Child(name)...)
+			pod = edit.With(pod, edit.Get(container, name), first.Child(name)...)
 		}
 		return pod
 	}
 	isReason := func(names ...string) bool {
-		step := check.Creation(replacing(names...))
+		step := check.Creation(replacing(denied, names...))
 		return p.Do(step.Named("create-container-part", "CREATE with a part of the denied container")).Denied()
 	}
 	var outcomes []check.Outcome
@@ -294,14 +296,19 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		if isPod {
 			debug := debugging(old, edit.Without(container, "resources"))
 			isSame := sameContainer(spec.Child("ephemeralContainers"))
-			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later", isSame))
+			asNew := func(pod object) object {
+				return replacing(spec.Child("ephemeralContainers", edit.Index(0)).Get(pod), "image", "securityContext")
+			}
+			outcomes = append(outcomes,
+				bySubresource(p, debug, "kubectl debug can add such a container later", isSame, asNew))
 		}
 	}
 	resources := edit.Get(denied, "resources")
 	if isPod && !reflect.DeepEqual(resources, edit.Get(own, "resources")) && isReason("resources") {
 		resize := resizing(old, resources)
 		isSame := sameValue(first.Child("resources"))
-		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later", isSame))
+		asNew := func(pod object) object { return replacing(first.Get(pod), "resources") }
+		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later", isSame, asNew))
 	}
 	return check.Join(outcomes...)
 }

@@ -40,6 +40,19 @@ func bypassBugs() []Bug {
 			Key: "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
 			Admitted: Pod, Denied: latest,
 			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
+		{Rule: "no-bypass", Name: "patches an ephemeral container, but not its denied image",
+			Key: "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
+			Admitted: Pod, Denied: latest, Replace: allOfPods,
+			Mutate: func(r *Review) {
+				if r.SubResource == "" {
+					return
+				}
+				r.Set(false, "spec", "ephemeralContainers", edit.Index(0), "securityContext", "privileged")
+				if r.IsFixed {
+					r.Set("web:v1", "spec", "ephemeralContainers", edit.Index(0), "image")
+				}
+			},
+			Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
 		{Rule: "no-bypass.generated", Name: "validates a value only in new objects",
 			Edit: "spec.size: -1",
 			Key:  "validate.example.com Widget update", Want: "the size is negative",

@@ -76,7 +76,7 @@ func ownFinalizers(p *check.Pass, s *check.Sample) []string {
 		candidates = []*check.Sample{s}
 	}
 	for _, other := range candidates {
-		if !other.IsVaried() || p.ResourceOf(other.Object).GroupResource() != p.ResourceOf(s.Object).GroupResource() {
+		if !other.IsVaried() || other.Object["kind"] != s.Object["kind"] {
 			continue
 		}
 		if added := p.Environment().AddedFinalizers(p.Context(), other); len(added) > 0 {
@@ -86,13 +86,19 @@ func ownFinalizers(p *check.Pass, s *check.Sample) []string {
 	return nil
 }
 
+// restoresFinalizer reports whether a patch has undone the removal of a finalizer.
+func restoresFinalizer(r *check.Result) bool {
+	return r.Allowed() && r.IsChanged() &&
+		len(check.FinalizersOf(r.Patcher().Patched())) > len(check.FinalizersOf(r.Body))
+}
+
 // staysWith says with which finalizers an object stays forever. own is the result of finalizingOwn.
 func staysWith(own *check.Result) string {
 	switch {
-	case own.Denied():
+	case own.Denied(), restoresFinalizer(own):
 		return "stays forever with the finalizer that the operator puts on it"
 	case own.Allowed():
-		return "stays forever, but only with other finalizers than the operator's own, such as foregroundDeletion"
+		return "stays forever, but only with other finalizers, such as foregroundDeletion, not with the operator's own"
 	}
 	return "stays forever if it has a finalizer or is deleted in the foreground, as Argo CD does"
 }

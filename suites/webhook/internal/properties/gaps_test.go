@@ -24,9 +24,9 @@ func TestNoRuleGivesUpSilently(t *testing.T) {
 		{Rule: "own-requests", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
 		{Rule: "order", Setup: red, Want: "Widget red: the request fails after a simulated webhook adds metadata",
 			Validate: func(r *Review) { r.DenyIf(isRed(r) && r.Get("metadata", "labels") != nil, "no labels") }},
-		{Rule: "no-bypass", Denied: red, Want: "another result without the rest of that case"},
+		{Rule: "no-bypass", Denied: red, Want: "does not get the expected result"},
 		{Rule: "harmless-update", Cases: "{name: red, create: " + red + "}", Mutate: denyRed,
-			Want: "red: the object of a case gets another result"},
+			Want: "red: when a rule sends the object of a case"},
 	} {
 		t.Run(f.Rule, func(t *testing.T) {
 			t.Parallel()

@@ -56,7 +56,7 @@ func messageChecks() []*check.Check {
 		newCheck(warningProblems, reports.Rule{
 			ID: "contract.messages.warnings", Level: reports.LevelWarning,
 			Statement: "API servers pass each warning on: it has no control characters, and those before it " +
-				"have at most 4096 characters.",
+				"fit into 4096 characters if each is cut at 256.",
 			Effect: "Users do not see the warning.",
 			Fix:    "Write each warning in one line. Combine many similar warnings into one.",
 			Source: source + "warnings",

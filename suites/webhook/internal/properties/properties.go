@@ -83,8 +83,9 @@ func unlikeCase(p *check.Pass) check.Outcome {
 		return check.NotApplicable("the case reports that the object gets another result")
 	}
 	return check.WentWrong(p.Base(), reports.Gap{
-		Key: "case-alone", Reason: "the object of a case gets another result without the rest of that case",
-		Fix: "Put the objects on which the result depends into the setup of the case, instead of earlier steps.",
+		Key: "case-alone", Reason: "when a rule sends the object of a case, it does not get the expected result",
+		Fix: "Make sure that the case passes. Put the objects that it needs into its setup, instead of earlier " +
+			"steps. Rules cannot replace an object of the manifests: for such a case, accept this gap in a baseline.",
 	})
 }
 

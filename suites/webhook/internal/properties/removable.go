@@ -132,6 +132,10 @@ func finalizable(p *check.Pass, old object) check.Outcome {
 		return check.Failedf(r, "the object stays forever, because a patch adds a finalizer again during its deletion")
 	}
 	others, own := finalize(p, old), p.Do(finalizingOwn(p, p.Sample, old))
+	if restoresFinalizer(own) && !others.Denied() {
+		message := "the object stays forever, because a patch adds the operator's finalizer again during its deletion"
+		return check.Failed(check.Finding{Result: own, Level: reports.LevelWarning, Message: message})
+	}
 	problem := "the object " + staysWith(own) + deniesRemoval
 	if own.Denied() && !others.Denied() {
 		message := problem + ": " + own.Reason()

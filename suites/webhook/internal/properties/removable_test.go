@@ -75,6 +75,14 @@ func removableBugs() []Bug {
 			Finalizer: ownFinalizer, IsIdleIfFixed: true, Level: reports.LevelWarning,
 			Key: "validate.example.com finalize-own example.com/v1 Widget small", Want: "that the operator puts on it",
 			Validate: func(r *Review) { r.DenyIf(removesOwnFinalizer(r) && !r.IsFixed, "it is protected") }},
+		{Rule: "removable", Name: "restores its controller's finalizer",
+			Finalizer: ownFinalizer, IsIdleIfFixed: true, Level: reports.LevelWarning,
+			Key: "mutate.example.com finalize-own example.com/v1 Widget small", Want: "the operator's finalizer again",
+			Mutate: func(r *Review) {
+				if removesOwnFinalizer(r) && !r.IsFixed {
+					r.Set([]any{ownFinalizer}, "metadata", "finalizers")
+				}
+			}},
 		{Rule: "removable.older", Name: "validates the old object",
 			Edit: "spec.size: -1",
 			Key:  "validate.example.com Widget update-correct", Want: "users cannot correct an object",

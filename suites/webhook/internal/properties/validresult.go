@@ -253,14 +253,27 @@ func withoutName(r *check.Result) string {
 	return r.Reason()
 }
 
-// namePrefix is short, because many webhooks limit the length of names.
-const namePrefix = "gh-"
+// creationWithPrefix returns the step that creates the sample with generateName.
+func creationWithPrefix(p *check.Pass, prefix string) check.Step {
+	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), prefix, "metadata", "generateName")
+	return check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName")
+}
+
+// withGeneratedName sends such a step with a name as the API server would generate it. Only the
+// mutating webhooks see a difference.
+func withGeneratedName(p *check.Pass, step check.Step) *check.Result {
+	name := fmt.Sprint(edit.Get(step.Body, "metadata", "generateName"), "x7k2p")
+	step.Body = edit.With(step.Body, name, "metadata", "name")
+	return p.Do(step.Named("create-generated-name", "CREATE with a name that looks generated"))
+}
 
 func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 	name, _ := edit.Get(created.Stored(), "metadata", "name").(string)
 	withName := p.Do(check.Creation(edit.With(p.Sample.Object, name, "metadata", "name")))
-	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), namePrefix, "metadata", "generateName")
-	r := p.Do(check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName"))
+	r := p.Do(creationWithPrefix(p, "gh-")) // short, because many webhooks limit the length of names
+	if r.Denied() && withGeneratedName(p, r.Step).Denied() {
+		r = p.Do(creationWithPrefix(p, name+"-")) // names may have to follow a convention
+	}
 	if !r.Allowed() {
 		return failsWithoutName(p, r)
 	}
@@ -277,20 +290,22 @@ func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 	return check.Passed(r)
 }
 
-// failsWithoutName evaluates r, a CREATE with generateName that is not allowed. It sends the object
-// again with a name such as the API server generates, so only the mutating webhooks see a difference.
+// failsWithoutName evaluates r, a CREATE with generateName that is not allowed.
 func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
 	if r.Denied() && r.Denial.Webhook.Mutating {
 		return check.NotApplicable("the mutating webhook demands a name")
 	}
-	step := check.Creation(edit.With(r.Body, namePrefix+"x7k2p", "metadata", "name"))
-	named := p.Do(step.Named("create-generated-name", "CREATE with a name that looks generated"))
+	named := withGeneratedName(p, r.Step)
 	if !named.Allowed() {
 		return check.NotApplicable("such a name is not allowed")
 	}
+	if isMadeInvalid(p, r) {
+		return check.NotApplicable("contract.valid-result reports the request")
+	}
 	if !r.Denied() || r.Mutated == nil {
 		return check.WentWrong(r, reports.Gap{
-			Reason: "the API server rejects the object with generateName", Fix: check.CorrectFirst,
+			Reason: "the API server rejects the object with generateName: " + withoutName(r),
+			Fix:    "If objects of this kind need a name, accept this gap in a baseline.",
 		})
 	}
 	varying := p.Diff(named.Mutated, p.Repeat(named.Step).Mutated)

@@ -1,6 +1,7 @@
 package properties_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -39,6 +40,7 @@ func validResultBugs() []Bug {
 			Key: "mutate.example.com create-generate-name", Want: "validate.example.com denies the result: unknown account",
 			Mutate: setAccount,
 			Validate: func(r *Review) {
+				r.DenyIf(strings.HasPrefix(r.Name, "gh-"), "this prefix is reserved")
 				account := r.Get("metadata", "annotations", "account")
 				r.DenyIf(account != nil && account != "of-"+edit.NameOf(r.Object), "unknown account")
 			}},
@@ -154,7 +156,10 @@ func TestWebhookMayDemandAName(t *testing.T) {
 		"in the validator": {
 			Mutate: setAccount, Validate: func(r *Review) { r.DenyIf(r.Get("metadata", "generateName") != nil, "set a name") },
 		},
-		"a certain one": {Mutate: setAccount, Validate: func(r *Review) { r.DenyIf(r.Name != "small", "call it small") }},
+		"a certain one": {
+			Bare: "the generated widget for v2 has another name", Mutate: setAccount,
+			Validate: func(r *Review) { r.DenyIf(r.Name != "small", "call it small") },
+		},
 	} {
 		f.Rule = "valid-result.generated-name"
 		if got := f.Run(t, Options{}); len(got.Findings) > 0 || got.Gap().Reason != "" {
