@@ -47,36 +47,6 @@ func largeGadget(name string) string {
 		name, strings.Repeat("x", 1<<20))
 }
 
-func TestMemoryOfOldVersions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: it reaches a limit of time, memory or disk space")
-	}
-	server := start(t, fakeapi.Options{History: -1})
-	const path = "/api/v1/namespaces/default/configmaps"
-	mustDo(t, server, "POST", path, fmt.Sprintf(`{"metadata":{"name":"a"},"data":{"a":%q}}`,
-		strings.Repeat("x", 1_000_000)), "application/json")
-	checkHeapGrowth(t, 50, 80, func(i int) {
-		mustDo(t, server, "PATCH", path+"/a", fmt.Sprintf(`{"data":{"b":"%d"}}`, i), "application/merge-patch+json")
-	})
-}
-
-// Decisions and audit events each have the object of the request.
-func TestMemoryOfRequestHistory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: it reaches a limit of time, memory or disk space")
-	}
-	server := start(t, fakeapi.Options{})
-	mustDo(t, server, "POST", crdsPath, openGadgetCRD, "application/json")
-	var auditID string
-	checkHeapGrowth(t, 90, 144, func(int) {
-		auditID = do(t, server, "POST", gadgetsPath+"?dryRun=All", largeGadget("a"),
-			"Content-Type", "application/json").header.Get("Audit-ID")
-	})
-	if records := server.Decisions(auditID); len(records) != 1 || !records[0].Allowed {
-		t.Errorf("the latest request has the decisions %+v", records)
-	}
-}
-
 func TestMemoryOfDeletedCRDs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it reaches a limit of time, memory or disk space")
@@ -110,10 +80,43 @@ func TestMemoryOfDecodedObjects(t *testing.T) {
 			fmt.Sprintf(`{"spec":{"names":{"categories":["c%d"]}}}`, i), "application/merge-patch+json")
 		mustDo(t, server, "GET", gadgetsPath, "", "application/json")
 	})
-	checkHeapGrowth(t, 10, 4, func(int) {
+	// The last servers may still be ending, with a few MiB each. A leak needs many steps to exceed that.
+	checkHeapGrowth(t, 50, 20, func(int) {
 		if err := server.Restart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		mustDo(t, server, "GET", gadgetsPath, "", "application/json")
 	})
+}
+
+// The tests with large heaps come last. Their memory is freed late, which would hide a leak in the next test.
+
+func TestMemoryOfOldVersions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it reaches a limit of time, memory or disk space")
+	}
+	server := start(t, fakeapi.Options{History: -1})
+	const path = "/api/v1/namespaces/default/configmaps"
+	mustDo(t, server, "POST", path, fmt.Sprintf(`{"metadata":{"name":"a"},"data":{"a":%q}}`,
+		strings.Repeat("x", 1_000_000)), "application/json")
+	checkHeapGrowth(t, 50, 80, func(i int) {
+		mustDo(t, server, "PATCH", path+"/a", fmt.Sprintf(`{"data":{"b":"%d"}}`, i), "application/merge-patch+json")
+	})
+}
+
+// Decisions and audit events each have the object of the request.
+func TestMemoryOfRequestHistory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it reaches a limit of time, memory or disk space")
+	}
+	server := start(t, fakeapi.Options{})
+	mustDo(t, server, "POST", crdsPath, openGadgetCRD, "application/json")
+	var auditID string
+	checkHeapGrowth(t, 90, 144, func(int) {
+		auditID = do(t, server, "POST", gadgetsPath+"?dryRun=All", largeGadget("a"),
+			"Content-Type", "application/json").header.Get("Audit-ID")
+	})
+	if records := server.Decisions(auditID); len(records) != 1 || !records[0].Allowed {
+		t.Errorf("the latest request has the decisions %+v", records)
+	}
 }
