@@ -157,8 +157,8 @@ func Unanswered(r *Result) Outcome {
 	return Join()
 }
 
-// WentWrong returns the NotChecked outcome for a rule that needs another result for a request. why
-// is its gap, unless the request is [Unanswered].
+// WentWrong returns the NotChecked outcome for a rule that cannot go on after r. The gap is why,
+// unless the request is [Unanswered].
 func WentWrong(r *Result, why reports.Gap) Outcome {
 	if outcome := Unanswered(r); outcome.IsNotChecked() {
 		return outcome

@@ -8,8 +8,8 @@ import (
 )
 
 // This file has the updates that remove finalizers: made-up ones, which stand for those of any
-// controller, and the operator's own. Gatehouse learns of the latter by a wait, so no failure may
-// depend on them.
+// controller, and the operator's own. Gatehouse learns of the latter by a wait, so a denial of
+// their removal alone is at most a warning.
 
 // finalizing returns the update with which a controller removes the finalizers of a deleted object.
 func finalizing(p *check.Pass, old object) check.Step {

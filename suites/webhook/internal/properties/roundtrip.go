@@ -118,7 +118,7 @@ func converts(p *check.Pass) check.Outcome {
 		if r.Allowed() {
 			back := p.Convert(r.Object, p.ResourceOf(r.Old).Version)
 			if back.Code == 0 {
-				return check.NotApplicable("admission does not allow the converted object")
+				return check.NotApplicable("the converted object is invalid, which contract.round-trip evaluates")
 			}
 			r = back
 		}
