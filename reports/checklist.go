@@ -58,6 +58,12 @@ type Gap struct {
 	Items []Item `json:"items"`
 	// Reason says why the items were not checked.
 	Reason string `json:"reason"`
+	// Detail, if not empty, is one line that tells the gap from others with the same reason, such as
+	// a kind with its denial. It names its subject, so reports show it in place of the items' names.
+	Detail string `json:"detail,omitempty"`
+	// FromFinding means that a failure or a warning reports the cause of the gap. A terminal does
+	// not repeat it.
+	FromFinding bool `json:"fromFinding,omitempty"`
 	// Fix says what the user can do to get the items checked.
 	Fix string `json:"remedy,omitempty"`
 	// Accepted says why the baseline accepts the gap. It is empty if no baseline accepts it.
@@ -73,7 +79,7 @@ type Checklist struct {
 }
 
 type entry struct {
-	gap                  Gap
+	gaps                 []Gap
 	requests             int
 	isChecked, isSkipped bool
 }
@@ -90,20 +96,20 @@ func (l *Checklist) entryOf(item Item) *entry {
 	return l.entries[item]
 }
 
-// Add puts an item on the list. If Check is never called for the item, it is reported in the gap
+// Add puts an item on the list. If Check is never called for the item, it is reported in the gaps
 // unlessChecked. Leave Gap.Items empty, and omit the prefix "gap" from Gap.Key: AddChecklist adds
 // both. The key defaults to the item's kind and name. Items whose gaps have the same key are
 // reported in one gap.
-func (l *Checklist) Add(item Item, unlessChecked Gap) {
+func (l *Checklist) Add(item Item, unlessChecked ...Gap) {
 	if e := l.entryOf(item); !e.isSkipped {
-		e.gap = unlessChecked
+		e.gaps = unlessChecked
 	}
 }
 
-// Skip is like Add, but the gap is reported even if Check is called for the item. Use it for an
+// Skip is like Add, but the gaps are reported even if Check is called for the item. Use it for an
 // item that cannot be checked completely.
-func (l *Checklist) Skip(item Item, gap Gap) {
-	l.Add(item, gap)
+func (l *Checklist) Skip(item Item, gaps ...Gap) {
+	l.Add(item, gaps...)
 	l.entryOf(item).isSkipped = true
 }
 
@@ -140,15 +146,19 @@ func (r *Result) AddChecklist(l *Checklist) {
 			r.Checked = append(r.Checked, item)
 			continue
 		}
-		gap := e.gap
-		gap.Key = newKey(GapRule(), cmp.Or(gap.Key, item.String()))
-		i, isKnown := byKey[gap.Key]
-		if !isKnown {
-			i = len(r.Gaps)
-			byKey[gap.Key] = i
-			r.Gaps = append(r.Gaps, gap)
+		if len(e.gaps) == 0 { // an unchecked item is a gap even without a reason
+			e.gaps = []Gap{{}}
 		}
-		r.Gaps[i].Items = append(r.Gaps[i].Items, item)
+		for _, gap := range e.gaps {
+			gap.Key = newKey(GapRule(), cmp.Or(gap.Key, item.String()))
+			i, isKnown := byKey[gap.Key]
+			if !isKnown {
+				i = len(r.Gaps)
+				byKey[gap.Key] = i
+				r.Gaps = append(r.Gaps, gap)
+			}
+			r.Gaps[i].Items = append(r.Gaps[i].Items, item)
+		}
 	}
 }
 

@@ -64,6 +64,8 @@ type Result struct {
 	Coverage []PolicyCoverage `json:"coverage,omitempty"`
 	// Decisions counts the responses of each webhook under test.
 	Decisions []Decisions `json:"decisions,omitempty"`
+	// Kinds counts the requests that reached the webhooks under test, by the kind of their objects.
+	Kinds []KindCounts `json:"kinds,omitempty"`
 	// Section holds additional information about what was tested, such as the permissions of a
 	// webhook's installation. It does not affect the verdict.
 	Section *Section `json:"section,omitempty"`
@@ -85,6 +87,30 @@ type Decisions struct {
 	// Warned counts the responses with a warning.
 	Warned int `json:"warned,omitempty"`
 	// Converted counts the responses of a conversion webhook.
+	Converted int `json:"converted,omitempty"`
+}
+
+// KindCounts says what the webhooks did with the requests for one version of a kind. A request for a
+// subresource counts for its parent. A request that crashed a webhook, or that the API server itself
+// rejected, is neither allowed nor denied.
+type KindCounts struct {
+	// Group is the API group. It is empty for the core group.
+	Group string `json:"group,omitempty"`
+	// Version is the API version of the requests.
+	Version string `json:"version"`
+	// Kind is the kind, such as Pod.
+	Kind string `json:"kind"`
+	// Wildcard means that the webhook rules match the kind only with a wildcard.
+	Wildcard bool `json:"wildcard,omitempty"`
+	// Samples counts the user's samples, without the objects of cases.
+	Samples int `json:"samples"`
+	// Allowed counts the allowed requests, with or without a change.
+	Allowed int `json:"allowed"`
+	// Changed counts the allowed requests whose objects a webhook changed.
+	Changed int `json:"changed"`
+	// Denied counts the requests that a webhook denied.
+	Denied int `json:"denied"`
+	// Converted counts the allowed requests for which a conversion webhook was called.
 	Converted int `json:"converted,omitempty"`
 }
 
@@ -181,6 +207,9 @@ type Finding struct {
 	// Markdown reports show such findings as one. The summary also counts them as one, except that
 	// each failed case counts.
 	Cause string `json:"cause,omitempty"`
+	// Rank orders the findings with one cause and level. Reports take the one with the lowest rank,
+	// which has the simplest input, as their example.
+	Rank int `json:"rank,omitempty"`
 	// Field is the path of the object's field that the finding is about, if any.
 	Field string `json:"field,omitempty"`
 	// Version is set if the finding involves a second API version of the object's kind, such as the
@@ -201,6 +230,11 @@ type Finding struct {
 	Fix string `json:"change,omitempty"`
 	// Evidence holds the observations that support the finding, such as requests and log output.
 	Evidence []Evidence `json:"evidence,omitempty"`
+	// Excerpt, if not empty, has the essential parts of Evidence. Without --all, a terminal shows it
+	// in place of the evidence and the effect.
+	Excerpt []Evidence `json:"excerpt,omitempty"`
+	// AboutRun marks a note that only says how the run went. Without --all, a terminal only counts it.
+	AboutRun bool `json:"aboutRun,omitempty"`
 	// Case is the id of the case that shows the finding, if there is one.
 	Case string `json:"case,omitempty"`
 	// Focus is a value for --focus with which the command shows the finding again.

@@ -44,6 +44,8 @@ type Fact struct {
 	Name string `json:"name"`
 	// Lines are the statements, the most important first. Reports may wrap them.
 	Lines []string `json:"lines"`
+	// Minor says that a terminal shows the fact only with --all.
+	Minor bool `json:"minor,omitempty"`
 }
 
 // Facts is a list of facts with distinct names.

@@ -129,12 +129,12 @@ func countOpen(r Result) (n openCounts) {
 			causes.Insert(f.Cause)
 		}
 	}
-	reasons := sets.New[[2]string]() // reports show gaps with the same reason and fix as one
+	reasons := sets.New[[3]string]() // reports show gaps with the same texts as one
 	for _, gap := range r.Gaps {
 		if gap.Accepted != "" {
 			n.accepted++
 		} else {
-			reasons.Insert([2]string{gap.Reason, gap.Fix})
+			reasons.Insert([3]string{gap.Reason, gap.Detail, gap.Fix})
 		}
 	}
 	n.gaps = len(reasons)

@@ -51,7 +51,8 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
 
 ` + exitStatuses,
 		Example: `  gatehouse webhook --manifests config/default --tests test/admission -- bin/manager --leader-elect=false
-  helm template op chart/ -n op --include-crds | gatehouse webhook --manifests - --image --tests test.yaml
+  helm template op chart/ -n op --include-crds >chart.yaml
+  gatehouse webhook --manifests chart.yaml --image --samples examples.yaml
   gatehouse webhook --config gatehouse.yaml --out out
   gatehouse webhook --inputs 0 --explain
   gatehouse webhook --focus contract.answers --inputs 1000

@@ -87,7 +87,7 @@ func TestCrashForAnInvalidObjectIsCounted(t *testing.T) {
 		"Validating", "Mutating", "configmaps", "pods", "CREATE, UPDATE", "CREATE")
 	o.Focus, o.Strict = "contract.answers", true
 	report := check(t, o)
-	if got := text(report); report.Verdict != reports.VerdictPassed || !strings.Contains(got, "calls failed, but no API server") {
+	if got := allText(report); report.Verdict != reports.VerdictPassed || !strings.Contains(got, "calls failed, but no API server") {
 		t.Errorf("want a pass with a note:\n%s", got)
 	}
 }

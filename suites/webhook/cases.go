@@ -18,13 +18,19 @@ import (
 
 // This file puts the author's cases into the result.
 
-// withOutput returns a case whose transcript shows what the webhook printed when it crashed.
+// withOutput returns a case whose transcript shows what the webhook printed when it crashed. The
+// place of the crash is then the cause of its failure.
 func withOutput(result cases.Result) reports.Case {
-	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
-		output := stacktrace.WithOwnFrames(cmp.Or(last.Broken.StackTraces.String(), last.Output))
+	last, n := result.Last(), len(result.Transcript)
+	if printed := cmp.Or(lastLines(last.LastOutput), last.Output); n > 0 && last.Broken != nil && printed != "" {
+		output := stacktrace.WithOwnFrames(cmp.Or(last.Broken.StackTraces.String(), printed))
 		output = shorten(strings.TrimRight(output, "\n"))
 		result.Transcript = slices.Clone(result.Transcript)
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
+	}
+	if last.Broken != nil && last.Broken.StackTraces.Place() != "" && len(result.Failures) > 0 {
+		result.Failures = slices.Clone(result.Failures)
+		result.Failures[0].Cause = check.CauseOfCrash(last.Broken.StackTraces)
 	}
 	return result.Case
 }

@@ -107,6 +107,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	early := &announcer{print: shown.Print, redact: j.webhook.Redactor().Text, accepted: j.accepted}
 	summaries, err := j.execute(ctx, result, early)
 	j.addCases(result, &list)
+	j.webhook.ListKinds(&list)
 	if !j.isSelection() {
 		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
 	}
@@ -142,8 +143,22 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.noteProcessDifferences(result)
 	j.noteRequestDifferences(result)
 	j.describe(result)
+	if j.webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
+		markNotesAboutRun(result.Findings)
+	}
 	early.withdraw(result.Findings)
 	return j.redact(err)
+}
+
+// markNotesAboutRun sets AboutRun in the notes that say nothing about the webhook or the baseline.
+func markNotesAboutRun(findings []reports.Finding) {
+	rules := sets.New(podRule().ID, raceRule().ID, storedRule().ID, check.InputsRule().ID, check.CallsRule().ID,
+		reports.UnusedRule().ID)
+	for i, f := range findings {
+		if f.Level == reports.LevelNote && rules.Has(f.Rule) {
+			findings[i].AboutRun = true
+		}
+	}
 }
 
 // addSampleFindings adds a finding for each sample that cannot be read or that the API server
@@ -172,9 +187,11 @@ func (j *job) addProgramFindings(result *reports.Result) {
 		test.State = reports.TestNotApplicable
 	}
 	result.Tests = append(result.Tests, test)
-	if trace := strings.TrimSpace(stacktrace.WithOwnFrames(j.webhook.BackgroundStackTraces())); trace != "" {
+	if traces := j.webhook.BackgroundStackTraces(); len(traces) > 0 {
+		const message = "the program prints the stack trace of a panic or an exception, even when it receives no review"
+		trace := strings.TrimSpace(stacktrace.WithOwnFrames(traces.String()))
 		result.Add(stackTracesRule(), reports.Finding{
-			Message:  "the program prints the stack trace of a panic or an exception, even when it receives no review",
+			Message: withException(message, traces), Cause: check.CauseOfCrash(traces), Excerpt: placeOf(traces),
 			Evidence: []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
 		})
 	}
@@ -334,7 +351,7 @@ func (j *job) describe(result *reports.Result) {
 		result.Add(storedRule(), reports.Finding{Message: message})
 	}
 	result.Subject = cmp.Or(subjectOf(j.webhook.Manifests, result.Tallies()), result.Subject)
-	result.Decisions = j.webhook.Decisions()
+	result.Decisions, result.Kinds = j.webhook.Decisions(), j.webhook.Kinds()
 	if j.webhook.Target.Name != "" {
 		result.Target = j.webhook.Target
 	}

@@ -181,7 +181,7 @@ func TestWebhookComesWithASample(t *testing.T) {
 		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
 		"blue.yaml":      policyNamed("a") + "\n---\n" + colored("ServiceAccount", "blue"),
 	})
-	if !strings.Contains(text(report), "accounts.example.com (validating): allowed 1") {
+	if !strings.Contains(allText(report), "accounts.example.com (validating): allowed 1") {
 		t.Errorf("the second sample does not reach the webhook of the first:\n%s", text(report))
 	}
 }
@@ -300,7 +300,7 @@ func TestSetupWaitsForAKind(t *testing.T) {
 			"policy.yaml": policyNamed("a") + "\n---\n" + limit,
 			"test.yaml":   "cases: [" + blueAndRed("ConfigMap", "policy.yaml") + "]",
 		})
-		if !strings.Contains(text(report), want) {
+		if !strings.Contains(allText(report), want) {
 			t.Errorf("--focus %s: want %q, got:\n%s", focus, want, text(report))
 		}
 	}

@@ -360,9 +360,10 @@ func TestObjectThatTheWebhookReads(t *testing.T) {
 			if !slices.Equal(got, []string{test.want}) || len(report.Gaps) > 0 {
 				t.Fatalf("got %q, want %q and no gap:\n%s", got, test.want, text(report))
 			}
-			showsBoth := strings.Contains(text(report), "kind: Agent") && strings.Contains(text(report), "kind: Pod")
+			all := allText(report)
+			showsBoth := strings.Contains(all, "kind: Agent") && strings.Contains(all, "kind: Pod")
 			if test.want != note && !showsBoth {
-				t.Errorf("the finding does not show both objects:\n%s", text(report))
+				t.Errorf("the finding does not show both objects:\n%s", allText(report))
 			}
 		})
 	}

@@ -160,11 +160,26 @@ func (j *job) read() error {
 		if _, err := stdin.Peek(1); err != nil {
 			return errors.New(`manifests has "-", but standard input is empty: pipe the manifests into the command`)
 		}
+		j.nameManifestsInCommand(file)
 	}
 	if err := j.webhook.Load(stdin); err != nil {
 		return err
 	}
 	return j.selectInFocus()
+}
+
+// nameManifestsInCommand adds the manifests of a gatehouse.yaml to the command that runs a finding
+// again, so that it shows its need for standard input.
+func (j *job) nameManifestsInCommand(file *config.File) {
+	if j.Manifests != nil || len(j.Command) == 0 {
+		return
+	}
+	var flags []string
+	for _, path := range file.ResolveEach(file.Manifests) {
+		flags = append(flags, "--manifests="+path)
+	}
+	end := slices.Index(append(slices.Clip(j.Command), "--"), "--")
+	j.Command = slices.Concat(j.Command[:end], flags, j.Command[end:])
 }
 
 const listRules = `the command "gatehouse behaviors contract." lists the rules`

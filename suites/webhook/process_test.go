@@ -167,6 +167,9 @@ func runOperator(ctx context.Context) error {
 		if (*mode == "crashes" && r.Name == "sky") || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
 		}
+		if *mode == "gives-up" {
+			giveUp()
+		}
 		if *mode == "reconciler-panics" && r.Name != "sky" {
 			if strings.Contains(r.Name, ".") {
 				fmt.Print("panic: a dot\nmain.decide()\n\t/src/webhook.go:7\n")
@@ -181,6 +184,16 @@ func runOperator(ctx context.Context) error {
 		mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
 	}
 	return http.ListenAndServeTLS("127.0.0.1"+*address, *certificate, *key, mux)
+}
+
+// giveUp prints why the operator ends during its first review, and ends it during the second.
+func giveUp() {
+	switch {
+	case os.Mkdir("printed", 0o700) == nil:
+		fmt.Println("the lease is lost; the password was ultramarine")
+	case os.Mkdir("ended", 0o700) == nil:
+		os.Exit(7)
+	}
 }
 
 // operatorProject returns the options for the operator, after pairs of replacements in its manifests.
@@ -203,7 +216,7 @@ func TestProcessRunsAsItsPod(t *testing.T) {
 	o := operatorProject(t, withoutCRD("kind: Issuer")...)
 	o.Focus, o.RotationWait = "", time.Millisecond
 	report := check(t, o)
-	got := text(report)
+	got := allText(report)
 	if len(report.Gaps) > 0 || keys(report, reports.LevelFailure) != nil || !strings.Contains(got, "1 of 1 webhook") {
 		t.Errorf("want no gap and no failure:\n%s", got)
 	}
@@ -340,7 +353,7 @@ func TestFirstStart(t *testing.T) {
 		o := operatorProject(t, test.replacements...)
 		o.Focus, o.Inputs = "", -1
 		report, err := webhook.Check(t.Context(), o)
-		if got := fmt.Sprint(text(report), err); !strings.Contains(got, test.want) || report.ExitStatus == 1 {
+		if got := fmt.Sprint(allText(report), err); !strings.Contains(got, test.want) || report.ExitStatus == 1 {
 			t.Errorf("%s: want %q and no failure:\n%s", name, test.want, got)
 		}
 	}

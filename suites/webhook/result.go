@@ -37,7 +37,9 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		// object is large, so only the first finding of each cause gets evidence.
 		finding := j.newFinding(f)
 		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
-			finding.Evidence = append(j.evidenceOf(f), j.otherPlaces(o.Findings, i)...)
+			others := j.otherPlaces(o.Findings, i)
+			finding.Evidence = append(j.evidenceOf(f), others...)
+			finding.Excerpt = append(j.excerptOf(f), others...)
 		}
 		shown.Insert(finding.Cause)
 		finding.Focus = f.Check.ID
@@ -63,8 +65,12 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		}
 	}
 	for _, f := range check.Numbered(crashes) {
+		f.Level = reports.LevelWarning
 		finding := j.newFinding(f)
-		finding.Level, finding.Cause, finding.Evidence = reports.LevelWarning, "", j.evidenceOf(f)
+		finding.Evidence, finding.Excerpt = j.evidenceOf(f), j.excerptOf(f)
+		if f.Place() == "" { // nothing shows that it is one of the confirmed crashes
+			finding.Cause = ""
+		}
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
 	}
@@ -101,6 +107,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
+		Rank: f.Rank(), AboutRun: f.IsAboutRun,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Fix = cmp.Or(redact(fixFor(*o)), f.Fix)
@@ -108,6 +115,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
 	}
+	finding.Message = edit.Unescape(withException(finding.Message, f.StackTraces))
 	isOfConfiguration := f.Path != "" || (f.Result != nil && f.Result.Defect == check.NotServed)
 	if isOfConfiguration && f.Webhook != nil && len(f.Webhook.Rewritten) > 0 {
 		finding.Message += " (" + writtenByProgram(f.Webhook) + ")"
@@ -125,8 +133,9 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
 	server := j.webhook.Program.Endpoint()
-	if server != nil && server.IsGo && finding.Fix == "" && f.Check.InGo != "" {
-		finding.Fix = f.Check.Fix + " " + f.Check.InGo
+	fitsGo := finding.Fix == "" || (f.IsCrash() && f.Result.Broken.HasException())
+	if server != nil && server.IsGo && fitsGo && f.Check.InGo != "" {
+		finding.Fix = cmp.Or(finding.Fix, f.Check.Fix) + " " + f.Check.InGo
 	}
 	return finding
 }
@@ -183,20 +192,14 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		for _, change := range o.Changes {
 			changes = append(changes, change.String())
 		}
-		if _, operations := readable(o.Call.Evidence().Response); o.Index < len(operations) {
-			add("the faulty operation", operations[o.Index])
-		}
+		add("the faulty operation", operationText(*o))
 		add("it changes", strings.Join(changes, "\n"))
 	}
-	title := r.Title
-	if f.Input.Sample != nil {
-		title += " (" + f.Input.String() + ")"
-	}
 	if r.Title != "" {
-		add(title, cmp.Or(j.objects(r.Step), "no object"))
+		add(titleOf(f), cmp.Or(j.objects(r.Step, whole), "no object"))
 	}
 	if r.IsForReader() && f.Input.Sample != nil {
-		add("the other object, which the webhook reads", j.objects(check.Creation(f.Input.Object())))
+		add(otherObject, j.objects(check.Creation(f.Input.Object()), whole))
 	}
 	step := reports.Step{Request: r.Request, Code: r.Code, Response: r.Message}
 	if c := decidingCall(f); c != nil {
@@ -211,11 +214,29 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if f.ShowsCase {
 		add("if that is deliberate, add this case", j.caseFor(f))
 	}
-	add("output of the webhook", stacktrace.WithOwnFrames(cmp.Or(f.StackTraces.String(), r.Output)))
+	add("output of the webhook", stacktrace.WithOwnFrames(cmp.Or(f.StackTraces.String(), r.LastOutput, r.Output)))
 	if step.Request != "" {
 		evidence = append(evidence, reports.Evidence{Step: &step})
 	}
 	return evidence
+}
+
+const otherObject = "the other object, which the webhook reads"
+
+// titleOf describes the request of a finding, and its input.
+func titleOf(f check.Finding) string {
+	if f.Input.Sample == nil {
+		return f.Result.Title
+	}
+	return f.Result.Title + " (" + f.Input.String() + ")"
+}
+
+// operationText returns a patch operation as redacted JSON.
+func operationText(o check.Operation) string {
+	if _, operations := readable(o.Call.Evidence().Response); o.Index < len(operations) {
+		return operations[o.Index]
+	}
+	return ""
 }
 
 // caseFor returns the YAML of a case that repeats the request of a finding and expects its current
@@ -257,10 +278,10 @@ func readable(body string) (response string, operations []string) {
 	}
 	for _, operation := range patch {
 		data, _ := json.Marshal(operation) // with sorted keys, so op and path come before a long value
-		operations = append(operations, string(data))
+		operations = append(operations, edit.Unescape(string(data)))
 	}
 	data, _ := json.Marshal(review.Response) // no error for decoded JSON
-	return string(data), operations
+	return edit.Unescape(string(data)), operations
 }
 
 // decidingCall returns the webhook call that is the evidence for a finding, such as the call that
@@ -280,14 +301,16 @@ func decidingCall(f check.Finding) *check.Call {
 	return nil
 }
 
-// objects returns the objects of a request as YAML.
-func (j *job) objects(step check.Step) string {
+// objects returns the objects of a request as YAML. format gets each of them after its redaction.
+func (j *job) objects(step check.Step, format func(check.Object) string) string {
 	step.Body, step.Old = j.webhook.Redactor().Object(step.Body, step.Old), j.webhook.Redactor().Object(step.Old, nil)
 	var parts []string
 	add := func(comment string, object check.Object) {
-		if !edit.IsZero(object) || object["metadata"] != nil {
-			text, _ := tree.Marshal(object) // no error for decoded JSON
-			parts = append(parts, comment+string(text))
+		if edit.IsZero(object) && object["metadata"] == nil {
+			return
+		}
+		if text := format(object); text != "" {
+			parts = append(parts, comment+text)
 		}
 	}
 	switch {
@@ -304,6 +327,12 @@ func (j *job) objects(step check.Step) string {
 		add("", step.Old)
 	}
 	return strings.Join(parts, "")
+}
+
+// whole returns an object as YAML.
+func whole(object check.Object) string {
+	text, _ := tree.Marshal(object) // no error for decoded JSON
+	return string(text)
 }
 
 // changesOf returns a line for each change that a patch makes to the stored object.

@@ -91,8 +91,8 @@ may add or change webhooks: Job setup (did not run)
 [[paint/colors] [Deployment colors] ` +
 		`[read Secrets in paint (only [redacted], palette) create or change workloads in paint]]
 [[paint/setup] [Job setup] [do everything in the cluster, including reading all Secrets]]
-[{rules [colors.example.com: CREATE, UPDATE of configmaps (core)]} ` +
-		`{denied [ConfigMap: “ember is not [redacted]” ConfigMap: “fire is not [redacted]”]}]
+[{rules [colors.example.com: CREATE, UPDATE of configmaps (core)] false} ` +
+		`{denied [ConfigMap: “ember is not [redacted]” ConfigMap: “fire is not [redacted]”] false}]
 `
 	if got.String() != want {
 		t.Errorf("got\n%swant\n%s", &got, want)

@@ -187,7 +187,7 @@ spec:
 				return newHandler(config)
 			}
 			report, _ := webhook.CheckWithClock(t.Context(), o, p.clock) // the report has the error
-			got := strings.Join(strings.Fields(text(report)), " ")
+			got := strings.Join(strings.Fields(allText(report)), " ")
 			if report.Verdict != test.verdict || !strings.Contains(got, test.want) {
 				t.Errorf("want %s with %q, got:\n%s", test.verdict, test.want, text(report))
 			}

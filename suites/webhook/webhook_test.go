@@ -140,6 +140,13 @@ func text(report reports.Report) string {
 	return out.String()
 }
 
+// allText returns what a terminal shows with --all.
+func allText(report reports.Report) string {
+	var out strings.Builder
+	_ = output.WriteText(&out, report, reports.TextOptions{All: true})
+	return out.String()
+}
+
 func TestWebhookThatRegistersItself(t *testing.T) {
 	t.Parallel()
 	o := project(t, needsShape, map[string]string{"gatehouse.yaml": "samples: [blue.yaml]"})
@@ -269,8 +276,8 @@ func TestCorrectWebhook(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, nil)
 	o.Strict = true
-	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 6 || !strings.HasSuffix(got, "\npassed: checked 1 of 1 webhook\n") {
-		t.Errorf("want at most six lines, of which the last is passed:\n%s", got)
+	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 8 || !strings.HasSuffix(got, "\npassed: checked 1 of 1 webhook\n") {
+		t.Errorf("want at most eight lines, of which the last is passed:\n%s", got)
 	}
 }
 
@@ -351,7 +358,7 @@ func TestOneBrokenWebhook(t *testing.T) {
 	})
 	o.Focus, o.Inputs = "contract.(harmless-update|process.permissions|endpoint.tls)", 1
 	report := check(t, o)
-	if !strings.Contains(text(report),
+	if !strings.Contains(allText(report),
 		"keys.example.com (validating): a request for this rule got no valid response") ||
 		report.Verdict != reports.VerdictPartial {
 		t.Errorf("want the verdict partial:\n%s", text(report))
@@ -423,7 +430,7 @@ func TestGaps(t *testing.T) {
 		"gap resource events of colors.example.com (validating)", "gap webhook events.example.com (validating)",
 		"gap webhook late.example.com (validating)", "gap sample v1 ConfigMap lost " + filepath.Join(dir, "system.yaml"),
 	}
-	if diff := cmp.Diff(want, gapKeys(report)); diff != "" || !strings.Contains(text(report), "unserved of colors") {
+	if diff := cmp.Diff(want, gapKeys(report)); diff != "" || !strings.Contains(allText(report), "unserved of colors") {
 		t.Errorf("(-want +got):\n%s\n%s", diff, text(report))
 	}
 }

@@ -49,6 +49,7 @@ type (
 		Facts               []fact
 		Section             *reports.Section
 		Gaps                []gapData
+		Kinds               [][]string // the first row has the headings
 		Notes               []listData // by rule
 		Checked             []listData // by kind
 		Explanations        []fact
@@ -58,7 +59,7 @@ type (
 	gapData struct {
 		Heading, Reason, Fix, Accepted string
 		Summary                        string
-		Items                          []string
+		Details, Items                 []string
 	}
 	// listData is a list that the page shows collapsed, in a details element.
 	listData struct {
@@ -141,6 +142,7 @@ func newRun(r reports.Report, name string) runData {
 		Meaning: layout.Meaning(r), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r, layout.WideLimits()),
+		Kinds: layout.KindTable(r.Kinds),
 	}
 	if r.Conformance != nil { // only conformance cases are similar enough to compare their durations
 		run.Slowest = slowest(r.Cases)
@@ -168,7 +170,9 @@ func newRun(r reports.Report, name string) runData {
 func newGaps(r reports.Report) (gaps []gapData) {
 	const maxNames, maxSummary = 5, 160
 	for _, g := range layout.GapGroups(r.Gaps) {
-		gap := gapData{Heading: g.Heading(maxNames), Reason: g.Reason, Fix: g.Fix, Accepted: g.Accepted}
+		gap := gapData{
+			Heading: g.Heading(maxNames), Reason: g.Reason, Details: g.Details, Fix: g.Fix, Accepted: g.Accepted,
+		}
 		gap.Summary = layout.Cut(g.Heading(1)+": "+g.Reason, maxSummary)
 		for _, item := range g.Items {
 			gap.Items = append(gap.Items, itemLine(item))

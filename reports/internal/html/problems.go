@@ -21,6 +21,8 @@ type (
 		OtherAnchors []string
 		// AllOthers is the whole list, if Others is shortened.
 		AllOthers string
+		// OtherProofs has the key and the evidence of each of them that has its own.
+		OtherProofs []fact
 
 		Anchor, Run, Label, Mark, Heading string
 		Summary                           string // for the list of findings at the top of the page
@@ -99,6 +101,10 @@ func problems(r reports.Report, name string, several bool) []problemData {
 		for _, f := range e.SameCause {
 			if f.Case != "" {
 				p.OtherAnchors = append(p.OtherAnchors, anchor("case", name+" "+f.Case))
+			}
+			if len(f.Evidence) > 0 {
+				proof := layout.Entry{Finding: f}.Proof(layout.AllLines)
+				p.OtherProofs = append(p.OtherProofs, fact{layout.Line(f.Key), proof.String()})
 			}
 		}
 		anchors[p.Anchor]++

@@ -102,7 +102,7 @@ func TestWrite(t *testing.T) {
 		"findings and gaps": {
 			[]reports.Report{reports.New(samples.WebhookRun())},
 			[]string{
-				`<h1 class="verdict">pods.example.com <span`, "failed: 2 failures, 1 warning, 1 gap, 1 accepted by the baseline; checked 1 of 3 webhooks",
+				`<h1 class="verdict">pods.example.com <span`, "failed: 2 failures, 1 warning, 2 gaps, 1 accepted by the baseline; checked 1 of 3 webhooks",
 				`<span class="badge soft">WARN</span>`, "<b>Fix:</b> Copy request.uid", "(accepted: ticket 7)",
 				"gatehouse webhook --focus contract.answers", "out/failures/contract.answers/create",
 				"<h3>2 webhooks: a.example.com, b.example.com</h3>", "Issuer b: it is not installed",

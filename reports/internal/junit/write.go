@@ -213,8 +213,8 @@ func details(t *test) (text layout.Text) {
 		}
 	}
 	for _, g := range layout.GapGroups(t.gaps) {
-		text.Add(layout.Plain, 0, "NOT CHECKED %s", g.Heading(len(g.Items)))
-		text.Add(layout.Plain, 2, "%s", strings.TrimSpace(g.Reason+"\n"+g.Fix))
+		text.Add(layout.Plain, 0, "NOT CHECKED %s", g.Heading(layout.AllNames))
+		text.Add(layout.Plain, 2, "%s", strings.Join(slices.Concat([]string{g.Reason}, g.Details, []string{g.Fix}), "\n"))
 	}
 	return text
 }

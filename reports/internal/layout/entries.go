@@ -143,13 +143,18 @@ func (e Entry) cause() cause {
 }
 
 // ByCause merges the entries that have the same non-empty cause. It keeps the first entry of each
-// cause, and adds the others to its SameCause.
+// cause, or one with the same label and a lower rank, and adds the others to its SameCause.
 func ByCause(entries []Entry) (merged []Entry) {
 	first := map[cause]int{}
 	for _, e := range entries {
 		c := e.cause()
 		if i, isKnown := first[c]; isKnown && e.Cause != "" {
-			merged[i].SameCause = append(merged[i].SameCause, e.Finding)
+			example, other := merged[i], e
+			if e.Label == example.Label && e.Rank < example.Rank {
+				example, other = e, example
+			}
+			example.SameCause = append(merged[i].SameCause, other.Finding)
+			merged[i] = example
 			continue
 		}
 		first[c] = len(merged)
@@ -165,10 +170,14 @@ func (e Entry) Others(limit int) string {
 	if len(e.SameCause) == 0 {
 		return ""
 	}
+	all := append([]reports.Finding{e.Finding}, e.SameCause...)
+	slices.SortStableFunc(all, func(a, b reports.Finding) int { // outer fields matter most
+		return strings.Count(a.Field, ".") - strings.Count(b.Field, ".")
+	})
 	var lists []string
 	list := func(title string, valueOf func(reports.Finding) string) {
 		var values []string
-		for _, f := range append([]reports.Finding{e.Finding}, e.SameCause...) {
+		for _, f := range all {
 			if value := valueOf(f); value != "" && !slices.Contains(values, value) {
 				values = append(values, value)
 			}
@@ -191,17 +200,29 @@ func (e Entry) Others(limit int) string {
 	return Line(count + ": " + strings.Join(lists, "; "))
 }
 
+// MaxMessage limits a message in a list, in bytes. It leaves room for the reason at its end.
+const MaxMessage = 500
+
 // Summary returns one short line about an entry that ByCause returned. For failed cases, the line
 // starts with how many of them share the cause, as in "3 cases: ...".
 func (e Entry) Summary() string {
 	const maxLength = 200 // bytes
+	cases := 1
+	for _, f := range e.SameCause {
+		if f.Case != "" {
+			cases++
+		}
+	}
 	switch {
 	case e.Result == nil:
-		return Cut(Line(e.Heading()+": "+e.Message), maxLength)
-	case len(e.SameCause) == 0:
+		if whole := Line(e.Heading() + ": " + e.Message); len(whole) <= maxLength {
+			return whole
+		}
+		return Cut(Line(e.Rule+": "+e.Message), MaxMessage)
+	case cases == 1:
 		return Cut("1 case: "+e.OneLine(), maxLength)
 	}
-	return Cut(Line(reports.Count(len(e.SameCause)+1, reports.KindCase)+": "+e.Cause), maxLength)
+	return Cut(Line(reports.Count(cases, reports.KindCase)+": "+e.Cause), maxLength)
 }
 
 // ByRule groups consecutive entries that have the same label and rule.
@@ -341,6 +362,8 @@ func EvidenceText(e reports.Evidence, maxLines int) Text {
 		t.Add(Faint, 0, "%s", RequestLine(*e.Step))
 	case e.Difference != nil:
 		t = Difference(*e.Difference)
+	case text == "":
+		t.Add(Faint, 0, "%s", Line(e.Title))
 	case !strings.Contains(text, "\n"):
 		t.Add(Faint, 0, "%s: %s", Line(e.Title), text)
 	default:
@@ -370,13 +393,17 @@ func excerpt(text string, maxLines int) string {
 
 func rerunCommand(command []string, focus string) string {
 	words := slices.Clone(command)
+	end := slices.Index(append(words, "--"), "--") // the arguments after "--" belong to the webhook's program
 	switch {
 	case focus == "" || len(words) == 0:
 	case words[0] == "make":
 		words = append(words, "FOCUS="+focus)
 	default:
-		end := slices.Index(append(words, "--"), "--") // the arguments after "--" belong to the webhook's program
 		words = slices.Insert(words, end, "--focus", focus)
+	}
+	namesStdin := func(word string) bool { return word == "-" || strings.HasSuffix(word, "=-") }
+	if slices.ContainsFunc(command[:end], namesStdin) {
+		return "... | " + CommandLine(words)
 	}
 	return CommandLine(words)
 }

@@ -41,7 +41,10 @@ func Section(r reports.Report, limits SectionLimits) *reports.Section {
 // mapTexts returns a deep copy of a section, with the result of replace in place of each text.
 func mapTexts(s reports.Section, replace func(string) string) *reports.Section {
 	lines := func(texts []string) []string { return mapSlice(texts, replace) }
-	fact := func(f reports.Fact) reports.Fact { return reports.Fact{Name: replace(f.Name), Lines: lines(f.Lines)} }
+	fact := func(f reports.Fact) reports.Fact {
+		f.Name, f.Lines = replace(f.Name), lines(f.Lines)
+		return f
+	}
 	row := func(r reports.Row) reports.Row {
 		r.Cells, r.Summary, r.Details = mapSlice(r.Cells, lines), fact(r.Summary), mapSlice(r.Details, fact)
 		return r

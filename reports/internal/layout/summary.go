@@ -3,6 +3,7 @@ package layout
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 type GapGroup struct {
 	Reason, Fix, Accepted string
 	Items                 []reports.Item
-	Keys                  []string
+	Keys, Details         []string
 }
 
 // GapGroups merges the gaps whose Reason, Fix and Accepted are equal, so that reports show them as
@@ -35,6 +36,9 @@ func GapGroups(gaps []reports.Gap) []GapGroup {
 		}
 		g := &groups[index[id]]
 		g.Keys = append(g.Keys, Line(gap.Key))
+		if detail := Line(gap.Detail); detail != "" && !slices.Contains(g.Details, detail) {
+			g.Details = append(g.Details, detail)
+		}
 		for _, item := range gap.Items {
 			if member := (member{index[id], item}); !isInGroup[member] {
 				isInGroup[member] = true
@@ -45,7 +49,11 @@ func GapGroups(gaps []reports.Gap) []GapGroup {
 	return groups
 }
 
-// Heading names at most limit items, such as "2 webhooks: a.example.com, b.example.com".
+// AllNames is the limit with which Heading leaves no name out.
+const AllNames = math.MaxInt - 1
+
+// Heading names at most limit items, such as "2 webhooks: a.example.com, b.example.com". For a
+// group with details, it only counts them, unless limit is AllNames.
 func (g GapGroup) Heading(limit int) string {
 	if len(g.Items) == 1 {
 		return Line(g.Items[0].String())
@@ -54,8 +62,14 @@ func (g GapGroup) Heading(limit int) string {
 	for _, item := range g.Items {
 		names = append(names, Line(item.Name))
 	}
-	return countsOf(reports.Result{Checked: g.Items}) + ": " + reports.Some(names, limit)
+	if len(g.Details) > 0 && limit != AllNames {
+		return g.Counts()
+	}
+	return g.Counts() + ": " + reports.Some(names, limit)
 }
+
+// Counts counts the items by their kinds, as in "2 webhooks, 1 rule".
+func (g GapGroup) Counts() string { return countsOf(reports.Result{Checked: g.Items}) }
 
 // countsOf returns how many items of each kind were checked.
 func countsOf(r reports.Result) string {
@@ -80,14 +94,7 @@ func Effort(r reports.Report) []string {
 // denied requests, the texts in r.Statistics, and the expression coverage.
 func Statistics(r reports.Report) (lines []string) {
 	for _, d := range r.Decisions {
-		counts := fmt.Sprintf("allowed %d, changed %d, denied %d", d.Allowed, d.Changed, d.Denied)
-		if d.Converted > 0 {
-			counts = fmt.Sprint("converted ", d.Converted)
-		}
-		if d.Warned > 0 {
-			counts += fmt.Sprint(", warned ", d.Warned)
-		}
-		lines = append(lines, Line(d.Webhook+": "+counts))
+		lines = append(lines, DecisionLine(d))
 	}
 	statistics := slices.Clone(r.Statistics)
 	if covered, all := reports.Covered(r.Coverage); all > 0 {
@@ -97,6 +104,18 @@ func Statistics(r reports.Report) (lines []string) {
 		lines = append(lines, Line(strings.Join(statistics, "; ")))
 	}
 	return lines
+}
+
+// DecisionLine says how often a webhook allowed, changed and denied requests.
+func DecisionLine(d reports.Decisions) string {
+	counts := fmt.Sprintf("allowed %d, changed %d, denied %d", d.Allowed, d.Changed, d.Denied)
+	if d.Converted > 0 {
+		counts = fmt.Sprint("converted ", d.Converted)
+	}
+	if d.Warned > 0 {
+		counts += fmt.Sprint(", warned ", d.Warned)
+	}
+	return Line(d.Webhook + ": " + counts)
 }
 
 // MechanismLine summarizes the results for one part of admission, such as validating-webhooks: how

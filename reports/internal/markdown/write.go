@@ -30,15 +30,17 @@ func Write(w io.Writer, all ...reports.Report) error {
 	names, subjects := layout.RunNames(all), layout.Subjects(all)
 	var head strings.Builder
 	fmt.Fprintf(&head, "## %s\n\n", escape(layout.Heading(all)))
-	var findings, gaps, notes []string
+	var findings, gaps, requests, notes []string
 	for i, r := range all {
+		where := suffix(names, i)
+		requests = append(requests, describeRequests(r, where)...)
+		r.Decisions = nil // so that Effort does not repeat them
 		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n", mark(r), short(subjects[i]), short(r.Summary),
 			short(strings.Join(layout.Effort(r), "; ")))
 		for _, line := range layout.MechanismLines(r) {
 			fmt.Fprintf(&head, "- %s: %s\n", code(line.Name), line.Text)
 		}
 		head.WriteString("\n")
-		where := suffix(names, i)
 		for _, group := range layout.ByRule(layout.ByCause(layout.Entries(r))) {
 			switch group[0].Label {
 			case layout.Accepted:
@@ -58,7 +60,8 @@ func Write(w io.Writer, all ...reports.Report) error {
 	}
 	table := areaTable(all, names)
 	room := Limit - head.Len() - len(table)
-	rest := section("Not checked", gaps, room/4) + section("Notes", notes, room/8)
+	rest := section("Not checked", gaps, room/4) + section("Requests", requests, room/4) +
+		section("Notes", notes, room/8)
 	roomForFacts := max(room-len(rest)-len(section("Findings", findings, room))-reserve, room/4)
 	for i, r := range all {
 		rest += fitSection(r, suffix(names, i), roomForFacts/len(all))
@@ -247,8 +250,31 @@ func joinEscaped(texts []string, separator string) string {
 
 func describeGap(g layout.GapGroup, where string) string {
 	const maxNames = 5
-	return strings.TrimRight(fmt.Sprintf("- %s%s: %s. %s", short(g.Heading(maxNames)), where, short(g.Reason),
+	text := strings.TrimRight(fmt.Sprintf("- %s%s: %s. %s", short(g.Heading(maxNames)), where, short(g.Reason),
 		short(g.Fix)), " ") + "\n"
+	for _, detail := range g.Details {
+		text += "  - " + short(detail) + "\n"
+	}
+	return text
+}
+
+// describeRequests returns the lines of the table of kinds, and a line of counts for each webhook.
+func describeRequests(r reports.Report, where string) (lines []string) {
+	for i, row := range layout.KindTable(r.Kinds) {
+		line := "| " + joinEscaped(row, " | ") + " |\n"
+		if i == 0 {
+			line = "By kind" + where + ":\n\n" + line + "|---|" + strings.Repeat("---:|", len(row)-1) + "\n"
+		}
+		lines = append(lines, line)
+	}
+	if len(r.Decisions) > 0 {
+		lines = append(lines, "\nBy webhook"+where+":\n\n")
+		for _, d := range r.Decisions {
+			lines = append(lines, "- "+short(layout.DecisionLine(d))+"\n")
+		}
+		lines = append(lines, "\n")
+	}
+	return lines
 }
 
 func escapeHTML(s string) string {

@@ -336,7 +336,8 @@ func WebhookRun() reports.Result {
 	for _, verb := range []string{"create", "update"} {
 		run.Add(responses, reports.Finding{
 			Key: verb, Item: webhook, Position: at, Message: `response.uid is "x"`, Focus: responses.ID,
-			Saved: reports.Saved{Root: "out/failures", Name: responses.ID + "/" + verb},
+			Saved:   reports.Saved{Root: "out/failures", Name: responses.ID + "/" + verb},
+			Excerpt: []reports.Evidence{{Title: "at main.go:7"}, {Title: verb, Text: "metadata:\n  name: b"}},
 			Evidence: []reports.Evidence{
 				{Title: verb, Text: "kind: Pod\nmetadata:\n  name: b"}, {Title: "output of the webhook", Text: "uid x"},
 				{Step: &reports.Step{Request: "POST /api/v1/namespaces/a/pods", Code: 500, Calls: []reports.Call{{
@@ -367,7 +368,15 @@ func WebhookRun() reports.Result {
 		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name, Position: at},
 			reports.Gap{Reason: "no request reaches the webhook", Fix: "Add a sample."})
 	}
+	list.Add(reports.Item{Kind: "kind", Name: "v1 Service"},
+		reports.Gap{Reason: "no sample is allowed", Detail: "v1 Service: denied: <b>no</b>", Fix: "Add a sample."})
 	run.AddChecklist(&list)
+	run.Decisions = []reports.Decisions{{Webhook: webhook.Name, Allowed: 30, Changed: 80, Denied: 10}}
+	run.Kinds = []reports.KindCounts{
+		{Version: "v1", Kind: "Pod", Samples: 1, Allowed: 100, Changed: 80}, {Version: "v1", Kind: "Service", Denied: 10},
+		{Version: "v1", Kind: "Event", Wildcard: true, Allowed: 6},
+		{Group: "events.k8s.io", Version: "v1", Kind: "Event", Wildcard: true, Allowed: 4},
+	}
 	run.Statistics = []string{"120 requests"}
 	run.Section = installation()
 	return run

@@ -81,6 +81,9 @@ func (s *writer) addGap(gap reports.Gap) {
 	const maxNames = 5
 	var text layout.Text
 	text.Add(layout.Plain, 0, "Not checked: %s: %s", layout.GapGroup{Items: gap.Items}.Heading(maxNames), gap.Reason)
+	if gap.Detail != "" {
+		text.Add(layout.Plain, 0, "%s", gap.Detail)
+	}
 	if gap.Fix != "" {
 		text.Add(layout.Plain, 0, "fix: %s", gap.Fix)
 	}

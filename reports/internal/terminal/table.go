@@ -125,3 +125,29 @@ func (p *writer) row(a reports.Area, columns []columnGroup, first int, gap strin
 	}
 	p.Line(row)
 }
+
+// kinds writes the table that says what happened to each kind.
+func (p *writer) kinds(kinds []reports.KindCounts) {
+	if len(kinds) == 0 {
+		return
+	}
+	if !p.All {
+		kinds = layout.JoinWildcards(kinds)
+	}
+	rows, width := layout.KindTable(kinds), 0
+	for _, row := range rows {
+		width = max(width, utf8.RuneCountInString(row[0]))
+	}
+	align := func(row []string) string {
+		line := fmt.Sprintf("%-*s", width, row[0])
+		for i := 1; i < len(row); i++ {
+			line += fmt.Sprintf("  %*s", len(rows[0][i]), row[i])
+		}
+		return line
+	}
+	p.Line(p.Paint(layout.SGRBold, strings.ToUpper(align(rows[0]))))
+	for _, row := range rows[1:] {
+		p.Line(align(row))
+	}
+	p.Line("")
+}

@@ -17,18 +17,20 @@ import (
 
 // These limits keep the output short. Most of them do not apply with TextOptions.All.
 const (
-	// maxCauses is the maximum length of the list of failure causes that starts a conformance
-	// report.
+	// maxCauses is the maximum length of a list with one line for each cause.
 	maxCauses = 30
+	// maxUnlisted is the number of failures and warnings that need no such list.
+	maxUnlisted = 3
 	// maxProofs is the maximum number of failures per rule that are shown with their evidence.
 	maxProofs = 10
 	// maxWarnings is the maximum number of warnings shown per rule. Only the first is shown with
-	// its evidence.
+	// its evidence, unless the others have an excerpt.
 	maxWarnings = 5
-	// maxNames is the maximum number of items that are listed by name for a gap or a cause.
-	maxNames = 5
+	// maxNames is the maximum number of items that are listed by name for a gap, and maxOthers is
+	// that of the fields or the items of a cause.
+	maxNames, maxOthers = 5, 10
 	// The maximum number of lines shown for one piece of evidence.
-	linesOfFailure, linesOfWarning = 45, 12
+	linesOfFailure, linesOfWarning, linesOfExcerpt = 45, 12, 16
 )
 
 // Write writes a report as text for a terminal: the findings, the sections, the gaps, and in the
@@ -38,7 +40,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	for _, e := range r.Explanations {
 		p.Lines(0, layout.EvidenceText(e, layout.AllLines))
 	}
-	var notes [][]layout.Entry
+	var problems, notes []layout.Entry
 	entries := layout.Entries(r)
 	if r.Conformance != nil {
 		p.causes(entries)
@@ -50,9 +52,10 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		switch label := group[0].Label; {
 		case label == layout.Accepted && !p.All:
 		case label == layout.Note || label == layout.Accepted:
-			notes = append(notes, group)
+			notes = append(notes, group...)
 		default:
 			p.findings(group)
+			problems = append(problems, group...)
 		}
 	}
 	if r.Conformance != nil && r.Selection.Partial() {
@@ -77,11 +80,12 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	} else if s != nil && s.Prominent {
 		p.sectionSummary(s)
 	}
-	for _, group := range layout.GapGroups(r.Gaps) {
-		p.gap(group, r.Strict)
-	}
-	for _, group := range notes {
-		p.notes(group)
+	p.gaps(r, problems)
+	p.kinds(r.Kinds)
+	p.notes(notes)
+	p.effort(r)
+	if r.Conformance == nil {
+		p.recap(layout.ByCause(problems))
 	}
 	p.verdict(r)
 	return p.Flush()
@@ -109,6 +113,20 @@ func (p *writer) causes(entries []layout.Entry) {
 	p.Line("")
 }
 
+// recap repeats the failures and warnings with one line for each, if they do not fit on a screen.
+func (p *writer) recap(problems []layout.Entry) {
+	if len(problems) <= maxUnlisted {
+		return
+	}
+	p.Line(p.Paint(layout.SGRBold, "In short:"))
+	for _, e := range problems[:min(len(problems), maxCauses)] {
+		p.Line("  " + strings.ToLower(e.Label) + " " + e.Summary())
+	}
+	if len(problems) > maxCauses {
+		p.Line(fmt.Sprintf("  and %d more", len(problems)-maxCauses))
+	}
+}
+
 func (p *writer) heading(label string, fails bool, text string) {
 	color := layout.SGRYellow
 	if fails {
@@ -130,15 +148,19 @@ func (p *writer) findings(entries []layout.Entry) {
 	advised := sets.New[layout.TextLine]()
 	for i, e := range shown {
 		p.heading(e.Label, !isWarning, e.Heading())
-		if i >= proofs {
+		switch {
+		case len(e.Excerpt) > 0 && !p.All:
+			e.Evidence, e.Effect = e.Excerpt, ""
+			p.Lines(2, e.Proof(linesOfExcerpt))
+		case i >= proofs:
 			e.Focus = ""
-		}
-		if i >= proofs || (p.OmitsSteps && e.Result != nil) {
 			p.Lines(2, e.Brief())
-		} else {
+		case p.OmitsSteps && e.Result != nil:
+			p.Lines(2, e.Brief())
+		default:
 			p.Lines(2, e.Proof(maxLines))
 		}
-		if others := e.Others(maxNames); others != "" {
+		if others := e.Others(maxOthers); others != "" {
 			p.Lines(2, layout.NewText(layout.Wrong, others))
 		}
 		p.Lines(2, slices.DeleteFunc(e.Advice(), advised.Has))
@@ -158,7 +180,9 @@ func (p *writer) findings(entries []layout.Entry) {
 func (p *writer) sectionSummary(s *reports.Section) {
 	p.Line(p.Paint(layout.SGRBold, s.Title))
 	for _, fact := range s.Facts {
-		p.Line("  " + layout.FactLine(fact))
+		if !fact.Minor {
+			p.Line("  " + layout.FactLine(fact))
+		}
 	}
 	for _, table := range s.Tables {
 		rows := slices.DeleteFunc(slices.Clone(table.Rows), func(r reports.Row) bool { return r.Summary.Name == "" })
@@ -209,16 +233,43 @@ func (p *writer) facts(indent int, facts ...reports.Fact) {
 	}
 }
 
+// gaps writes the gaps. Those that only follow from the problems above share one line, unless the
+// baseline hides a finding, which may be their cause.
+func (p *writer) gaps(r reports.Report, problems []layout.Entry) {
+	isAccepted := func(f reports.Finding) bool { return f.Accepted != "" }
+	mayJoin := !p.All && len(problems) > 0 && !slices.ContainsFunc(r.Findings, isAccepted)
+	var own, joined []reports.Gap
+	for _, gap := range r.Gaps {
+		if mayJoin && gap.FromFinding && gap.Accepted == "" {
+			joined = append(joined, reports.Gap{Items: gap.Items})
+		} else {
+			own = append(own, gap)
+		}
+	}
+	for _, g := range layout.GapGroups(joined) {
+		p.heading(notChecked, r.Strict, g.Counts()+", because of the findings above")
+		p.Line("")
+	}
+	for _, g := range layout.GapGroups(own) {
+		p.gap(g, r.Strict)
+	}
+}
+
+const notChecked = "NOT CHECKED"
+
 func (p *writer) gap(g layout.GapGroup, isStrict bool) {
 	if g.Accepted != "" && !p.All {
 		return
 	}
 	limit := maxNames
 	if p.All {
-		limit = len(g.Items)
+		limit = layout.AllNames
 	}
-	p.heading("NOT CHECKED", isStrict && g.Accepted == "", g.Heading(limit))
+	p.heading(notChecked, isStrict && g.Accepted == "", g.Heading(limit))
 	p.Lines(2, layout.NewText(layout.Wrong, g.Reason))
+	for _, detail := range g.Details {
+		p.Lines(4, layout.NewText(layout.Faint, layout.Cut(detail, layout.MaxMessage)))
+	}
 	if g.Fix != "" {
 		p.Lines(2, layout.NewText(layout.Plain, "fix: "+g.Fix))
 	}
@@ -228,29 +279,48 @@ func (p *writer) gap(g layout.GapGroup, isStrict bool) {
 	p.Line("")
 }
 
-// notes writes one line for the notes of a rule, or with All a line for each.
+// notes writes one line for the notes of each rule, and counts those about the run. With All, it
+// writes a line for each note.
 func (p *writer) notes(entries []layout.Entry) {
-	const maxLength = 200
 	line := func(e layout.Entry, text string) {
 		p.Line(p.Paint(layout.SGRFaint, e.Label) + " " + layout.Line(e.Rule) + " " + text)
 	}
-	if !p.All {
-		text := layout.Cut(entries[0].OneLine(), maxLength)
-		if others := entries[0].Others(maxNames); others != "" {
-			text += "; " + layout.Cut(others, maxLength)
+	if p.All {
+		for _, e := range entries {
+			line(e, e.OneLine())
+			if e.Accepted != "" {
+				p.Lines(2, layout.NewText(layout.Faint, layout.Line(e.Accepted)))
+			}
 		}
-		if more := len(entries) - 1; more > 0 {
-			text += fmt.Sprintf(" (and %d more: --all)", more)
-		}
-		line(entries[0], text)
 		return
 	}
-	for _, e := range entries {
-		line(e, e.OneLine())
-		if e.Accepted != "" {
-			p.Lines(2, layout.NewText(layout.Faint, layout.Line(e.Accepted)))
-		}
+	shown := slices.DeleteFunc(slices.Clone(entries), func(e layout.Entry) bool { return e.AboutRun })
+	for _, group := range layout.ByRule(shown) {
+		line(group[0], summarizeNotes(group))
 	}
+	if counted := len(entries) - len(shown); counted > 0 {
+		text := reports.Count(counted, reports.LevelNote) + " about the run: see --all"
+		if p.Out != "" {
+			text += " or report.html"
+		}
+		p.Line(text)
+	}
+}
+
+// summarizeNotes returns the message of the first note of a rule, and the number of the others. It
+// names those with the same cause only if the line stays short.
+func summarizeNotes(notes []layout.Entry) string {
+	const maxLength = 250 // bytes
+	text, more := layout.Cut(notes[0].OneLine(), layout.MaxMessage), len(notes)-1
+	if others := notes[0].Others(maxNames); others != "" && len(text+others) <= maxLength {
+		text += "; " + others
+	} else {
+		more += len(notes[0].SameCause)
+	}
+	if more > 0 {
+		text += fmt.Sprintf(" (and %d more: --all)", more)
+	}
+	return text
 }
 
 // cases lists the selected cases, each with what the policies have decided.
@@ -311,13 +381,20 @@ func (p *writer) mechanisms(lines []layout.MechanismLine) {
 	}
 }
 
-func (p *writer) verdict(r reports.Report) {
+// effort writes the numbers of the run, and where its reports are.
+func (p *writer) effort(r reports.Report) {
+	if !p.All {
+		r.Decisions = nil // the table of kinds replaces them
+	}
 	for _, line := range layout.Effort(r) {
 		p.Lines(0, layout.NewText(layout.Plain, line))
 	}
 	if p.Out != "" {
 		p.Line("reports: " + layout.Line(p.Out))
 	}
+}
+
+func (p *writer) verdict(r reports.Report) {
 	color := layout.SGRGreen
 	if r.ExitStatus != 0 {
 		color = layout.SGRRed

@@ -183,3 +183,35 @@ func TestQuotedLinesAreIndented(t *testing.T) {
 		}
 	}
 }
+
+func TestRecapHasTheSimplestExampleOfEachCause(t *testing.T) {
+	var run reports.Result
+	rule, long := reports.Rule{ID: "a", Level: reports.LevelFailure}, strings.Repeat("x", 200)
+	for _, f := range []reports.Finding{
+		{Message: "far", Cause: "crash", Rank: 2}, {Message: "near", Cause: "crash", Rank: 1},
+		{Message: "mild", Cause: "crash", Level: reports.LevelWarning},
+		{Message: "second"}, {Message: "the reason", Item: reports.Item{Name: long}},
+	} {
+		run.Add(rule, f)
+	}
+	if got := write(t, reports.New(run), reports.TextOptions{}); strings.Contains(got, "In short") {
+		t.Errorf("got a list for three causes:\n%s", got)
+	}
+	run.Add(rule, reports.Finding{Message: "fourth", Level: reports.LevelWarning})
+	const want = "In short:\n  fail a: near\n  fail a: second\n  fail a: the reason\n  warn a: fourth\nfailed: "
+	if got := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(got, want) {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestGapKeepsItsReasonIfItsFindingIsHidden(t *testing.T) {
+	for _, accepted := range []string{"", "later"} {
+		run := reports.Result{Gaps: []reports.Gap{{Reason: "no response", FromFinding: true}}}
+		run.Add(reports.ValidRule(), reports.Finding{Message: "unrelated"})
+		run.Add(reports.ValidRule(), reports.Finding{Message: "a crash", Accepted: accepted})
+		got := write(t, reports.New(run), reports.TextOptions{})
+		if strings.Contains(got, "no response") != (accepted != "") {
+			t.Errorf("accepted %q: got\n%s", accepted, got)
+		}
+	}
+}

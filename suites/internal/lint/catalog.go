@@ -33,7 +33,7 @@ func Rules() []reports.Rule {
 			Source:    api + "WebhookClientConfig.caBundle",
 		},
 		{
-			ID: prefix + "rules-match", Level: reports.LevelFailure,
+			ID: RulesMatch, Level: reports.LevelFailure,
 			Statement: "Each webhook rule names a resource, a version and an operation for which API servers call webhooks.",
 			Effect:    "The webhook has no effect on this resource.",
 			Fix: "Name a resource that exists, a version that it serves, and one of its operations. For " +
@@ -91,3 +91,6 @@ func Rules() []reports.Rule {
 
 // prefix is the beginning of the ids of the rules.
 const prefix = "contract.registration."
+
+// RulesMatch is the id of the rule that a webhook rule breaks if no request can match it.
+const RulesMatch = prefix + "rules-match"

@@ -75,7 +75,7 @@ func (c *checker) weighDeadEntries() {
 		}
 	}
 	for i, f := range c.findings {
-		if hasLive && f.Webhook == c.webhook && f.Rule == prefix+"rules-match" {
+		if hasLive && f.Webhook == c.webhook && f.Rule == RulesMatch {
 			c.findings[i].Level = reports.LevelWarning
 		}
 	}

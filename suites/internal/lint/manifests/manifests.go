@@ -428,7 +428,7 @@ func (s *Installation) ServerNames() []string {
 	for _, webhook := range s.AllWebhooks() {
 		names.Insert(webhook.ServerName())
 	}
-	for _, service := range s.servicesOf(s.ServerWorkload()) {
+	for _, service := range s.ServicesOf(s.ServerWorkload()) {
 		names.Insert(service.Name + "." + s.namespaceOr(service.Namespace) + ".svc")
 	}
 	names.Delete("")

@@ -66,7 +66,7 @@ func (s *Installation) LeadsToServer(h *Webhook) bool {
 		port, _ := strconv.Atoi(cmp.Or(address.Port(), "443")) // Parse has checked it
 		return port == s.ServerPort || slices.Contains(ports, port)
 	}
-	return slices.ContainsFunc(s.servicesOf(w), func(service *corev1.Service) bool {
+	return slices.ContainsFunc(s.ServicesOf(w), func(service *corev1.Service) bool {
 		return host == service.Name+"."+w.Namespace
 	})
 }
@@ -83,7 +83,7 @@ func (s *Installation) ServerWorkload() *Workload {
 	for i := range s.Workloads {
 		w := &s.Workloads[i]
 		isServer := slices.ContainsFunc(s.AllWebhooks(), func(h *Webhook) bool { return s.leadsTo(h, w) }) ||
-			(len(s.AllWebhooks()) == 0 && len(s.servicesOf(w)) > 0)
+			(len(s.AllWebhooks()) == 0 && len(s.ServicesOf(w)) > 0)
 		if isServer && w.CanServe() {
 			candidates = append(candidates, w)
 		}
@@ -113,7 +113,7 @@ func isForWebhooks(name string) bool {
 
 // leadsTo reports whether the Service of a webhook selects the pods of a workload.
 func (s *Installation) leadsTo(h *Webhook, w *Workload) bool {
-	return h.ClientConfig.Service != nil && slices.Contains(s.servicesOf(w), s.Service(h.ClientConfig.Service))
+	return h.ClientConfig.Service != nil && slices.Contains(s.ServicesOf(w), s.Service(h.ClientConfig.Service))
 }
 
 // OtherServer returns WORKLOAD/CONTAINER for a webhook that is served by another container than the
@@ -182,8 +182,8 @@ func (w Workload) containerFor(port intstr.IntOrString) int {
 	return max(slices.IndexFunc(w.Template.Spec.Containers, func(c corev1.Container) bool { return c.Name == name }), 0)
 }
 
-// servicesOf returns the Services that select the pods of a workload, which may be nil.
-func (s *Installation) servicesOf(w *Workload) []*corev1.Service {
+// ServicesOf returns the Services that select the pods of a workload, which may be nil.
+func (s *Installation) ServicesOf(w *Workload) []*corev1.Service {
 	return slices.DeleteFunc(slices.Clone(s.Services), func(service *corev1.Service) bool {
 		return w == nil || s.namespaceOr(service.Namespace) != w.Namespace || len(service.Spec.Selector) == 0 ||
 			!includes(w.Template.Labels, service.Spec.Selector) || service.Spec.Type == corev1.ServiceTypeExternalName
@@ -200,7 +200,7 @@ func (s *Installation) ServerContainer(w *Workload) (index int, ports []int) {
 	}
 	var targets []target
 	containers := w.Template.Spec.Containers
-	for _, service := range s.servicesOf(w) {
+	for _, service := range s.ServicesOf(w) {
 		for _, port := range service.Spec.Ports {
 			isNamed := slices.ContainsFunc(s.AllWebhooks(), func(h *Webhook) bool {
 				ref := h.ClientConfig.Service

@@ -208,7 +208,7 @@ func between(path Path, from, to any) (edits Edits) {
 	case to == nil:
 		edits = Edits{{Op: Remove, Path: path}}
 	default:
-		edits = Edits{{Set, path, to}}
+		edits = Edits{{Op: Set, Path: path, Value: to}}
 	}
 	return edits
 }

@@ -41,6 +41,9 @@ type Edit struct {
 	Op    Op   `json:"op"`
 	Path  Path `json:"path"`
 	Value any  `json:"value,omitempty"`
+	// Field, if not nil, is the field at or below Path that the edit is meant to set. The rest of
+	// Value only makes its parents valid.
+	Field Path `json:"-"`
 }
 
 // UnmarshalJSON decodes an edit. Integers in its value become int64, as in objects.
@@ -55,13 +58,22 @@ func (e *Edit) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
+// Subject returns the path of the field that the edit is about.
+func (e Edit) Subject() Path {
+	if e.Field.HasPrefix(e.Path) {
+		return e.Field
+	}
+	return e.Path
+}
+
 // String describes the result of the edit, such as "without spec.replicas".
 func (e Edit) String() string {
 	switch e.Op {
 	case Remove:
 		return "without " + e.Path.String()
 	case Set, Merge:
-		return fmt.Sprintf("with %s: %s", e.Path, Brief(e.Value))
+		field := e.Subject()
+		return fmt.Sprintf("with %s: %s", field, Brief(field[len(e.Path):].Get(e.Value)))
 	default:
 		return fmt.Sprintf("with %s in %s", Brief(e.Value), e.Path)
 	}
@@ -78,7 +90,12 @@ func Brief(value any) string { return shorten(jsonText(value)) }
 
 func jsonText(value any) string {
 	data, _ := json.Marshal(value) // no error for decoded JSON
-	return string(data)
+	return Unescape(string(data))
+}
+
+// Unescape restores the characters <, > and &, which encoding/json escapes, in a text that quotes JSON.
+func Unescape(text string) string {
+	return strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&").Replace(text)
 }
 
 func shorten(text string) string {
@@ -210,7 +227,7 @@ func (edits Edits) Touch(path ...string) bool {
 
 // With returns a copy of an object in which a field has a value.
 func With(object Object, value any, path ...string) Object {
-	return Edits{{Set, path, value}}.Apply(object)
+	return Edits{{Op: Set, Path: path, Value: value}}.Apply(object)
 }
 
 // Without returns a copy of an object that lacks a field.

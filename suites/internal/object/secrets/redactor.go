@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"html"
 	"maps"
 	"reflect"
 	"regexp"
@@ -99,12 +100,13 @@ func (r *Redactor) addText(value string) {
 	}
 }
 
-// addQuoted records a text to redact, along with its escaped forms in a JSON string, a Go string
-// and the path of a JSON patch.
+// addQuoted records a text to redact, along with its escaped forms in a JSON string, a Go string,
+// HTML and the path of a JSON patch.
 func (r *Redactor) addQuoted(text string) {
 	r.values = append(r.values, text, strings.ReplaceAll(strings.ReplaceAll(text, "~", "~0"), "/", "~1"))
+	r.values = append(r.values, html.EscapeString(text))
 	inJSON, _ := json.Marshal(text) // no error for a string
-	for _, quoted := range []string{string(inJSON), strconv.Quote(text)} {
+	for _, quoted := range []string{string(inJSON), edit.Unescape(string(inJSON)), strconv.Quote(text)} {
 		if escaped := quoted[1 : len(quoted)-1]; escaped != text {
 			r.values = append(r.values, escaped)
 		}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -64,6 +65,9 @@ func ResponseLimit(h *manifests.Webhook) time.Duration {
 // HasHung reports whether the call did not end within its ResponseLimit.
 func (c *Call) HasHung() bool { return errors.Is(c.Err, deploy.ErrTimeout) }
 
+// HasException reports whether the program is known to have panicked or thrown an exception.
+func (c *Call) HasException() bool { return c.Crash != "" || len(c.StackTraces) > 0 }
+
 // IsUntrusted reports whether API servers reject the certificate of the server.
 func (c *Call) IsUntrusted() bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
 
@@ -103,10 +107,26 @@ func (c *Call) Problem() string {
 	switch {
 	case c.Err != nil:
 		return c.Err.Error()
+	case c.Code == http.StatusNotFound:
+		return fmt.Sprintf("the status is 404, not 200, for the path %s%s", cmp.Or(c.Path, "/"), c.quoteBody())
 	case c.Code >= http.StatusMultipleChoices:
-		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Evidence().Response)))
+		return fmt.Sprintf("the status is %d, not 200%s", c.Code, c.quoteBody())
 	}
 	return ""
+}
+
+// quoteBody returns a colon and the start of the redacted response. It returns "" for an HTML page,
+// whose start says nothing, and whose markup could hide the value of a Secret from the redactor.
+func (c *Call) quoteBody() string {
+	body := strings.TrimSpace(c.Evidence().Response)
+	var value any
+	switch {
+	case body == "" || strings.HasPrefix(body, "<"):
+		return ""
+	case utiljson.Unmarshal([]byte(body), &value) != nil:
+		value = cmp.Or(stacktrace.Find(body).Exception(), body)
+	}
+	return ": " + edit.Brief(c.Redactor.Field(nil, nil, value))
 }
 
 // Denies reports whether the response is a deliberate denial.

@@ -91,6 +91,8 @@ type Environment struct {
 	// AddedFinalizers returns the finalizers that the mutating webhooks, or the controllers in their
 	// process, add to a sample.
 	AddedFinalizers func(context.Context, *Sample) []string
+	// IsNamed reports whether a webhook rule names a resource, in its version and without a wildcard.
+	IsNamed func(*Resource) bool
 	// HasFailed reports whether the case with an id ran and failed.
 	HasFailed func(id string) bool
 	// Managers returns the field managers that the webhook's process has used in its writes.
@@ -287,6 +289,8 @@ type Finding struct {
 	// ShowsCase means that the webhook may behave this way on purpose. The report then suggests a
 	// case that expects Result, which the user can add to resolve the finding.
 	ShowsCase bool
+	// IsAboutRun marks a note that says more about the run than about the webhook.
+	IsAboutRun bool
 
 	// Check, Origin and Input are set by Run. Origin is the check that made the request.
 	Check, Origin *Check
@@ -299,16 +303,31 @@ type Finding struct {
 // as one. The findings may come from different checks, because a single patch operation, crash or
 // denial can break several rules.
 func (f Finding) Cause() string {
-	if f.Operation != nil && cmp.Or(f.Level, f.Check.Level) != reports.LevelNote {
+	isNote := f.level() == reports.LevelNote
+	switch {
+	case f.Operation != nil && !isNote:
 		return f.Operation.cause()
-	}
-	if f.IsCrash() && f.Result.Defect != Untrusted && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
-		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code, f.Place())
-	}
-	if f.ShowsCase && f.Result.Denied() {
+	case f.Place() != "" && !isNote:
+		return CauseOfCrash(f.StackTraces)
+	case f.IsCrash() && f.Result.Defect != Untrusted && !isNote:
+		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
+	case f.ShowsCase && f.Result.Denied():
 		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
+	case f.ShowsCase:
+		return "allows " + f.CausePart
 	}
 	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.CausePart, f.Place())
+}
+
+// CauseOfCrash returns the Cause of all findings with stack traces from one place.
+func CauseOfCrash(traces stacktrace.List) string { return "crash at " + traces.Place() }
+
+func (f Finding) level() reports.Level { return cmp.Or(f.Level, f.Check.Level) }
+
+// outweighs reports whether f is a failure and other is not. Inputs can show one key at several
+// levels, and a milder finding must not hide a failure.
+func (f Finding) outweighs(other Finding) bool {
+	return f.level() == reports.LevelFailure && other.level() != reports.LevelFailure
 }
 
 // Place returns the location in the webhook's source code where the request crashed, or "" if it is

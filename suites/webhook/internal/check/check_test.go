@@ -115,6 +115,18 @@ func TestFindingMustOccurAgain(t *testing.T) {
 	}
 }
 
+func TestUnconfirmedGapDoesNotRepeatAFinding(t *testing.T) {
+	seen, other := check.Finding{Check: allows(), CausePart: "seen"}, check.Finding{Check: allows(), Message: "other"}
+	s := check.Summary{Check: allows(), Findings: []check.Finding{seen}, Unconfirmed: []check.Finding{seen}}
+	if gap := s.Gap(); !gap.FromFinding {
+		t.Errorf("got %+v, want a gap that follows from the finding", gap)
+	}
+	s.Unconfirmed = append(s.Unconfirmed, other)
+	if gap := s.Gap(); gap.FromFinding || !strings.HasSuffix(gap.Reason, "other") {
+		t.Errorf("got %+v, want a gap for the other cause", gap)
+	}
+}
+
 func TestChecksShareRequests(t *testing.T) {
 	tested, observed := &fake{}, 0
 	observer := &check.Check{Requests: func(*check.Pass) {}}

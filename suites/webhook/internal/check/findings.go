@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -22,13 +23,12 @@ func withoutNested(findings []Finding) []Finding {
 		}
 		return f.Input.Edits[0].Path.Field()
 	}
-	isRemoval := func(f Finding) bool { return f.Input.IsEdited() && f.Input.Edits[0].Op == edit.Remove }
 	var groups []Finding
 	for _, f := range slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
-		if isRemoval(a) && isRemoval(b) { // the innermost field is the most precise
+		if a.Rank() == removes && b.Rank() == removes { // the innermost field is the most precise
 			return len(pathOf(b)) - len(pathOf(a))
 		}
-		return rank(a, isRemoval) - rank(b, isRemoval)
+		return a.Rank() - b.Rank()
 	}) {
 		a := pathOf(f)
 		hasSameCause := func(g Finding) bool {
@@ -90,32 +90,44 @@ func numberedKey(key string, number int) string {
 	return fmt.Sprintf("%s#%d", key, number) // no space: " #" would start a comment in a YAML baseline
 }
 
-// rank returns the sort order of a finding: unedited samples first, then inputs that remove a
-// field, then other edits.
-func rank(f Finding, isRemoval func(Finding) bool) int {
-	switch {
-	case !f.Input.IsEdited():
-		return 0
-	case isRemoval(f):
-		return 1
+// The ranks of findings, by what their inputs do to a sample.
+const (
+	keeps = iota
+	removes
+	setsOne
+	editsSeveral
+	hasNoSample
+)
+
+// Rank says how far the request of a finding is from an unchanged sample. The lowest rank is 0.
+func (f Finding) Rank() int {
+	switch edits := f.Input.Edits; {
+	case f.Input.Sample == nil && f.Result != nil:
+		return hasNoSample
+	case len(edits) == 0:
+		return keeps
+	case len(edits) > 1:
+		return editsSeveral
+	case edits[0].Op == edit.Remove:
+		return removes
 	}
-	return 2
+	return setsOne
 }
 
 const (
 	// maxShrunk is the number of findings of a check whose input is shrunk.
-	maxShrunk = 5
+	maxShrunk = 10
 	// maxShrinks is the number of smaller inputs that are tried for a finding.
 	maxShrinks            = 40
 	maxShrinksWithRestart = 4
 )
 
 // shrinkFirst shrinks the input of the first finding with each Cause, because reports show findings
-// with the same Cause as one. It shrinks at most maxShrunk findings.
+// with the same Cause as one. It shrinks at most maxShrunk findings, and no notes.
 func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
 	for i, f := range Numbered(findings) {
-		if r.canShrink(f) && !shrunk.Has(f.Cause()) && len(shrunk) < maxShrunk {
+		if f.level() != reports.LevelNote && r.canShrink(f) && !shrunk.Has(f.Cause()) && len(shrunk) < maxShrunk {
 			r.progress("looking for the smallest object that breaks " + f.Check.ID)
 			shrunk.Insert(f.Cause())
 			r.shrink(&findings[i])

@@ -26,6 +26,8 @@ type Operation struct {
 	Index int
 	// Verb and Pointer are the JSON patch fields "op" and "path".
 	Verb, Pointer string
+	// Value is the decoded field "value". It is not redacted.
+	Value any
 	// Changes lists what the operation changed in the object. Err says why it cannot be applied, or
 	// is nil.
 	Changes []edit.Change
@@ -51,6 +53,9 @@ func (r *Result) applyOperations() (all []Operation) {
 		for i, operation := range patch {
 			o := Operation{Call: c, Index: i, Verb: operation.Kind()}
 			o.Pointer, _ = operation.Path() // an operation without a path fails when it is applied
+			if value := operation["value"]; value != nil {
+				_ = utiljson.Unmarshal(*value, &o.Value) // the patch is valid JSON
+			}
 			if i == applied {
 				o.Err = err
 				return append(all, o)
@@ -144,6 +149,14 @@ func partOf(object Object, field edit.Path) Object {
 // entry by doing so.
 func (o Operation) Replaces() bool {
 	return o.Verb != "remove" && o.Verb != "move" && slices.ContainsFunc(o.Changes, edit.Change.IsRemoval)
+}
+
+// WritesNull reports whether the operation gives a field the value null.
+func (o Operation) WritesNull(field edit.Path) bool {
+	isField := func(inner edit.Path) bool {
+		return inner.Get(o.Value) == nil && o.Pointer+inner.Pointer() == field.Pointer()
+	}
+	return (o.Verb == "add" || o.Verb == "replace") && (isField(nil) || slices.ContainsFunc(edit.Leaves(o.Value), isField))
 }
 
 // cause identifies the operation across requests, for [Finding.Cause]: by its webhook, its verb,

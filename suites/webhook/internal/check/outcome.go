@@ -169,6 +169,11 @@ func WentWrong(r *Result, why reports.Gap) Outcome {
 // CorrectFirst is the fix for a gap that is only the consequence of a finding, such as a crash.
 const CorrectFirst = "Fix this problem first, then run the check again."
 
+// AfterFinding returns a gap that has nothing to add to the finding that causes it.
+func AfterFinding(key, reason string) reports.Gap {
+	return reports.Gap{Key: key, Reason: reason, Fix: CorrectFirst, FromFinding: true}
+}
+
 func noResponse() reports.Gap {
-	return reports.Gap{Key: "answers", Reason: "a request for this rule got no valid response", Fix: CorrectFirst}
+	return AfterFinding("answers", "a request for this rule got no valid response")
 }

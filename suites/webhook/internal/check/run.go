@@ -79,7 +79,9 @@ type run struct {
 	// ofSamples caches the results of repeating a check on an unedited sample; see
 	// withoutNeedlessEdits. The map key is the check id and the key that the finding has without
 	// edits.
-	ofSamples  map[string]tries
+	ofSamples map[string]tries
+	// kinds caches the results of unusableKind.
+	kinds      map[*Resource]*UnusableKind
 	callLog    callLog
 	statistics []string
 }
@@ -88,7 +90,7 @@ type run struct {
 // what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
 	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: map[string][]Finding{}}
-	r.ofSamples = map[string]tries{}
+	r.ofSamples, r.kinds = map[string]tries{}, map[*Resource]*UnusableKind{}
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
 	}
@@ -239,6 +241,10 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	p := r.newPass(c, in, a)
 	p.run()
 	for rule, part := range a.states {
+		if kind := r.unusableKind(p, part); kind != nil {
+			r.summaries[rule.check].addUnusable(part.tested, kind)
+			continue
+		}
 		r.summaries[rule.check].add(part)
 		r.summaries[rule.check].addSkipped(p, part)
 	}
@@ -266,13 +272,13 @@ func (r *run) keepFindings(in Input, a *attempt) {
 // finding for the unedited sample, because then the edits of f are not what triggers the bug.
 func (r *run) isSeen(f Finding) bool {
 	repeatsSample := f.Input.Sample == nil && f.KeyPart == creationID // in a check that runs once
-	hasPlace := func(other Finding) bool { return other.hasPlaceOf(f) }
-	if slices.ContainsFunc(r.seen[f.Check.ID+" "+f.Key], hasPlace) || (repeatsSample && r.isKnownRace(f)) {
+	shows := func(other Finding) bool { return other.hasPlaceOf(f) && !f.outweighs(other) }
+	if slices.ContainsFunc(r.seen[f.Check.ID+" "+f.Key], shows) || (repeatsSample && r.isKnownRace(f)) {
 		return true
 	}
 	unedited := f.Check.ID + " " + f.KeyFor(nil)
 	t, isTried := r.ofSamples[unedited]
-	return slices.ContainsFunc(r.seen[unedited], hasPlace) &&
+	return slices.ContainsFunc(r.seen[unedited], shows) &&
 		(!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
 }
 
@@ -285,7 +291,7 @@ func (r *run) confirm(findings []Finding) {
 		if r.isSeen(f) {
 			continue
 		}
-		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }
+		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key && !f.outweighs(other) }
 		if f.IsCertain {
 			repeated = append(repeated, f)
 		}
@@ -325,15 +331,18 @@ func (r *run) confirm(findings []Finding) {
 }
 
 // addConfirmed adds confirmed findings to the summary of their check. Among findings with the same
-// key, it keeps the first, and any crash at a new source location.
+// key, it keeps the first failure or else the first, and any crash at a new source location.
 func (r *run) addConfirmed(findings []Finding) {
 	for _, f := range findings {
-		key := f.Check.ID + " " + f.Key
+		key, summary := f.Check.ID+" "+f.Key, r.summaries[f.Check]
+		isReplaced := func(other Finding) bool { return f.Covers(other) && f.outweighs(other) }
+		r.seen[key] = slices.DeleteFunc(r.seen[key], isReplaced)
+		summary.Findings = slices.DeleteFunc(summary.Findings, isReplaced)
 		if slices.ContainsFunc(r.seen[key], func(other Finding) bool { return other.Covers(f) }) {
 			continue
 		}
 		r.seen[key] = append(r.seen[key], f)
-		r.summaries[f.Check].Findings = append(r.summaries[f.Check].Findings, f)
+		summary.Findings = append(summary.Findings, f)
 		if r.OnConfirmed != nil {
 			f.Key = numberedKey(f.Key, len(r.seen[key]))
 			r.OnConfirmed(f)

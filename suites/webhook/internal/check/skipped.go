@@ -36,8 +36,8 @@ func (s *Summary) addSkipped(p *Pass, outcome part) {
 	s.skipped = append(s.skipped, skipped)
 }
 
-// dropReportedSkips removes the skips that a failure or a warning explains. It must run before the
-// findings are shrunk, because that replaces their samples.
+// dropReportedSkips removes the skips that a failure or a warning explains, and marks such gaps of
+// kinds. It must run before the findings are shrunk, because that replaces their samples.
 func (r *run) dropReportedSkips() {
 	var findings []Finding
 	for _, summary := range r.summaries {
@@ -49,11 +49,17 @@ func (r *run) dropReportedSkips() {
 			return hasFailedCase || slices.ContainsFunc(findings, s.isReportedBy)
 		})
 	}
+	for _, kind := range r.kinds {
+		if kind != nil && !kind.sample.IsGenerated() {
+			creation := skip{sample: kind.sample, stepID: creationID}
+			kind.Gap.FromFinding = slices.ContainsFunc(findings, creation.isReportedBy)
+		}
+	}
 }
 
 func (s skip) isReportedBy(f Finding) bool {
 	hasRequest := f.Input.Sample == s.sample && !f.Input.IsEdited() && f.Result != nil && f.Result.ID == s.stepID
-	return hasRequest && cmp.Or(f.Level, f.Check.Level) != reports.LevelNote
+	return hasRequest && f.level() != reports.LevelNote
 }
 
 // skippedGap returns the gap for s.skipped, which must not be empty. Its key names all their objects,

@@ -171,6 +171,8 @@ type Result struct {
 	operations []Operation // nil until they are needed
 	// Output is what the webhook's process wrote during the request.
 	Output string
+	// LastOutput is the end of the output of a process that has ended, also from before the request.
+	LastOutput string
 	// APIRequests are the requests that the webhook's process made during the request.
 	APIRequests []apiproxy.Request
 
@@ -282,6 +284,14 @@ func (r *Result) Reason() string {
 	}
 	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
 	return message
+}
+
+// ReasonWithoutName is like Reason, but leaves out the name of an invalid object, which may be random.
+func (r *Result) ReasonWithoutName() string {
+	if _, reason, found := strings.Cut(r.Reason(), `" is invalid: `); found {
+		return reason
+	}
+	return r.Reason()
 }
 
 // Patcher returns the last call that patched the object, or nil.

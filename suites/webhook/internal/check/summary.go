@@ -25,6 +25,8 @@ type Summary struct {
 	tallies map[string]tally // by the names of the webhooks or samples
 	whole   tally            // for outcomes that name no webhook or sample
 	skipped []skip
+	// unusable has the same keys as tallies, and wholeRule. Its inputs are not in the tallies.
+	unusable map[string][]*UnusableKind
 }
 
 // tally counts the inputs for which a rule was and was not checked.
@@ -81,10 +83,30 @@ func (s Summary) testedWith(matches func(tally) bool) []string {
 
 const maxNamesInGap = 2
 
-// Gap returns why the rule counts as not checked: the check was skipped, no input could be checked
-// for some webhook, a finding other than a crash was not reproducible, or an object of the user was
-// not checked. Otherwise, it returns the zero value.
+// Gap returns the first reason why the rule counts as not checked, or the zero value.
 func (s Summary) Gap() reports.Gap {
+	if gaps := s.gaps(); len(gaps) > 0 {
+		return gaps[0]
+	}
+	return reports.Gap{}
+}
+
+func (s Summary) gaps() (gaps []reports.Gap) {
+	if own := s.ownGap(); own.Reason != "" {
+		gaps = append(gaps, own)
+	}
+	for _, kind := range s.blockingKinds() {
+		if kind.Gap.Key != s.SkipReason.Key {
+			gaps = append(gaps, kind.Gap)
+		}
+	}
+	return gaps
+}
+
+// ownGap returns a gap if the check was skipped, no input could be checked for some webhook, a
+// finding other than a crash was not reproducible, or an object of the user was not checked.
+// Otherwise, it returns the zero value.
+func (s Summary) ownGap() reports.Gap {
 	if s.SkipReason.Reason != "" {
 		return s.SkipReason
 	}
@@ -101,12 +123,9 @@ func (s Summary) Gap() reports.Gap {
 		gap.Key = cmp.Or(gap.Key, RuleItem(s.Check.ID).String())
 		return gap
 	}
-	isInconclusive := func(f Finding) bool { return !f.IsCrash() } // an unconfirmed crash is a warning instead
-	if i := slices.IndexFunc(s.Unconfirmed, isInconclusive); i >= 0 {
-		return reports.Gap{
-			Reason: "Gatehouse could not reproduce a finding: " + s.Unconfirmed[i].Message,
-			Fix:    "Run the check again. If the gap stays, find out why equal requests get different responses.",
-		}
+	// An unconfirmed crash is a warning instead.
+	if unconfirmed := slices.DeleteFunc(slices.Clone(s.Unconfirmed), Finding.IsCrash); len(unconfirmed) > 0 {
+		return s.unconfirmedGap(unconfirmed)
 	}
 	if len(s.skipped) > 0 {
 		return s.skippedGap()
@@ -114,16 +133,32 @@ func (s Summary) Gap() reports.Gap {
 	return reports.Gap{}
 }
 
+// unconfirmedGap returns the gap for some findings that were not reproducible. It prefers one whose
+// cause no failure or warning shows.
+func (s Summary) unconfirmedGap(unconfirmed []Finding) reports.Gap {
+	i := slices.IndexFunc(unconfirmed, func(f Finding) bool {
+		return !slices.ContainsFunc(s.Findings, func(confirmed Finding) bool {
+			return confirmed.Cause() == f.Cause() && confirmed.level() != reports.LevelNote
+		})
+	})
+	return reports.Gap{
+		Reason:      "Gatehouse could not reproduce a finding: " + unconfirmed[max(i, 0)].Message,
+		Fix:         "Run the check again. If the gap stays, find out why equal requests get different responses.",
+		FromFinding: i < 0,
+	}
+}
+
 // List puts the rule on a checklist, unless it does not apply. If only some inputs could not be
 // checked, it adds a note to the result.
 func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 	item := RuleItem(s.Check.ID)
-	if gap := s.Gap(); gap.Reason != "" {
-		list.Add(item, gap)
-		return
-	}
-	if s.IsChecked() {
+	if gaps := s.gaps(); len(gaps) > 0 {
+		list.Add(item, gaps...)
+	} else if s.IsChecked() {
 		list.Check(item)
+	}
+	if s.ownGap().Reason != "" {
+		return
 	}
 	for _, name := range s.testedWith(func(t tally) bool { return t.notChecked > 0 }) {
 		result.Add(InputsRule(), s.tallies[name].note(item, s.Check.ID+" "+name, " for "+name))
@@ -171,10 +206,10 @@ func (s Summary) stateOfRule() reports.TestState {
 
 func (s Summary) stateFor(tested string) reports.TestState {
 	own, isCounted := s.tallies[tested]
-	isInconclusive := len(s.Unconfirmed) > 0 && s.Gap().Reason != ""
+	isInconclusive := len(s.Unconfirmed) > 0 && s.ownGap().Reason != ""
 	hasSkipped := slices.ContainsFunc(s.skipped, func(s skip) bool { return s.tested == tested || s.tested == wholeRule })
 	switch {
-	case s.SkipReason.Reason != "", isInconclusive, hasSkipped, isCounted && own.checked == 0:
+	case s.SkipReason.Reason != "", isInconclusive, hasSkipped, s.isBlocked(tested), isCounted && own.checked == 0:
 		return reports.TestNotChecked
 	case isCounted:
 		return ""

@@ -181,8 +181,9 @@ func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, 
 		Step: check.Step{ID: sent.id, Title: sent.title, Body: typical.Body}, Calls: []*check.Call{c},
 		Output: output,
 	}
-	if ending := w.Registration.Recover(p.Context()); ending != "" {
+	if ending, last := w.Registration.Recover(p.Context()); ending != "" {
 		message += "; " + ending
+		r.LastOutput = last
 	}
 	return check.Failedf(r, "%s", message)
 }
@@ -207,7 +208,7 @@ func burst(p *pass, c *check.Call) (slowest *check.Call, problem string) {
 func answersInTime(p *pass) check.Outcome {
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		slowest, problem := burst(p, r.Calls[0])
-		if ending := p.webhook.Registration.Recover(p.Context()); ending != "" {
+		if ending, _ := p.webhook.Registration.Recover(p.Context()); ending != "" {
 			return check.NotCheckedf("with concurrent reviews, %s", ending)
 		}
 		if problem != "" {

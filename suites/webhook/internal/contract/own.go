@@ -50,9 +50,9 @@ func answersOwnRequests(p *pass) check.Outcome {
 		created = p.Repeat(step)
 		return created
 	})
-	if ending := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
+	if ending, last := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
-			Result:  &check.Result{Step: step, Output: stacktrace.Excerpt(output())},
+			Result: &check.Result{Step: step, LastOutput: last}, StackTraces: stacktrace.Find(output()),
 			KeyPart: "stored " + p.Sample.String(), Position: p.Sample.Position,
 			Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect:  "The process ends again after each restart, so the webhook answers no review.",

@@ -3,7 +3,10 @@ package contract_test
 import (
 	"net/http"
 	"os"
+	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -40,5 +43,23 @@ func ownRequestBugs() []Bug {
 					r.AfterFunc(100*time.Millisecond, func() { os.Exit(2) })
 				}
 			}},
+	}
+}
+
+func TestCrashForAnOwnRequestHasTheCauseOfItsPlace(t *testing.T) {
+	t.Parallel()
+	bug := Bug{Edit: "spec.size: 0", Validate: func(r *Review) {
+		r.CrashIf(r.Get("metadata", "annotations", "reconciled") != nil || r.Get("spec", "size") == int64(0))
+	}}
+	isSelected := func(id string) bool { return id == "contract.answers" || id == "contract.own-requests" }
+	rules, causes := sets.New[string](), sets.New[string]()
+	for _, summary := range bug.RunChecks(t, Options{Checks: isSelected}) {
+		for _, f := range WithoutNotes(summary.Findings) {
+			rules.Insert(f.Check.ID)
+			causes.Insert(f.Cause())
+		}
+	}
+	if len(rules) < 2 || len(causes) != 1 {
+		t.Errorf("got the causes %q for %q, want one for both rules", sets.List(causes), sets.List(rules))
 	}
 }

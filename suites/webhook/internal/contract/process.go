@@ -100,7 +100,7 @@ func starts(p *pass) check.Outcome {
 	case failed.Forbidden != "":
 		return check.Failed(check.Finding{
 			KeyPart: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
-			Result: &check.Result{Output: failed.Output}, IsCertain: true,
+			Result: &check.Result{LastOutput: failed.Output}, IsCertain: true,
 		})
 	}
 	return check.NotChecked(w.SkipReason(check.NeedWebhook))
@@ -117,7 +117,7 @@ func startsAgain(p *pass) check.Outcome {
 		return check.Passed()
 	}
 	f := check.Finding{
-		Result: &check.Result{Output: failed.Output}, IsCertain: true,
+		Result: &check.Result{LastOutput: failed.Output}, IsCertain: true,
 		KeyPart: "second-start", Message: "the webhook starts the first time, but cannot restart",
 		Fix: "At startup, accept what an earlier process left behind, such as objects on the API server.",
 	}
@@ -239,7 +239,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 	isInTime := waits.Until(p.Context(), waits.Rotation, hasReacted)
 	if exit != nil {
 		f := exitForCertificate(exit)
-		f.Webhook, f.Result = h, &check.Result{Output: stacktrace.Excerpt(output())}
+		f.Webhook, f.Result = h, &check.Result{LastOutput: stacktrace.Excerpt(output())}
 		w.Registration.Recover(p.Context())
 		return check.Failed(f)
 	}

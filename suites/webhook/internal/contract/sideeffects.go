@@ -319,7 +319,7 @@ func (s writeSearch) noteUnconfirmed(suspect program.Suspect) check.Outcome {
 	}
 	return check.Failed(check.Finding{
 		Result: withoutBlame(suspect.Result), KeyPart: kind + " unconfirmed", CausePart: kind, Level: reports.LevelNote,
-		IsCertain: true, NeedsWholeRun: true,
+		IsCertain: true, NeedsWholeRun: true, IsAboutRun: true,
 		Message: fmt.Sprintf("the process sent %s during the dry run %s, but does not do so each time",
 			suspect.Write, suspect.Request),
 		Fix: "Find out whether the webhook or a controller writes. The webhook must not write if " +

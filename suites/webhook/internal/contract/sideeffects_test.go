@@ -214,3 +214,12 @@ func tryWidget(ctx context.Context, s *Server) {
 	s.Client.RESTClient().Post().AbsPath("/apis/example.com/v1/namespaces/default/widgets").
 		Param("dryRun", "All").SetHeader("Content-Type", "application/yaml").Body([]byte("---\n" + Widget)).Do(ctx)
 }
+
+func TestUnconfirmedWriteIsAboutTheRun(t *testing.T) {
+	t.Parallel()
+	all := sideEffectBugs()
+	bug := all[slices.IndexFunc(all, func(b Bug) bool { return strings.HasSuffix(b.Key, " unconfirmed") })]
+	if found := bug.Run(t, Options{}).Findings; len(found) != 1 || !found[0].IsAboutRun {
+		t.Errorf("got\n%swant one note about the run", Describe(found))
+	}
+}

@@ -1,6 +1,7 @@
 package crash
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // panicPrefix begins the message with which controller-runtime answers after a panic.
@@ -35,7 +37,7 @@ func (d denial) crash() string {
 	case isPanic:
 		return "the webhook panics: " + text
 	case d.hasStackTrace:
-		return "the webhook answers with an exception: " + d.Message
+		return "the webhook answers with an exception: " + cmp.Or(stacktrace.Find(d.Message).Exception(), d.Message)
 	}
 	return ""
 }

@@ -54,7 +54,8 @@ func Describe(run Run) *reports.Section {
 	if !run.HasStarted {
 		section.Facts.Add("incomplete", "the webhook did not start, so this is only what the manifests show")
 	}
-	section.Facts.Add("adds", additions(run.Manifests)...)
+	section.Facts = append(section.Facts, additions(run.Manifests))
+	section.Facts.Add("serves these APIs for the whole cluster", apiServices(run.Manifests)...)
 	section.Facts.Add("needs", needs(run)...)
 	section.Facts.Add("admission policies", policies(run.Manifests)...)
 	section.Facts.Add("may add or change webhooks", registrars(run)...)
@@ -66,22 +67,28 @@ func Describe(run Run) *reports.Section {
 	return &section
 }
 
-// additions returns the report lines on what an installation adds to a cluster: the number of
-// objects of each kind, and each APIService.
-func additions(set *manifests.Installation) (lines []string) {
+// additions returns how many objects of each kind an installation adds to a cluster.
+func additions(set *manifests.Installation) reports.Fact {
 	counts := map[string]int{}
 	for _, o := range set.All {
 		counts[o.GetKind()]++
-		if o.GetKind() == "APIService" {
-			lines = append(lines, "the APIService "+o.GetName()+", which serves that API for the whole cluster")
-		}
 	}
 	var kinds []string
 	byCount := func(a, b string) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) }
 	for _, kind := range slices.SortedFunc(maps.Keys(counts), byCount) {
 		kinds = append(kinds, fmt.Sprintf("%s (%d)", kind, counts[kind]))
 	}
-	return slices.Insert(lines, 0, reports.Count(len(set.All), "object")+": "+strings.Join(kinds, ", "))
+	line := reports.Count(len(set.All), "object") + ": " + strings.Join(kinds, ", ")
+	return reports.Fact{Name: "adds", Lines: []string{line}, Minor: true}
+}
+
+func apiServices(set *manifests.Installation) (lines []string) {
+	for _, o := range set.All {
+		if o.GetKind() == "APIService" {
+			lines = append(lines, "APIService "+o.GetName())
+		}
+	}
+	return lines
 }
 
 // policies returns a line for each admission policy and each of their bindings.

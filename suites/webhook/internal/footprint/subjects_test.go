@@ -66,8 +66,8 @@ func TestHighlights(t *testing.T) {
 		{"", rule("patch", "", "secrets", ""), "write Secrets in all namespaces; write in all namespaces: secrets"},
 		{"", rule("delete", "*", "customresourcedefinitions", "a"),
 			"write cluster-scoped: customresourcedefinitions (only a)"},
-		{"", rule("delete", "*", "*", ""), "write all resources in all namespaces; write webhook configurations; " +
-			"write Secrets in all namespaces"},
+		{"", rule("delete", "*", "*", ""), "write all resources in all namespaces; write Secrets in all namespaces; " +
+			"write webhook configurations"},
 		{"", rule("*", "*", "*", ""), "do everything in the cluster, including reading all Secrets"},
 		{"shop", rule("get", "", "secrets", "a, b"), "read Secrets in shop (only a, b)"},
 		{"shop", rule("create", "", "*/exec", ""), "exec into or attach to pods in shop"},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	podsecurity "k8s.io/pod-security-admission/api"
@@ -52,10 +53,25 @@ func workloadTable(run Run) reports.Table {
 		} else {
 			row.Details.Add("why it is not restricted", details...)
 		}
-		row.Cells = [][]string{{nameOf(w)}, security, {w.ServiceAccount().Name}, {state}}
+		exposed := exposures(run.Manifests, w)
+		if len(exposed) > 0 {
+			row.Highlighted, row.Summary.Name = true, cmp.Or(row.Summary.Name, nameOf(w))
+			row.Summary.Lines = slices.Concat(exposed, row.Summary.Lines)
+		}
+		row.Cells = [][]string{append([]string{nameOf(w)}, exposed...), security, {w.ServiceAccount().Name}, {state}}
 		table.Rows = append(table.Rows, row)
 	}
 	return table
+}
+
+// exposures returns a line for each Service that makes a workload reachable from outside the cluster.
+func exposures(set *manifests.Installation, w manifests.Workload) (lines []string) {
+	for _, service := range set.ServicesOf(&w) {
+		if t := service.Spec.Type; t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer {
+			lines = append(lines, "exposed by the "+string(t)+" Service "+service.Name)
+		}
+	}
+	return lines
 }
 
 // podSecurity returns the strictest Pod Security Standard that the pods of a workload meet, and
@@ -85,8 +101,8 @@ func subjectTable(run Run) reports.Table {
 		Title: "Subjects", Columns: []string{"Service account, user or group", "Workloads", "Sensitive permissions"},
 		Description: "These are the permissions right after the installation, without those that each authenticated " +
 			"user had before. Highlighted are the risks in Kubernetes' good practices for RBAC, and cluster-wide " +
-			"writes to built-in resources. Other RBAC rules can be dangerous too, and a cluster can have more bindings. " +
-			"To write means to create, to change or to delete.",
+			"writes to built-in resources except Events. Other RBAC rules can be dangerous too, and a cluster can " +
+			"have more bindings. To write means to create, to change or to delete.",
 	}
 	workloads := map[permissions.Subject][]string{}
 	for _, w := range run.Manifests.Workloads {

@@ -13,8 +13,6 @@ import (
 // of the field, with their required fields.
 type Addition struct {
 	edit.Edit
-	// Field is the path of the field.
-	Field edit.Path
 	// Key identifies the field and the choice of value.
 	Key string
 	// IsObject means that the value is a struct or a map.
@@ -79,6 +77,13 @@ type absence struct {
 	level int
 	// with returns the edit that gives the field a value.
 	with func(value any) edit.Edit
+}
+
+// setting returns the edit of at.with, with its Field.
+func (at absence) setting(value any) edit.Edit {
+	e := at.with(value)
+	e.Field = at.field
+	return e
 }
 
 // directlyAt returns the absence for a field whose parent exists, so that its edit need not add any
@@ -185,7 +190,7 @@ func (a *adder) add(at absence, values ...any) {
 		if i == 0 {
 			rank = 2 * at.level
 		}
-		added := Addition{Edit: at.with(value), Field: at.field, Key: fmt.Sprint(at.field, " ", i)}
+		added := Addition{Edit: at.setting(value), Key: fmt.Sprint(at.field, " ", i)}
 		_, added.IsObject = value.(Object)
 		added.IsNearTop = i == 0 && (at.level == 0 || len(at.field.Field()) <= topDepth)
 		a.batches[rank] = append(a.batches[rank], added)
@@ -198,5 +203,5 @@ func (a *adder) addDottedName(at absence) {
 		return
 	}
 	name := fmt.Sprint(Word, "-", len(a.dotted)+1, Domain)
-	a.dotted = append(a.dotted, Addition{Edit: at.with(name), Field: at.field, Key: fmt.Sprint(at.field, " dots")})
+	a.dotted = append(a.dotted, Addition{Edit: at.setting(name), Key: fmt.Sprint(at.field, " dots")})
 }

@@ -123,7 +123,7 @@ properties:
 		got = append(got, added.String())
 	}
 	want := []string{
-		`with spec.configMaps: ["gatehouse-1.example.com"]`, `with spec.issuerRef: {"name":"gatehouse-2.example.com"}`,
+		`with spec.configMaps[0]: "gatehouse-1.example.com"`, `with spec.issuerRef.name: "gatehouse-2.example.com"`,
 		`with spec.secretName: "gatehouse-3.example.com"`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -31,7 +31,8 @@ const (
 
 func everything() permission { return permission{"do everything", "*", "*.*"} }
 
-// sensitivePermissions follows https://kubernetes.io/docs/concepts/security/rbac-good-practices/.
+// sensitivePermissions follows https://kubernetes.io/docs/concepts/security/rbac-good-practices/. A
+// terminal shows only the first few that a subject has.
 func sensitivePermissions() []permission {
 	const workloads = "pods replicationcontrollers deployments.apps replicasets.apps statefulsets.apps " +
 		"daemonsets.apps jobs.batch cronjobs.batch"
@@ -39,10 +40,11 @@ func sensitivePermissions() []permission {
 		everything(),
 		{"write all resources", write, "*.*"},
 		{"read all resources", read, "*.*"},
+		{"read Secrets", read, "secrets"},
+		{"write Secrets", write, "secrets"},
 		{"impersonate users or groups", "impersonate", "users groups"},
 		{"escalate ClusterRoles", "escalate", clusterRoles},
 		{"bind ClusterRoles", "bind", clusterRoles},
-		{"read Secrets", read, "secrets"},
 		{"write webhook configurations", write, webhookConfigurations},
 		{"exec into or attach to pods", "get create", "pods/exec pods/attach"},
 		{"add ephemeral containers to pods", "update patch", "pods/ephemeralcontainers"},
@@ -51,7 +53,6 @@ func sensitivePermissions() []permission {
 		{"request service account tokens", "create", "serviceaccounts/token"},
 		{"impersonate service accounts", "impersonate", "serviceaccounts"},
 		{"escalate or bind Roles", "escalate bind", "roles." + rbacv1.GroupName},
-		{"write Secrets", write, "secrets"},
 		{"create PersistentVolumes", "create", "persistentvolumes"},
 		{"approve certificate requests", "update patch", "certificatesigningrequests/approval.certificates.k8s.io"},
 		{"change namespace labels", "update patch", "namespaces"},
@@ -179,20 +180,25 @@ func (r resources) sensitive(rules map[string][]rbacv1.PolicyRule) (lines []stri
 	if everything().grantIn(rules[""]...).isForAll {
 		return []string{"do everything in the cluster, including reading all Secrets"}
 	}
+	var repeated []string // the further namespaces of a permission must not crowd out other permissions
 	for _, p := range sensitivePermissions() {
+		var own []string
 		verb, resource := strings.Fields(p.verbs)[0], schema.ParseGroupResource(strings.Fields(p.resources)[0])
 		isNamespaced := r.isNamespaced(verb, resource)
 		for _, namespace := range slices.Sorted(maps.Keys(rules)) { // the cluster comes first
 			g := p.grantIn(rules[namespace]...)
 			if g.exists() {
-				lines = append(lines, p.name+place(namespace, isNamespaced)+g.suffix())
+				own = append(own, p.name+place(namespace, isNamespaced)+g.suffix())
 			}
 			if namespace == "" && (g.isForAll || !isNamespaced) {
 				break
 			}
 		}
+		if len(own) > 0 {
+			lines, repeated = append(lines, own[0]), append(repeated, own[1:]...)
+		}
 	}
-	return append(lines, r.builtinWrites(rules[""])...)
+	return slices.Concat(lines, repeated, r.builtinWrites(rules[""]))
 }
 
 func place(namespace string, isNamespaced bool) string {
@@ -213,7 +219,8 @@ func (r resources) builtinWrites(rules []rbacv1.PolicyRule) (lines []string) {
 	}
 	clusterScoped, namespaced := sets.New[string](), sets.New[string]()
 	for _, resource := range r.builtin {
-		if strings.HasSuffix(resource.Kind, "Review") { // it stores nothing
+		// A review stores nothing, and nearly every controller writes Events.
+		if strings.HasSuffix(resource.Kind, "Review") || resource.Kind == "Event" {
 			continue
 		}
 		for _, subresource := range append([]string{""}, resource.Subresources...) {

@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -44,7 +45,9 @@ type Program struct {
 	info     Info
 	token    string // of the service account
 	// ownSecrets are the Secrets that Gatehouse fills with a serving certificate.
-	ownSecrets   []pod.MountedSecret
+	ownSecrets []pod.MountedSecret
+	// output returns what the current server has printed since it was ready.
+	output       func() string
 	recoveries   int
 	restartError error
 }
@@ -154,8 +157,11 @@ func (p *Program) startServer(ctx context.Context) (err error) {
 		p.info.StartError = p.explainStart(failed)
 		return nil
 	}
-	p.info.HasExitedOnce = err == nil && p.endpoint.HasExitedOnce
-	return err
+	if err != nil {
+		return err
+	}
+	p.info.HasExitedOnce, p.output = p.endpoint.HasExitedOnce, p.Follow()
+	return nil
 }
 
 func (p *Program) newServer(ctx context.Context) (server *deploy.Endpoint, err error) {
@@ -192,6 +198,9 @@ func (p *Program) Follow() func() string {
 	return func() string { return p.project.Redactor().Text(output()) }
 }
 
+// LastOutput returns the redacted end of what the current server has printed since it was ready.
+func (p *Program) LastOutput() string { return process.End(p.output()) }
+
 // redactOutput redacts the program's output in err if that is a *deploy.StartError, and returns
 // err.
 func (p *Program) redactOutput(err error) error {
@@ -221,6 +230,7 @@ func (p *Program) Restart(ctx context.Context) error {
 		p.api.Fail(err)
 	}
 	p.endpoint, p.restartError = cmp.Or(endpoint, p.endpoint), p.redactOutput(err)
+	p.output = p.Follow()
 	return err
 }
 

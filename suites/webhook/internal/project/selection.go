@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -36,6 +37,17 @@ func (s Selection) Matches(r *check.Resource, subresource string, operations ...
 func (s Selection) Names(r *check.Resource) bool {
 	isMatched := func(subresource string) bool { return s.Matches(r, subresource) }
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
+}
+
+// WithoutWildcards returns the selection of only those resources that the webhook rules list by name.
+func (s Selection) WithoutWildcards() Selection {
+	h := new(*s.Webhook)
+	h.Rules = slices.Clone(h.Rules)
+	isWildcard := func(resource string) bool { return strings.HasPrefix(resource, "*") }
+	for i, rule := range h.Rules {
+		h.Rules[i].Resources = slices.DeleteFunc(slices.Clone(rule.Resources), isWildcard)
+	}
+	return Selection{h}
 }
 
 // Namespace returns the name that namespaceSelector requires through the label
@@ -147,6 +159,15 @@ func (p *Project) Mutates(r *check.Resource) bool {
 // Names reports whether any webhook matches a resource or one of its subresources.
 func (p *Project) Names(r *check.Resource) bool {
 	return slices.ContainsFunc(p.selections(), func(s Selection) bool { return s.Names(r) })
+}
+
+// NamesExactly reports whether a webhook of the program lists a resource by name, in its version.
+func (p *Project) NamesExactly(r *check.Resource) bool {
+	return slices.ContainsFunc(p.ServedSelections(), func(s Selection) bool {
+		exact := s.WithoutWildcards()
+		exact.MatchPolicy = new(admissionregistrationv1.Exact)
+		return exact.Names(r)
+	})
 }
 
 // NewNamespace returns a namespace with the labels that the selectors ask for. If they exclude each

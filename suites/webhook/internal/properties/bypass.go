@@ -2,6 +2,7 @@ package properties
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"strings"
@@ -39,7 +40,7 @@ func bypassChecks() []*check.Check {
 			Statement: "If the webhook denies a generated value in one type of request, users cannot set it " +
 				"with another type.",
 			Effect: "Users may be able to bypass the webhook: it denies a value only in some requests.",
-			Fix:    fix + " Ignore this warning if the value is wrong only for a new object.",
+			Fix:    fix + onlyIfNew,
 			Source: source,
 		},
 		Scope: check.Inputs,
@@ -80,7 +81,7 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 		}
 	}
 	f := check.Finding{
-		Result: r, Webhook: denied.Denial.Webhook, ShowsCase: true,
+		Result: r, Webhook: denied.Denial.Webhook, ShowsCase: true, Fix: fixForBypass(r, denied),
 		Message: "the webhook denies a value in a new object, but " + how + ": " + denied.Reason(),
 	}
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
@@ -91,8 +92,28 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 			return check.NotApplicable("the mutating webhook only denies what it cannot change")
 		}
 		f.KeyPart = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
+		f.Fix += onlyIfNew
 	}
 	return check.Failed(f)
+}
+
+const onlyIfNew = " Ignore this warning if the value is wrong only for a new object."
+
+// fixForBypass returns the fix for r, which is allowed although it sets the value of denied.
+func fixForBypass(r, denied *check.Result) string {
+	request := "UPDATE"
+	switch {
+	case r.Subresource != "":
+		request = "the subresource " + r.Subresource
+	case r.Verb == check.Create && r.Body["apiVersion"] == denied.Body["apiVersion"]:
+		return "Check all containers, including init and ephemeral ones."
+	case r.Verb == check.Create:
+		request = fmt.Sprint(r.Body["apiVersion"])
+	}
+	if r.Called(denied.Denial.Webhook) {
+		return "Deny the value for " + request + " too."
+	}
+	return "Make the webhook match " + request + ", and deny the value there too."
 }
 
 // bySubresource sends step, which tries to set the denied value through a subresource such as
@@ -204,6 +225,7 @@ func uncheckedCreation(p *check.Pass) check.Outcome {
 	r := p.Do(check.Annotating(created.Stored()))
 	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(check.Annotating(p.Base().Stored())).Allowed() {
 		return check.Failed(check.Finding{Result: r, KeyPart: p.ResourceOf(created.Body).Kind + " create",
+			Fix:     "Add CREATE to the operations of the webhook rule.",
 			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
 	}
 	return check.Passed(r)
@@ -253,7 +275,7 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 // not a gap, because a correct conversion webhook may reject an invalid value.
 func unconvertible(p *check.Pass, version string) check.Outcome {
 	return check.Failed(check.Finding{
-		Result: p.Created(), Level: reports.LevelNote, KeyPart: "unconverted-" + version,
+		Result: p.Created(), Level: reports.LevelNote, KeyPart: "unconverted-" + version, IsAboutRun: true,
 		Message: "Gatehouse cannot convert the denied object, so it did not try it in version " + version,
 		Fix:     "If that version can have the denied value, add a case for it.",
 	})

@@ -56,7 +56,7 @@ func idempotent(p *check.Pass) check.Outcome {
 	case second.Denied():
 		return check.Failed(finding("denies an object that it has allowed and changed before: " + second.Reason()))
 	case isMadeInvalid(p, second):
-		problem := changesAgain + ", and then it is rejected: " + withoutName(second)
+		problem := changesAgain + ", and then it is rejected: " + second.ReasonWithoutName()
 		return check.Failed(p.BlameRejection(finding(problem)))
 	case second.Allowed():
 		changes := changedAgain(p, first, second)
@@ -68,7 +68,7 @@ func idempotent(p *check.Pass) check.Outcome {
 		}))
 	case second.Rejected():
 		return check.NotCheckedf("the API server rejects the patched object when Gatehouse creates it again: %s",
-			withoutName(second))
+			second.ReasonWithoutName())
 	}
 	return check.Passed(first)
 }

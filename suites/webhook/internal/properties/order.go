@@ -55,7 +55,7 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 			note = check.Failed(check.Finding{
 				Result: before, Level: reports.LevelNote, KeyPart: "containers",
 				Message: "the simulated webhook adds only metadata, because its containers are not allowed: " +
-					withoutName(before),
+					before.ReasonWithoutName(),
 				Fix: "Nothing, if no other webhook may add containers.",
 			})
 			before = afterPeer(p, metadata)
@@ -63,7 +63,7 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 		if !isComparable(before) {
 			return check.WentWrong(before, reports.Gap{
 				Key:    "peer",
-				Reason: "the request fails after a simulated webhook adds metadata: " + withoutName(before),
+				Reason: "the request fails after a simulated webhook adds metadata: " + before.ReasonWithoutName(),
 				Fix:    "Allow the labels and annotations of other webhooks, or accept this gap in a baseline.",
 			})
 		}

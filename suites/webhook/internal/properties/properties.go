@@ -70,10 +70,7 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 	if !p.Sample.IsVaried() {
 		return check.NotApplicable("the sample need not be allowed")
 	}
-	return check.NotChecked(reports.Gap{
-		Key: "allowed-sample", Reason: "the rule needs an allowed object, but the sample is rejected",
-		Fix: "Add a case or a sample that is allowed, for each kind.",
-	})
+	return check.NeedsAllowedSample(p)
 }
 
 // unlikeCase returns the outcome for the object of a case that does not get the result that the case

@@ -2,6 +2,9 @@ package properties
 
 import (
 	"cmp"
+	"net/http"
+
+	admissionv1 "k8s.io/api/admission/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -82,9 +85,32 @@ func hasValidResponse(_ *check.Pass, r *check.Result) check.Outcome {
 	case r.Defect == check.Untrusted, r.Defect == check.NotServed:
 		return check.Unanswered(r)
 	case r.Broken != nil:
-		return check.Failedf(r, "%s", r.Problem)
+		return check.Failed(check.Finding{Result: r, Message: r.Problem, Fix: fixForBrokenCall(r)})
 	}
 	return check.Passed(r)
+}
+
+const expectAbsentFields = "Optional fields may be absent, and lists may be empty."
+
+// fixForBrokenCall returns the fix for the way in which r.Broken failed.
+func fixForBrokenCall(r *check.Result) string {
+	c := r.Broken
+	switch {
+	case r.Defect == check.Hangs:
+		return "Answer within the webhook's timeout. Limit the time of each request that the webhook makes."
+	case r.Defect == check.EndsProcess && !c.HasException():
+		return "Find out why the process ends. If a review causes that, deny the request instead."
+	case c.Err == nil && c.Code < http.StatusInternalServerError && !c.HasException():
+		return "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, even " +
+			"to deny it. Only a mutating webhook may add a patch, with its patchType."
+	case c.Request.Operation == admissionv1.Delete:
+		return "For DELETE, request.object is null: read request.oldObject. " + expectAbsentFields
+	case c.Request.SubResource != "":
+		return "Decode the object by request.kind, which can differ for a subresource. " + expectAbsentFields
+	case c.Request.Operation == admissionv1.Create && !r.Input.IsEdited():
+		return "For CREATE, request.oldObject is null. " + expectAbsentFields
+	}
+	return "Allow or deny such an object. " + expectAbsentFields
 }
 
 func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -22,9 +24,9 @@ func roundTripChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.round-trip", Level: reports.LevelFailure,
 			Statement: "Converting an object to each served version and back gives the same object, with its " +
-				"status and its metadata. The finding is a note if a value moves to another field, or if a zero " +
-				"value is dropped. It is a warning if a value may have moved, if a zero value changes, or if the " +
-				"other version lacks a status field.",
+				"status and its metadata. The finding is a note if a value moves to another field, or if the " +
+				"other version lacks a status field. It is a warning if that is the storage version, if a value " +
+				"may have moved, or if a zero value changes. A zero value may be omitted.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
 			Fix: "Convert every field, including status fields. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
@@ -102,15 +104,13 @@ func withoutConversion(p *check.Pass, r *check.Result) check.Outcome {
 // NotStored returns the outcome of a rule that has to store an allowed object, but could not.
 func NotStored(r *check.Result) check.Outcome {
 	return check.WentWrong(r, reports.Gap{
-		Key: "stored-sample", Reason: "the rule needs a stored object, but the request fails: " + withoutName(r),
+		Key: "stored-sample", Reason: "the rule needs a stored object, but the request fails: " + r.ReasonWithoutName(),
 		Fix: "Use a sample that is valid in all versions, and whose name no other object has.",
 	})
 }
 
 func notConverted() check.Outcome {
-	return check.NotChecked(reports.Gap{
-		Key: "conversion", Reason: "a conversion to another API version fails", Fix: check.CorrectFirst,
-	})
+	return check.NotChecked(check.AfterFinding("conversion", "a conversion to another API version fails"))
 }
 
 func converts(p *check.Pass) check.Outcome {
@@ -128,27 +128,31 @@ func converts(p *check.Pass) check.Outcome {
 		case r.Code < http.StatusInternalServerError:
 			return withoutConversion(p, r)
 		}
-		kind, message := conversionProblem(r)
-		return check.Failed(check.Finding{
-			Result: r, CausePart: converterOf(p).Name + " " + kind, Version: r.Version, Message: message,
-		})
+		f := conversionFinding(r)
+		f.Result, f.CausePart, f.Version = r, converterOf(p).Name+" "+f.CausePart, r.Version
+		return check.Failed(f)
 	})
 }
 
-// conversionProblem returns the category of a failed conversion, by which findings are grouped, and
-// a message for the user.
-func conversionProblem(r *check.Result) (kind, message string) {
+// conversionFinding returns the message, the fix and the cause for the way in which a conversion failed.
+func conversionFinding(r *check.Result) check.Finding {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
-			return "no response", problem
+			return check.Finding{CausePart: "no response", Message: cmp.Or(r.Problem, problem), Fix: expectAbsentFields}
 		}
 		var review apiextensionsv1.ConversionReview
 		_ = json.Unmarshal([]byte(c.Evidence().Response), &review) // otherwise, the API server says what is wrong
 		if response := review.Response; response != nil && response.Result.Status == metav1.StatusFailure {
-			return "failure", "the conversion fails: " + response.Result.Message
+			return check.Finding{
+				CausePart: "failure", Message: "the conversion fails: " + response.Result.Message,
+				Fix: "Convert this value, or deny it in admission or in the schema.",
+			}
 		}
 	}
-	return "invalid response", strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
+	return check.Finding{
+		CausePart: "invalid response", Message: strings.ReplaceAll(r.Reason(), "Internal error occurred: ", ""),
+		Fix: "Answer with the uid of the review, and each object in the desired version, with its name and its uid.",
+	}
 }
 
 func roundTrip(p *check.Pass) check.Outcome {
@@ -209,42 +213,85 @@ func getsDefault(schema *edit.Schema, c edit.Change) bool {
 	return false
 }
 
-// losses returns a finding for each value that a round trip lost. there is the conversion to the
+// losses returns a finding for each field that a round trip lost. there is the conversion to the
 // other version, and last is the last conversion that was made.
 func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.Change, added additions) check.Outcome {
 	from, to := p.ResourceOf(there.Old).Version, there.Version
 	last.Old = there.Old
 	last.Step = last.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
-	return check.Each(lost, func(change edit.Change) check.Outcome {
-		f := lossFinding(&last, change, added.take(change, lost), p.SchemaOf(there.Object))
-		f.Webhook, f.Version, f.CausePart = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
+	changes := p.Diff(there.Old, last.Object)
+	var findings []check.Finding
+	for _, value := range lost {
+		l := loss{Change: value, whole: value, movedTo: added.take(value, lost)}
+		removes := func(c edit.Change) bool { return c.IsRemoval() && value.Path.HasPrefix(c.Path) }
+		if i := slices.IndexFunc(changes, removes); i >= 0 {
+			l.whole = changes[i]
+		}
+		f := l.finding(last.Title, p.ResourceOf(there.Object), p.SchemaOf(there.Object))
+		f.Result, f.Webhook, f.Version = &last, converterOf(p), to
+		f.CausePart = fmt.Sprint(converterOf(p).Name, " ", value.IsRemoval())
 		f.KeyPart = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.KeyPart)
-		return check.Failed(f)
-	})
+		findings = append(findings, f)
+	}
+	return check.Each(worstByField(findings), check.Failed)
 }
 
-// lossFinding returns the finding for a value that a round trip has changed. movedTo is its new place, or
-// nil. other is the schema of the other version.
-func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, other *edit.Schema) check.Finding {
-	field := change.Path.Field().String()
-	f := check.Finding{Result: back, KeyPart: field, Field: field}
-	f.Message = fmt.Sprintf("in the %s, %s", back.Title, change)
+// worstByField returns one finding for each key. If a field has a failure, it returns only that.
+func worstByField(findings []check.Finding) (kept []check.Finding) {
+	failed, keys := sets.New[string](), sets.New[string]()
+	for _, f := range findings {
+		if f.Level == "" {
+			failed.Insert(f.Field)
+		}
+	}
+	for _, f := range findings {
+		if !keys.Has(f.KeyPart) && (f.Level == "" || !failed.Has(f.Field)) {
+			keys.Insert(f.KeyPart)
+			kept = append(kept, f)
+		}
+	}
+	return kept
+}
+
+// loss is a value that a round trip has changed.
+type loss struct {
+	edit.Change
+	// whole is the removal of the outermost field around the value, or else the change itself.
+	whole edit.Change
+	// movedTo is the new place of the value, or nil.
+	movedTo edit.Path
+}
+
+// finding describes the loss in the round trip with the given title. other and schema belong to the
+// other version. The level of a failure is "".
+func (l loss) finding(title string, other *check.Resource, schema *edit.Schema) check.Finding {
+	field := l.whole.Path.Field().String()
+	f := check.Finding{KeyPart: field, Field: field, Message: fmt.Sprintf("in the %s, %s", title, l.whole)}
 	switch {
-	case edit.IsZero(change.Old) && change.Path[0] != "metadata":
-		return ofZero(f, change)
-	case movedTo != nil:
-		f.Level, f.KeyPart = reports.LevelNote, field+" moved"
-		f.Message = fmt.Sprintf("in the %s, %s moves to %s", back.Title, change.Path, movedTo)
+	case edit.IsZero(l.Old) && l.Path[0] != "metadata":
+		return ofZero(f, l.Change)
+	case l.movedTo != nil:
+		f.Level, f.KeyPart = reports.LevelNote, l.Path.Field().String()+" moved"
+		f.Message = fmt.Sprintf("in the %s, %s moves to %s", title, l.Path, l.movedTo)
 		f.Effect = "A client that has written the field does not find it again."
 		f.Fix = "Nothing, if the webhook moves it on purpose."
-		if !isDistinctive(change.Old) {
+		if !isDistinctive(l.Old) {
 			f.Level = reports.LevelWarning
-			f.Message = fmt.Sprintf("in the %s, %s; it may have moved to %s", back.Title, change, movedTo)
+			f.Message = fmt.Sprintf("in the %s, %s; it may have moved to %s", title, l.Change, l.movedTo)
 		}
-	case change.Path[0] == "status" && !edit.HasField(other, change.Path):
-		f.Level = reports.LevelWarning
+	case l.Path[0] == "status" && !edit.HasField(schema, l.Path):
+		f.Level = reports.LevelNote
 		f.Effect = "A client that writes the status in the other version removes the field, until a controller " +
 			"writes it again."
+		if other.DefinedVersion().Storage {
+			f.Level, f.KeyPart = reports.LevelWarning, field+" storage"
+			f.Effect = "The field is lost whenever the object is stored."
+			f.Fix = "Add the field to " + other.Version + ", which is the storage version."
+		}
+	case !l.IsRemoval():
+		f.Fix = "Keep the value in both directions, or deny it in admission or in the schema."
+	default:
+		f.Fix = "Convert the field in both directions. If the other version lacks it, keep it in an annotation."
 	}
 	return f
 }
@@ -281,6 +328,7 @@ func differences(p *check.Pass, original, converted object) (lost []edit.Change,
 			c.Path, c.Old, c.New = change.Path.Child(path...), path.Get(change.Old), path.Get(change.New)
 			switch {
 			case len(scalarsIn(c.Old)) == 0 && edit.IsZero(c.New): // an empty list or object
+			case c.Old != nil && edit.IsZero(c.Old) && c.IsRemoval() && !isMetadata: // as by omitempty
 			case c.Old != nil:
 				lost = append(lost, c)
 			case !isMetadata:

@@ -2,6 +2,7 @@ package properties_test
 
 import (
 	"strings"
+	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -21,12 +22,18 @@ func roundTripBugs() []Bug {
 			Convert: losing("spec", "replicas")},
 		{Rule: "round-trip", Name: "loses the status",
 			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`, IsIdleIfFixed: true,
-			Key: "conversion.widgets.example.com v1-v2 status.conditions.status", Want: "status is removed",
+			Key: "conversion.widgets.example.com v1-v2 status", Want: "status is removed",
 			Convert: losing("status")},
-		{Rule: "round-trip", Name: "loses a status that the other version lacks", Level: reports.LevelWarning,
+		{Rule: "round-trip", Name: "loses a status that the other version lacks", Level: reports.LevelNote,
 			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`,
-			Key:  "conversion.widgets.example.com v1-v2 status.conditions.status", Want: "status is removed",
+			Key:  "conversion.widgets.example.com v1-v2 status", Want: "status is removed",
 			Replace: []string{"*schema", OnlySpec}, Fix: []string{OnlySpec, "*schema"},
+			Convert: losing("status")},
+		{Rule: "round-trip", Name: "loses a status that the storage version lacks", Level: reports.LevelWarning,
+			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`,
+			Key:  "conversion.widgets.example.com v1-v2 status storage", Want: "status is removed",
+			Replace: []string{"*schema", OnlySpec, "storage: true", "storage: false", "storage: false", "storage: true"},
+			Fix:     []string{OnlySpec, "*schema"}, IsIdleIfFixed: true,
 			Convert: losing("status")},
 		{Rule: "round-trip", Name: "takes 0 for absent", Level: reports.LevelWarning,
 			Edit: "spec.size: 0", IsIdleIfFixed: true,
@@ -109,6 +116,40 @@ func roundTripBugs() []Bug {
 			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]"}, Inputs: 1,
 			Mutate:  func(r *Review) { r.Set("yes", "metadata", "labels", "seen") },
 			Convert: losing("spec", "color")},
+	}
+}
+
+func TestLostStructIsOneFinding(t *testing.T) {
+	t.Parallel()
+	bug := Bug{
+		Rule: "round-trip", Edit: "spec.size: 0",
+		Admitted: strings.Replace(Widget, "green", "green, lid: {weight: 2, height: 3}", 1),
+		Replace:  []string{"weight: {", "height: {type: integer}, weight: {"},
+		Convert: func(_ *Review, widget object) object {
+			if edit.Get(widget, "spec", "size") == int64(0) {
+				widget = edit.Without(widget, "spec", "size")
+			}
+			return edit.Without(widget, "spec", "lid")
+		},
+	}
+	if found := bug.Run(t, Options{}).Findings; len(found) != 1 || !strings.HasSuffix(found[0].Key, " spec.lid") {
+		t.Errorf("got\n%swant only spec.lid", Describe(found))
+	}
+}
+
+// TestLostStructHasItsWorstLevel loses the status, of whose fields v2 has only the last one.
+func TestLostStructHasItsWorstLevel(t *testing.T) {
+	t.Parallel()
+	const zone = "zone: {type: string}"
+	v2 := strings.Replace(OnlySpec, "{spec:", "{status: {type: object, properties: {"+zone+"}}, spec:", 1)
+	for _, status := range []string{`{"zone":"a"}`, `{"zone":"a","age":1}`} {
+		Bug{
+			Rule: "round-trip", Edit: "status: " + status, Key: "conversion.widgets.example.com v1-v2 status",
+			Admitted: strings.Replace(Widget, "spec:", "status: {age: 1}, spec:", 1), Convert: losing("status"),
+			Replace: []string{
+				"*schema", v2, "conditions: {", "age: {type: integer}\n              " + zone + "\n              conditions: {",
+			},
+		}.ExpectFound(t, Options{})
 	}
 }
 

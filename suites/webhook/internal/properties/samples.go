@@ -85,7 +85,7 @@ func admits(sources ...check.Source) check.Func {
 			return outcome.For(p.Sample.String())
 		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
 			return check.NotChecked(reports.Gap{
-				Reason: "the API server rejects a pod: " + withoutName(r),
+				Reason: "the API server rejects a pod: " + r.ReasonWithoutName(),
 				Fix:    "Add the objects that the pod needs to the samples.",
 			}).For(p.Sample.String())
 		default:

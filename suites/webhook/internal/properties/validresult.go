@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -25,7 +27,7 @@ func validResultChecks() []*check.Check {
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Fix: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
-				"such as the containers of a pod, in an UPDATE.",
+				"such as the containers of a pod, in an UPDATE. Do not add null.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
@@ -119,8 +121,29 @@ func needsMadeUpStatus(p *check.Pass, r *check.Result) bool {
 }
 
 func madeInvalid(p *check.Pass, r *check.Result) check.Finding {
-	message := "the API server rejects the patched object: " + withoutName(r)
-	return p.BlameRejection(check.Finding{Result: r, Message: message})
+	message := "the API server rejects the patched object: " + r.ReasonWithoutName()
+	f := p.BlameRejection(check.Finding{Result: r, Message: message})
+	f.Fix = fixForRejection(r)
+	return f
+}
+
+// fixForRejection returns the fix for a patch that makes an object invalid, or "" if the API server
+// names no field.
+func fixForRejection(r *check.Result) string {
+	invalid := r.InvalidFields()
+	writesNull := func(o check.Operation) bool { return slices.ContainsFunc(invalid, o.WritesNull) }
+	isImmutable := func(cause metav1.StatusCause) bool {
+		return cause.Type == metav1.CauseTypeForbidden || strings.Contains(cause.Message, "immutable")
+	}
+	switch {
+	case len(invalid) == 0:
+		return ""
+	case slices.ContainsFunc(r.Operations(), writesNull):
+		return "Do not put null into the patch. In Go, give the field the tag omitempty, or a value."
+	case r.Verb != check.Create && slices.ContainsFunc(r.Causes, isImmutable):
+		return "Make this change only in a CREATE: the field cannot change later."
+	}
+	return "Make the patch give the field in the message a valid value for this object too, or leave the field as it is."
 }
 
 // needsSpec reports whether the object of a request has no spec, and would be invalid with
@@ -245,14 +268,6 @@ func hasZero(value any) bool {
 	return edit.IsZero(value) || slices.ContainsFunc(slices.Collect(maps.Values(fields)), hasZero)
 }
 
-// withoutName returns the error of the API server without the name of the object, which may be random.
-func withoutName(r *check.Result) string {
-	if _, reason, found := strings.Cut(r.Reason(), `" is invalid: `); found {
-		return reason
-	}
-	return r.Reason()
-}
-
 // creationWithPrefix returns the step that creates the sample with generateName.
 func creationWithPrefix(p *check.Pass, prefix string) check.Step {
 	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), prefix, "metadata", "generateName")
@@ -304,7 +319,7 @@ func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
 	}
 	if !r.Denied() || r.Mutated == nil {
 		return check.WentWrong(r, reports.Gap{
-			Reason: "the API server rejects the object with generateName: " + withoutName(r),
+			Reason: "the API server rejects the object with generateName: " + r.ReasonWithoutName(),
 			Fix:    "If objects of this kind need a name, accept this gap in a baseline.",
 		})
 	}

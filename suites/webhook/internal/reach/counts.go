@@ -6,8 +6,10 @@ package reach
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"path"
+	"slices"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -36,6 +38,8 @@ type Counts struct {
 	// resources counts the calls of each webhook by resource. The name may include a subresource,
 	// as in pods/exec.
 	resources map[*manifests.Webhook]map[schema.GroupResource]int
+	// kinds counts the requests by the resource that they were sent to.
+	kinds map[schema.GroupVersionResource]reports.KindCounts
 	// samples counts, for each unedited sample, the requests that reached a webhook.
 	samples map[*check.Sample]int
 	// withoutToken holds the names of the containers that webhooks added to pods and that do not
@@ -49,12 +53,13 @@ func NewCounts() *Counts {
 		calls: map[*manifests.Webhook]int{}, responses: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
-		reactions: Responses{},
+		reactions: Responses{}, kinds: map[schema.GroupVersionResource]reports.KindCounts{},
 	}
 }
 
 func (n *Counts) countCalls(r *check.Result, origin Origin) {
 	n.withoutToken.Insert(addedWithoutToken(r)...)
+	n.addToKind(r)
 	for _, c := range r.Calls {
 		n.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
@@ -69,6 +74,45 @@ func (n *Counts) countCalls(r *check.Result, origin Origin) {
 		n.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
 	}
 }
+
+// addToKind counts a request for its kind, if it has reached a webhook.
+func (n *Counts) addToKind(r *check.Result) {
+	if !r.HasReached() {
+		return
+	}
+	resource := resourceOf(r)
+	k := n.kinds[resource]
+	// Without a node, a CONNECT fails after admission.
+	isConnected := r.Calls[0].Request.Operation == admissionv1.Connect && r.Broken == nil
+	switch {
+	case r.Denied():
+		k.Denied++
+	case r.Allowed() || isConnected:
+		k.Allowed++
+		if slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return len(c.Changes()) > 0 }) {
+			k.Changed++
+		}
+		if slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook.IsConversion }) {
+			k.Converted++
+		}
+	}
+	n.kinds[resource] = k
+}
+
+// resourceOf returns the resource of a request that has reached a webhook.
+func resourceOf(r *check.Result) schema.GroupVersionResource {
+	for _, c := range r.Calls {
+		if requested := c.Request.RequestResource; requested != nil {
+			return schema.GroupVersionResource(*requested)
+		}
+	}
+	// A ConversionReview does not name the request.
+	apiVersion := fmt.Sprint(cmp.Or(r.Old["apiVersion"], r.Object["apiVersion"]))
+	return schema.ParseGroupResource(r.Calls[0].Webhook.Configuration).WithVersion(path.Base(apiVersion))
+}
+
+// OfKind returns the numbers of requests for a resource. The other fields of the result are empty.
+func (n *Counts) OfKind(r *check.Resource) reports.KindCounts { return n.kinds[r.GroupVersionResource] }
 
 // addDecision counts the decision in a valid response.
 func (n *Counts) addDecision(c *check.Call, r *check.Result) {

@@ -89,13 +89,13 @@ func (m *Manager) RestartAsInCluster(ctx context.Context) error {
 }
 
 // Recover restarts the webhook's process if it exited, as a kubelet would. It returns a description
-// of the exit for a finding, or "" if the process is still running.
-func (m *Manager) Recover(ctx context.Context) (ending string) {
+// of the exit and the last output for a finding. ending is "" if the process is still running.
+func (m *Manager) Recover(ctx context.Context) (ending, output string) {
 	exit := m.program.Endpoint().Exit(ctx)
 	if exit == nil {
-		return ""
+		return "", ""
 	}
-	ending = "the webhook's process ends"
+	ending, output = "the webhook's process ends with "+exit.Error(), m.program.LastOutput()
 	if errors.Is(exit, container.ErrMemoryLimit) {
 		ending = "the webhook's process is " + exit.Error()
 	}
@@ -103,7 +103,7 @@ func (m *Manager) Recover(ctx context.Context) (ending string) {
 	if m.api.Err() == nil && m.program.MayRecover() {
 		_ = m.Restart(ctx) // Program.LacksServer reports a failed restart
 	}
-	return ending
+	return ending, output
 }
 
 // Stop ends the watches, and closes the idle connections that would delay the program's shutdown.

@@ -250,8 +250,13 @@ func (s *Sender) roundTrip(
 		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
 	}
 	if hasNoResponse {
-		if ending := s.registration.Recover(ctx); ending != "" && r.Broken != nil {
-			r.Problem, r.Defect = ending, check.EndsProcess
+		ending, last := s.registration.Recover(ctx)
+		r.LastOutput = last
+		if ending != "" && r.FailedCall() != nil {
+			r.Problem = ending
+		}
+		if ending != "" && r.Broken != nil {
+			r.Defect = check.EndsProcess
 		}
 	}
 	r.Output = process.End(output())
@@ -317,7 +322,8 @@ func (s *Sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 	}
 	r.Broken, r.Problem = c, cmp.Or(c.Problem(), "the conversion fails")
 	if c.Err != nil {
-		r.Problem = cmp.Or(s.registration.Recover(ctx), r.Problem)
+		ending, last := s.registration.Recover(ctx)
+		r.Problem, r.LastOutput = cmp.Or(ending, r.Problem), last
 	}
 	s.forwarder.Record(r)
 	return r

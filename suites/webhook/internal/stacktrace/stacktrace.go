@@ -94,6 +94,8 @@ func HasCrash(output string) bool {
 type Trace struct {
 	// text has the message and the frames.
 	text string
+	// exception is the line that says what went wrong. It may be "".
+	exception string
 	// lines lists the file and line number of each frame. place is the file and line number of the
 	// innermost frame in the webhook's own code. Without such a frame, it lists all frames too.
 	lines, place string
@@ -111,7 +113,7 @@ func newTrace(text string, frames []string) Trace {
 	t.place = strings.TrimSpace(t.lines)
 	for _, found := range frames {
 		if line := lineInFrame.FindString(found); line != "" && !libraryFrame.MatchString(found) {
-			t.place = strings.Clone(line)
+			t.place = strings.Clone(strings.Replace(line, `", line `, ":", 1))
 		}
 	}
 	return t
@@ -141,7 +143,10 @@ func Find(output string) (found List) {
 		if HasCrash(text[end:at[1]]) {
 			frames := frame.FindAllString(text[at[0]:at[1]], -1)
 			slices.Reverse(frames)
-			found = found.With(newTrace(messageIn(text[end:at[0]])+text[at[0]:at[1]], frames))
+			message := messageIn(text[end:at[0]])
+			t := newTrace(message+text[at[0]:at[1]], frames)
+			t.exception = exceptionIn(message, frames[0])
+			found = found.With(t)
 		}
 		end = at[1]
 	}
@@ -185,6 +190,9 @@ func pythonTrace(text string) Trace {
 	}
 	t := newTrace(pythonHeader+text[:end], frames)
 	t.isPartial = message == nil
+	if !t.isPartial {
+		t.exception = lastLine(t.text)
+	}
 	return t
 }
 
@@ -199,6 +207,35 @@ func messageIn(before string) string {
 		}
 	}
 	return strings.Join(lines[max(len(lines)-usualLines, 0):], "")
+}
+
+// panicValue matches the value of a Go panic, as the runtime and net/http print it.
+var panicValue = regexp.MustCompile(`(?m)(?:^panic|panic serving \S+): (.*)`)
+
+// exceptionIn returns the exception in a result of messageIn, or "" if it cannot tell. frame is one
+// of the frames after it.
+func exceptionIn(message, frame string) string {
+	if match := panicValue.FindStringSubmatch(message); match != nil {
+		return "panic: " + match[1]
+	}
+	if strings.HasPrefix(strings.TrimSpace(frame), "at ") { // Node.js, Java and .NET
+		return lastLine(message)
+	}
+	return ""
+}
+
+func lastLine(text string) string {
+	text = strings.TrimSpace(text)
+	return text[strings.LastIndexByte(text, '\n')+1:]
+}
+
+// Exception returns the message of the last stack trace, such as "KeyError: 'labels'", or "" if it
+// is not known.
+func (l List) Exception() string {
+	if len(l) == 0 {
+		return ""
+	}
+	return l[len(l)-1].exception
 }
 
 // Has reports whether a stack trace in the list has the frames of t, which may be incomplete.

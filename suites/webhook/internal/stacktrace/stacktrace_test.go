@@ -58,10 +58,10 @@ func TestFind(t *testing.T) {
 	)
 	noise := strings.Repeat("reconciled\n", 5000)
 	for trace, place := range map[string]string{
-		python: `a.py", line 2`,
-		strings.ReplaceAll(python, "\n", "\n12:00 ERROR "):     `a.py", line 2`,
-		strings.ReplaceAll(python, "\n", "\nreconciled\n"):     `a.py", line 2`,
-		strings.Replace(python, "KeyError", "re.error: a", 1):  `a.py", line 2`,
+		python: "a.py:2",
+		strings.ReplaceAll(python, "\n", "\n12:00 ERROR "):     "a.py:2",
+		strings.ReplaceAll(python, "\n", "\nreconciled\n"):     "a.py:2",
+		strings.Replace(python, "KeyError", "re.error: a", 1):  "a.py:2",
 		recovered + "main.decide()\n\t/a/hook.go:12":           "/a/hook.go:12",
 		"panic: a\n\nlib.Decide()\n\t/mod/lib@v1/lib.go:3":     "/mod/lib@v1/lib.go:3",
 		"TypeError: a\n    at f (/a.js:3:1)\n    at /a.js:8:1": "/a.js:3",
@@ -71,6 +71,22 @@ func TestFind(t *testing.T) {
 		found := Find(output)
 		if got := Excerpt(output); found.Place() != place || !strings.HasSuffix(got, trace) || len(got) > 200 {
 			t.Errorf("got the place %q and the excerpt %.300q, want %q and %q", found.Place(), got, place, trace)
+		}
+	}
+}
+
+func TestExceptionAndPlace(t *testing.T) {
+	const goFrames = "goroutine 1 [running]:\npanic()\n\t/go/src/runtime/panic.go:1\nmain.f()\n\t/app/main.go:3 +0x1\n"
+	const python = "Traceback (most recent call last):\n  File \"/app/a.py\", line 3, in f\n    a[b]\nKeyError: 'b'\n"
+	for output, want := range map[string]string{
+		"panic: nil map\n\n" + goFrames:                         "panic: nil map at /app/main.go:3",
+		"http: panic serving 127.0.0.1:1: nil map\n" + goFrames: "panic: nil map at /app/main.go:3",
+		"some log\n" + goFrames:                                 " at /app/main.go:3",
+		"some log\nTypeError: no b\n    at f (/app/a.js:3:1)\n": "TypeError: no b at /app/a.js:3",
+		python + "some log\n":                                   "KeyError: 'b' at /app/a.py:3",
+	} {
+		if traces := Find(output); traces.Exception()+" at "+traces.Place() != want {
+			t.Errorf("got %s at %s, want %s", traces.Exception(), traces.Place(), want)
 		}
 	}
 }

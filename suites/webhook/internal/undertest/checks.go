@@ -6,14 +6,17 @@ import (
 	"net/http"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Check is like check.Run, with the samples of the webhook. The sample of each input in
@@ -21,20 +24,43 @@ import (
 func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
 	sendsInputs := w.Program.Endpoint() != nil && o.NeedsInputs()
 	summaries, statistics, err := w.checkAsStored(ctx, o, sendsInputs)
+	w.unusable = map[schema.GroupVersionResource]*check.UnusableKind{}
+	for _, summary := range summaries {
+		for _, kind := range summary.UnusableKinds() {
+			w.unusable[kind.Resource.GroupVersionResource] = kind
+		}
+	}
 	if gap := w.onlyNotFound(); gap.Reason != "" {
 		return withoutNotFound(summaries, gap), statistics, err
 	}
 	if !sendsInputs || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
 		return summaries, statistics, err
 	}
+	gap := w.whyNoRequests()
 	for i, summary := range summaries {
 		if summary.Check.Needs < check.NeedServer && !summary.IsChecked() && summary.SkipReason.Reason == "" {
-			summaries[i].SkipReason = reports.Gap{
-				Key: "requests", Reason: "no request reaches a webhook", Fix: check.CorrectFirst,
-			}
+			summaries[i].SkipReason = gap
 		}
 	}
 	return summaries, statistics, err
+}
+
+// whyNoRequests returns the gap of the rules if no request has reached a webhook.
+func (w *Webhook) whyNoRequests() reports.Gap {
+	for _, r := range w.API.Resources() {
+		if kind := w.unusable[r.GroupVersionResource]; kind != nil {
+			return kind.Gap
+		}
+	}
+	return reports.Gap{
+		Key: "requests", Reason: "no request reaches a webhook", Fix: check.CorrectFirst,
+		FromFinding: slices.ContainsFunc(w.Manifests.Webhooks, w.hasDeadRule),
+	}
+}
+
+// hasDeadRule reports whether a finding says that a webhook rule of h never matches.
+func (w *Webhook) hasDeadRule(h *manifests.Webhook) bool {
+	return slices.ContainsFunc(w.Lint(), func(f lint.Finding) bool { return f.Webhook == h && f.Rule == lint.RulesMatch })
 }
 
 // checkAsStored runs the checks, and once more if the program has changed its webhooks in the meantime.
@@ -158,7 +184,7 @@ func (w *Webhook) Environment() check.Environment {
 		AddedFinalizers: w.Sender.AddedFinalizers,
 		HasFailed:       func(id string) bool { return w.Cases.ResultOf(id).Outcome == reports.Fail },
 		Managers:        w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
-		User: w.API.User(),
+		User: w.API.User(), IsNamed: w.NamesExactly,
 	}
 }
 
@@ -173,7 +199,7 @@ func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	all := w.Manifests.Webhooks
 	isReached := w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached)
 	if isReached && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
-		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid response", Fix: check.CorrectFirst}
+		return check.AfterFinding("answers", "the webhook gives no valid response")
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
@@ -254,12 +280,12 @@ func (w *Webhook) Lint() (findings []lint.Finding) {
 	return findings
 }
 
-// BackgroundStackTraces returns the stack traces that the program has printed without a review, or "".
-func (w *Webhook) BackgroundStackTraces() string {
+// BackgroundStackTraces returns the stack traces that the program has printed without a review.
+func (w *Webhook) BackgroundStackTraces() stacktrace.List {
 	if w.Forwarder == nil {
-		return ""
+		return nil
 	}
-	return w.Forwarder.Detector().Background().String()
+	return w.Forwarder.Detector().Background()
 }
 
 // Count implements check.UnderTest.

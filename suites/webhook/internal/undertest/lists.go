@@ -66,7 +66,8 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 				"sample. If its namespace needs labels, add the Namespace to the samples.",
 		}
 		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
-			gap.Reason, gap.Fix = skipReason.Reason, skipReason.Fix
+			skipReason.Key = gap.Key
+			gap = skipReason
 		}
 		list.Add(item, gap)
 		item.Requests = w.Counts.RequestsFor(s.Sample)
@@ -114,7 +115,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 		list.Add(item, w.whyUnreached(h))
 		// An earlier webhook may have failed all requests before they reached this one.
 		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
-			list.Add(item, reports.Gap{Reason: skipReason.Reason, Fix: skipReason.Fix})
+			skipReason.Key = item.String()
+			list.Add(item, skipReason)
 		}
 		if !w.Serves(h) {
 			list.Add(item, w.NotServed(h))
@@ -123,6 +125,9 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 		if gap := w.whyUnreliable(h); gap.Reason != "" {
 			list.Skip(item, gap)
 			continue
+		}
+		if gaps := w.gapsOfKinds(h, manifests.ResourcesIn(h.AllRules()...)...); len(gaps) > 0 && w.Serves(h) {
+			list.Skip(item, gaps...)
 		}
 		if item.Requests == 0 {
 			continue
@@ -152,7 +157,13 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 			groups.Insert(named.Group)
 		}
 	}
+	stopsRequests := func(earlier *manifests.Webhook) bool {
+		isCalled := func(named schema.GroupResource) bool { return w.Counts.CallsFor(earlier, named) > 0 }
+		return earlier.Mutating && !w.Counts.HasAnswered(earlier) && slices.ContainsFunc(resources, isCalled)
+	}
 	switch {
+	case slices.ContainsFunc(w.Manifests.Webhooks, stopsRequests):
+		return check.AfterFinding("", "an earlier webhook gives no valid response")
 	case len(h.AllRules()) == 0 && !h.IsConversion:
 		return reports.Gap{
 			Reason: "the webhook has no rules",
@@ -171,11 +182,13 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 				reports.Some(sets.List(groups), maxNames),
 			Fix: "Add these CRDs to the manifests. Besides --include-crds, charts often need a value for their " +
 				"CRDs: look for it in helm show values.",
+			FromFinding: w.hasDeadRule(h),
 		}
 	}
 	return reports.Gap{
-		Reason: "no request can match the rules of the webhook",
-		Fix:    "Name a resource that the API server serves, with one of its operations.",
+		Reason:      "no request can match the rules of the webhook",
+		Fix:         "Name a resource that the API server serves, with one of its operations.",
+		FromFinding: w.hasDeadRule(h),
 	}
 }
 
@@ -266,6 +279,7 @@ func (w *Webhook) listResources(
 		isCurrent := h.IsStored() && slices.Contains(current, named)
 		isRegistered := isCurrent || w.Registration.IsRegisteredForSamples(appearance)
 		isOnlyOfCase := !isRegistered && slices.Contains(ofSetups, named)
+		ofKinds := w.gapsOfKinds(h, named)
 		switch {
 		case item.Requests > 0 && !isOnlyOfCase:
 			list.Check(item)
@@ -275,6 +289,8 @@ func (w *Webhook) listResources(
 		case !slices.Contains(matchable, named):
 			const reason = "no request can match this entry of the webhook rule"
 			omitted = append(omitted, Omission{Item: item, Reason: reason})
+		case isRegistered && len(ofKinds) > 0:
+			list.Add(item, ofKinds...)
 		case isRegistered:
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",

@@ -28,6 +28,8 @@ import (
 	"errors"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -38,6 +40,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
@@ -80,6 +83,8 @@ type Webhook struct {
 	permissions []permissions.Access
 	// samples is nil until Check has prepared them.
 	samples *samples.Set
+	// unusable has the kinds for which the last Check found no allowed sample.
+	unusable map[schema.GroupVersionResource]*check.UnusableKind
 	// hasVaried means that Check has run with variations.
 	hasVaried bool
 	// keepsChanging means that the program has changed its webhooks during both passes of the

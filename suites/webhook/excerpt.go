@@ -1,0 +1,125 @@
+package webhook
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
+)
+
+// This file chooses the evidence that a terminal shows.
+
+// excerptOf returns the essential evidence of a finding: where the webhook crashed, the faulty patch
+// operation, the request, and for a failure its object.
+func (j *job) excerptOf(f check.Finding) []reports.Evidence {
+	r, level := f.Result, cmp.Or(f.Level, f.Check.Level)
+	if r == nil || level == reports.LevelNote {
+		return nil
+	}
+	excerpt := placeOf(f.StackTraces)
+	add := func(title, text string) {
+		excerpt = append(excerpt, reports.Evidence{Title: title, Text: shorten(strings.TrimRight(text, "\n"))})
+	}
+	if last := lastLines(r.LastOutput); last != "" && f.Place() == "" {
+		add("its last output", last)
+	}
+	if f.Operation != nil {
+		add("the faulty operation", operationText(*f.Operation))
+	}
+	if f.Input.Sample == nil {
+		f.Input = r.Input
+	}
+	brief := func(object check.Object) string { return briefObject(f, object) }
+	switch {
+	case r.Title == "":
+	case r.Defect == check.EndsProcess && level != reports.LevelFailure: // the request may be innocent
+	case r.Broken != nil && !r.Broken.HasConnected():
+		add("the request did not reach the program", "")
+	case level != reports.LevelFailure || r.Defect == check.NotServed:
+		add(titleOf(f), "")
+	case r.IsForReader() && f.Input.Sample != nil:
+		add(titleOf(f), "")
+		add(otherObject, j.objects(check.Creation(f.Input.Object()), brief))
+	default:
+		add(titleOf(f), j.objects(r.Step, brief))
+	}
+	if f.ShowsCase {
+		add("if that is deliberate, add the case that --all shows", "")
+	}
+	if f.IsCrash() && isBypassed(f) {
+		add("with failurePolicy Ignore, a cluster admits the request without the webhook", "")
+	}
+	return excerpt
+}
+
+// placeOf returns a line with the place of some stack traces, or nothing if it is not known.
+func placeOf(traces stacktrace.List) []reports.Evidence {
+	if traces.Place() == "" {
+		return nil
+	}
+	return []reports.Evidence{{Title: "at " + reach.Cut(traces.Place())}}
+}
+
+// withException appends the exception of some stack traces to a message that lacks it.
+func withException(message string, traces stacktrace.List) string {
+	if strings.Contains(message, strings.TrimPrefix(traces.Exception(), "panic: ")) {
+		return message
+	}
+	return message + "; " + reach.Cut(traces.Exception())
+}
+
+// lastLines returns the end of a program's output.
+func lastLines(output string) string {
+	const maxLines = 5
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	return strings.Join(lines[max(len(lines)-maxLines, 0):], "\n")
+}
+
+// briefObject returns an object of a finding as YAML, without what the title says and what Gatehouse
+// has added.
+func briefObject(f check.Finding, object check.Object) string {
+	if f.Operation == nil || !f.Operation.Replaces() { // such an operation may have removed the token
+		object = workloads.WithoutToken(object)
+	}
+	if s := f.Input.Sample; s != nil && object["kind"] == s.Object["kind"] {
+		object = edit.Without(edit.Without(object, "apiVersion"), "kind")
+		if edit.NameOf(object) == edit.NameOf(s.Object) {
+			object = edit.Without(object, "metadata", "name")
+		}
+	}
+	if strings.HasPrefix(edit.NamespaceOf(object), check.Namespace) {
+		object = edit.Without(object, "metadata", "namespace")
+	}
+	if len(edit.Leaves(object["metadata"])) == 0 {
+		object = edit.Without(object, "metadata")
+	}
+	if len(object) == 0 {
+		return ""
+	}
+	if f.Input.IsEdited() && !f.Input.IsBatch {
+		return cutAround(object, f.Input.Edits[0].Subject())
+	}
+	return cutAround(object, edit.ParseField(object, f.Field))
+}
+
+// cutAround returns an object as YAML. While that is long, it leaves out the fields beside the path
+// to one field, the outer ones first.
+func cutAround(object check.Object, field edit.Path) string {
+	const maxLines = 12
+	remark := ""
+	for depth := 0; depth < len(field) && strings.Count(whole(object), "\n") > maxLines; depth++ {
+		parent, name := field[:depth], field[depth]
+		siblings, _ := parent.Get(object).(check.Object)
+		for sibling := range siblings {
+			if sibling != name && siblings[name] != nil {
+				object, remark = edit.Without(object, parent.Child(sibling)...), "# and other fields\n"
+			}
+		}
+	}
+	return whole(object) + remark
+}
