@@ -64,6 +64,7 @@
 //	synctest.Test(t, func(t *testing.T) {
 //		server, err := fakeapi.Start(t.Context(), fakeapi.Options{InMemory: true})
 //		...
+//		defer server.Stop()
 //		time.Sleep(10 * time.Hour) // the controller resyncs
 //		synctest.Wait()
 //

@@ -42,8 +42,6 @@ type Server struct {
 	registry  atomic.Pointer[registry.Registry]
 	recorder  *audit.Recorder
 	decisions *server.Decisions
-	// unbindContext removes the function that stops the server when the context of Start is done.
-	unbindContext func() bool
 
 	mu      lock
 	running *instance // nil when stopped
@@ -57,9 +55,12 @@ type lock chan struct{}
 func (l lock) Lock()   { l <- struct{}{} }
 func (l lock) Unlock() { <-l }
 
-// Start starts a server. The server accepts requests when Start returns. It runs until Stop is
-// called or ctx is done.
+// Start starts a server. The server accepts requests when Start returns. ctx limits only the start:
+// the server runs until Stop is called.
 func Start(ctx context.Context, options Options) (*Server, error) {
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
 	options, err := options.withDefaults()
 	if err != nil {
 		return nil, err
@@ -89,7 +90,6 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 		s.running.stop()
 		return nil, errors.Join(err, s.close())
 	}
-	s.unbindContext = context.AfterFunc(ctx, s.Stop)
 	return s, nil
 }
 
@@ -199,9 +199,6 @@ func (s *Server) Stop() {
 	defer s.mu.Unlock()
 	if s.running == nil {
 		return
-	}
-	if s.unbindContext != nil {
-		s.unbindContext()
 	}
 	s.running.stop()
 	s.running = nil

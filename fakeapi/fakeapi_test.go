@@ -64,14 +64,14 @@ func TestStopEndsAllGoroutines(t *testing.T) {
 
 	for _, end := range []struct {
 		name string
-		by   func(server *fakeapi.Server, cancel context.CancelFunc)
+		by   func(*fakeapi.Server)
 	}{
-		{"Stop", func(server *fakeapi.Server, _ context.CancelFunc) { server.Stop() }},
-		{"Stop again", func(server *fakeapi.Server, _ context.CancelFunc) { server.Stop(); server.Stop() }},
-		{"the context", func(_ *fakeapi.Server, cancel context.CancelFunc) { cancel() }},
+		{"Stop", func(server *fakeapi.Server) { server.Stop() }},
+		{"Stop again", func(server *fakeapi.Server) { server.Stop(); server.Stop() }},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		server, err := fakeapi.Start(ctx, fakeapi.Options{})
+		cancel() // as Ginkgo does after a setup node
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func TestStopEndsAllGoroutines(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-watching.ResultChan()
-		end.by(server, cancel)
+		end.by(server)
 		for range watching.ResultChan() { // wait until the watch ends
 		}
 		g.Eventually(func() error {
@@ -101,7 +101,6 @@ func TestStopEndsAllGoroutines(t *testing.T) {
 			return err
 		}).WithTimeout(testTimeout).Should(gomega.MatchError(gomega.ContainSubstring("connect")), "a request after %s",
 			end.name)
-		cancel()
 		client.CloseIdleConnections()
 	}
 	g.Eventually(gleak.Goroutines).WithTimeout(testTimeout).ShouldNot(gleak.HaveLeaked(before))

@@ -33,6 +33,7 @@ func TestManyServers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(server.Stop)
 		config := server.RESTConfig()
 		connection, err := rest.HTTPClientFor(config)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -74,7 +75,12 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 	if err != nil && hasNothing && flags.Output == output.Text {
 		return err
 	}
-	if err != nil && report.ExitStatus == exitNotConformant && err.Error() == report.Error {
+	isInReport := err != nil && err.Error() == report.Error
+	if isInReport && strings.Contains(report.Error, "\n") { // it explains the gaps that follow
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n\n", cmd.Root().Name(), hanging(report.Error))
+		err = exitWith(exitStatus(err))
+	}
+	if isInReport && report.ExitStatus == exitNotConformant {
 		err = nil // a failure takes precedence in the exit status; the report still shows the error
 	}
 	stdout := cmd.OutOrStdout()

@@ -44,8 +44,9 @@ Flags after the program replace those of the container. An image gets no network
 environment variables. With --image, Gatehouse reads files only in the Git work tree and in the paths on the
 command line. The container engine is $GATEHOUSE_ENGINE, else docker, else podman.
 
-If you name no program or image, the command reads gatehouse.yaml, which can also contain the URL of a webhook that
-is already running. gatehouse webhook init writes that file, and a first table.
+For a webhook that is already running, give --url and --ca in place of a program.
+
+gatehouse.yaml can hold these settings; the command line wins. gatehouse webhook init writes that file, and a first table.
 
 To list the rules, run "gatehouse behaviors contract." (with the dot).
 
@@ -53,6 +54,7 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
 		Example: `  gatehouse webhook --manifests config/default --tests test/admission -- bin/manager --leader-elect=false
   helm template op chart/ -n op --include-crds >chart.yaml
   gatehouse webhook --manifests chart.yaml --image --samples examples.yaml
+  gatehouse webhook --manifests webhook.yaml --url https://localhost:8443 --ca tls.crt --tests test.yaml
   gatehouse webhook --config gatehouse.yaml --out out
   gatehouse webhook --inputs 0 --explain
   gatehouse webhook --focus contract.answers --inputs 1000
@@ -63,9 +65,8 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
 				flags.Program = args
 			}
 			warnOfOwnFlags(cmd, args)
-			namesServer := len(args) > 0 || (flags.Image && flags.Manifests != nil)
-			if namesServer && !cmd.Flags().Changed("config") {
-				flags.ConfigFile = ""
+			if !cmd.Flags().Changed("config") {
+				flags.ConfigFile = defaultConfig(cmd, flags.Options)
 			}
 			return confined.run(cmd.Context(), flags.Paths(), func(sandbox *source.Sandbox) error {
 				flags.Sandbox = sandbox
@@ -84,6 +85,21 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
 	command.AddCommand(webhookInitCommand())
 	groupFlags(command)
 	return command
+}
+
+// defaultConfig returns the gatehouse.yaml to read without --config, or "".
+func defaultConfig(cmd *cobra.Command, o webhook.Options) string {
+	isThirdParty := o.Image && o.Manifests != nil // the file can be a stranger's too
+	_, err := os.Lstat(o.ConfigFile)
+	switch {
+	case err != nil && (isThirdParty || len(o.Program) > 0 || o.URL != ""):
+		return ""
+	case isThirdParty:
+		fmt.Fprintf(cmd.ErrOrStderr(), "gatehouse: %s is not read with --image and --manifests; if you trust it, "+
+			"add --config %[1]s\n", o.ConfigFile)
+		return ""
+	}
+	return o.ConfigFile
 }
 
 // onlyProgram rejects positional arguments before "--". The only arguments allowed are the
@@ -125,18 +141,20 @@ func warnOfOwnFlags(cmd *cobra.Command, program []string) {
 func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 	set := command.Flags()
 	set.StringVar(&flags.ConfigFile, "config", "gatehouse.yaml",
-		"the `FILE|DIR` of gatehouse.yaml; the default is not read if you give a program, or --image and --manifests")
+		"the `FILE|DIR` of gatehouse.yaml; the default is not read with --image and --manifests")
 	set.StringArrayVar(&flags.Manifests, "manifests", nil,
 		"the webhook's manifests: a `FILE|DIR`, a kustomization, or - for standard input; may be repeated")
 	set.StringArrayVar(&flags.Tests, "tests", nil, "a `FILE|DIR` with tables of cases; may be repeated")
 	set.StringArrayVar(&flags.Samples, "samples", nil,
 		"a `FILE|DIR` with objects that the webhook must allow; may be repeated")
 	set.BoolVar(&flags.Image, "image", false, "run the image that the manifests name, with docker or podman")
+	set.StringVar(&flags.URL, "url", "", "check the webhook that already runs at `https://HOST:PORT`")
+	set.StringVar(&flags.CA, "ca", "", "a `FILE` with the certificates, in PEM, that verify the webhook's own certificate")
 	set.StringVar(&flags.Workload, "workload", "",
 		"the `NAME[/CONTAINER]` of the workload that runs the webhook, if the manifests have several")
 	set.BoolVar(&flags.ContainerPaths, "container-paths", false,
 		"run the program under bubblewrap, with the volumes and the token at their paths in the container")
-	addTargetFlags(command, &flags.Target, ", or url in gatehouse.yaml for a webhook that runs elsewhere",
+	addTargetFlags(command, &flags.Target, ", or --url for a webhook that runs elsewhere",
 		target.FakeAPI, target.Envtest)
 	set.Lookup("target").Usage += "; default: that in the configuration, or fakeapi"
 	addKubernetesVersionFlag(command)

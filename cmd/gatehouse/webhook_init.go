@@ -68,7 +68,7 @@ func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
 // name files outside the work tree.
 func lineAfterInit(cmd *cobra.Command, o webhook.Options) string {
 	words := output.RerunLine("gatehouse webhook", cmd.Flags(),
-		"manifests", "tests", "samples", "image", "workload", "container-paths", "target")
+		"manifests", "tests", "samples", "image", "url", "ca", "workload", "container-paths", "target")
 	if o.Image {
 		words = output.RerunLine("gatehouse webhook", cmd.Flags(), "config", "tests")
 		words = append(words, "--config="+o.ConfigFile, "--tests="+o.Tests[0])

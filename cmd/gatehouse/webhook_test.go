@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -105,6 +106,43 @@ func TestWebhookWithoutAFile(t *testing.T) {
 	}
 }
 
+// inExample changes to a copy of the guide's example, with another gatehouse.yaml.
+func inExample(t *testing.T, config string) {
+	t.Helper()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
+	}
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS("../../suites/webhook/example")))
+	t.Chdir(dir)
+	check(t, os.WriteFile("gatehouse.yaml", []byte(config), 0o600))
+}
+
+func TestCommandLineWinsOverTheFile(t *testing.T) {
+	inExample(t, "{manifests: [missing.yaml], tests: [test.yaml], run: {env: {A: b}}}")
+	const line = "webhook --inputs 0 --manifests manifests.yaml --samples too-many.yaml -- python3 webhook.py"
+	_, output := runLine(t, strings.Fields(line)...)
+	expectTexts(t, "the output", output, "3 of 3 cases", "\n  too-many.yaml:1: ")
+}
+
+func TestImageSaysThatTheFileIsNotRead(t *testing.T) {
+	inExample(t, "this is invalid")
+	status, output := runLine(t, "webhook", "--image", "--manifests=manifests.yaml", "--focus=names-unique")
+	if status != 0 || !strings.Contains(output, "gatehouse.yaml is not read") {
+		t.Errorf("exit status %d\n%s", status, output)
+	}
+}
+
+func TestFailedStartComesFirst(t *testing.T) {
+	inExample(t, "manifests: [manifests.yaml]")
+	var output bytes.Buffer
+	status := run(t.Context(), strings.Fields("webhook -- python3 missing.py"), &output, &output)
+	const want = "gatehouse: the webhook ended before it was ready (exit status 2)\n  the command: python3 missing.py\n"
+	if status != exitEnvironment || !strings.HasPrefix(output.String(), want) {
+		t.Errorf("exit status %d\n%s", status, &output)
+	}
+}
+
 // TestWebhook checks a running webhook that is built with controller-runtime.
 func TestWebhook(t *testing.T) {
 	denyRed := admission.HandlerFunc(func(_ context.Context, request admission.Request) admission.Response {
@@ -135,6 +173,9 @@ func TestWebhook(t *testing.T) {
 	write("wrong.yaml", "manifests: [webhook.yaml]\nurl: "+server.URL+
 		"\nca: ca.crt\ntests: [red-test.yaml, blue-test.yaml]\n")
 
+	write("bare.yaml", "{manifests: [webhook.yaml], tests: [red-test.yaml]}")
+	t.Chdir(dir)
+
 	baseline := filepath.Join(dir, "baseline")
 	for _, test := range []struct {
 		file  string
@@ -155,11 +196,19 @@ func TestWebhook(t *testing.T) {
 		{"wrong.yaml", []string{"--inputs", "-1"}, 2, nil},
 		{"wrong.yaml", []string{"--baseline", baseline}, 2, nil},
 		{"none.yaml", nil, 2, nil},
+		{"bare.yaml", []string{"--inputs=0", "--url", "URL", "--ca=ca.crt"}, 0, []string{"\npassed: "}},
+		{"bare.yaml", []string{"--inputs=0", "--url", "URL"}, 1, []string{"--ca FILE"}},
+		{"bare.yaml", []string{"--url", "URL", "--ca=red.yaml"}, 2, nil},
+		{"bare.yaml", []string{"--url", "URL", "--image"}, 2, nil},
+		{"bare.yaml", []string{"--url", "http://localhost"}, 2, nil},
 	} {
 		t.Run(strings.Join(append(test.flags, test.file), " "), func(t *testing.T) {
 			out := filepath.Join(t.TempDir(), "out")
 			var stdout, stderr bytes.Buffer
 			args := append([]string{"webhook", "--config", filepath.Join(dir, test.file), "--out", out}, test.flags...)
+			if i := slices.Index(args, "URL"); i >= 0 { // the name of the test has no port
+				args[i] = server.URL
+			}
 			code := run(t.Context(), args, &stdout, &stderr)
 			if code != test.code {
 				t.Fatalf("exit status %d, want %d\n%s%s", code, test.code, &stdout, &stderr)

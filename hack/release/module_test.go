@@ -33,7 +33,7 @@ func TestModule(t *testing.T) {
 	for _, match := range recipe {
 		lines = append(lines, string(match[1]))
 	}
-	for _, line := range append(lines, "go test -vet=off ./...") {
+	for _, line := range append(lines, `"$CHECKOUT/hack/go" test ./...`) {
 		command := exec.CommandContext(t.Context(), "sh", "-c", line)
 		command.Dir, command.Env = dir, append(os.Environ(), "CHECKOUT="+root)
 		if out, err := command.CombinedOutput(); err != nil {

@@ -41,7 +41,6 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 	log := &process.Tail{}
 	logger := funcr.New(func(prefix, args string) { fmt.Fprintln(log, prefix, args) },
 		funcr.Options{LogTimestamp: true})
-	// The server must outlive ctx, so that cases can clean up.
 	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(format.RemovedVersions()...)}
 	t.admission.CredentialsPort = options.CredentialsPort
 	t.admission.HasManifests = options.Needs.Has(format.NeedStaticConfigurations) &&
@@ -84,7 +83,7 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 	if options.NoHistory {
 		serverOptions.History, serverOptions.Audit.Policy = -1, nil
 	}
-	server, err := fakeapi.Start(context.WithoutCancel(ctx), serverOptions)
+	server, err := fakeapi.Start(ctx, serverOptions)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), t.removeFiles())
 	}

@@ -19,7 +19,7 @@ import (
 // This file puts the author's cases into the result.
 
 // withOutput returns a case whose transcript shows what the webhook printed when it crashed. The
-// place of the crash is then the cause of its failure.
+// place of a crash, or an untrusted certificate, becomes the cause of its failure.
 func withOutput(result cases.Result) reports.Case {
 	last, n := result.Last(), len(result.Transcript)
 	if printed := cmp.Or(lastLines(last.LastOutput), last.Output); n > 0 && last.Broken != nil && printed != "" {
@@ -28,8 +28,13 @@ func withOutput(result cases.Result) reports.Case {
 		result.Transcript = slices.Clone(result.Transcript)
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
 	}
-	if last.Broken != nil && last.Broken.StackTraces.Place() != "" && len(result.Failures) > 0 {
-		result.Failures = slices.Clone(result.Failures)
+	result.Failures = slices.Clone(result.Failures)
+	switch {
+	case len(result.Failures) == 0:
+	case last.IsUntrusted():
+		result.Failures[0].Cause, result.Failures[0].Fix = check.CauseUntrusted, check.FixUntrusted
+		result.Transcript = nil // it would only repeat the message
+	case last.Broken != nil && last.Broken.StackTraces.Place() != "":
 		result.Failures[0].Cause = check.CauseOfCrash(last.Broken.StackTraces)
 	}
 	return result.Case

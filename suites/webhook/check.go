@@ -102,12 +102,13 @@ func (j *job) stop() error {
 func (j *job) check(ctx context.Context, result *reports.Result) error {
 	shown := progress.New(j.Progress)
 	defer shown.End()
-	j.run.Progress = shown.Show
+	j.run.Progress, j.webhook.Status, j.webhook.Progress = shown.Show, shown.Show, shown.Print
 	var list reports.Checklist
 	early := &announcer{print: shown.Print, redact: j.webhook.Redactor().Text, accepted: j.accepted}
 	summaries, err := j.execute(ctx, result, early)
 	j.addCases(result, &list)
 	j.webhook.ListKinds(&list)
+	j.webhook.ListForeignSamples(&list)
 	if !j.isSelection() {
 		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
 	}
@@ -169,7 +170,7 @@ func (j *job) addSampleFindings(result *reports.Result) {
 		key := filepath.ToSlash(s.Position.File) + " " + s.String()
 		f := reports.Finding{Key: key, Item: s.Item(), Position: s.Position}
 		switch {
-		case s.Rejection != nil:
+		case s.Role == samples.Rejected:
 			f.Message = s.Rejection.Error()
 			result.Add(reports.ValidRule(), f)
 		case s.EarlyRejection != "":
@@ -214,7 +215,7 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 			Fix: "Nothing. To check the process too, run the program with gatehouse webhook.",
 		})
 	}
-	if info.CommandLine == nil {
+	if info.CommandLine == nil || j.webhook.Manifests.ServerWorkload() == nil {
 		return
 	}
 	item := objectItem(&j.webhook.Manifests.ServerWorkload().Object)
@@ -289,6 +290,7 @@ func (j *job) execute(
 			return nil, err
 		}
 	}
+	j.announceManySamples()
 	if !j.WriteBaseline { // a new baseline accepts all failures
 		j.announceFailures(early)
 	}
@@ -355,12 +357,14 @@ func (j *job) describe(result *reports.Result) {
 	if j.webhook.Target.Name != "" {
 		result.Target = j.webhook.Target
 	}
-	if words := j.webhook.Program.Info().CommandLine; words != nil {
+	info := j.webhook.Program.Info()
+	isInError := info.StartError != nil && info.StartError.Forbidden == ""
+	if words := info.CommandLine; words != nil && !isInError {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
 			Title: "the command", Text: j.webhook.Redactor().Text(output.CommandLine(words)),
 		})
 	}
-	if images := j.webhook.Program.Info().Images; images != nil {
+	if images := info.Images; images != nil {
 		for _, name := range slices.Sorted(maps.Keys(images.ByName)) {
 			id := strings.TrimPrefix(images.ByName[name].ID, "sha256:") // only docker has the prefix
 			result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))
@@ -409,7 +413,7 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 		}
 	}
 	for _, s := range j.webhook.Samples().Written {
-		if s.Role != samples.Usable {
+		if s.Role == samples.OnlySetup || s.Role == samples.Rejected {
 			item := s.Item()
 			item.Kind = reports.KindObject
 			list.Check(item)

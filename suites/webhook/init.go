@@ -164,7 +164,10 @@ func configText(o Options, dir string) string {
 	}
 	file := config.File{
 		Manifests: fromDir(o.Manifests...), Tests: fromDir(o.Tests...), Samples: fromDir(o.Samples...),
-		Target: config.TargetName(o.Target.Name),
+		Target: config.TargetName(o.Target.Name), URL: o.URL,
+	}
+	if o.CA != "" {
+		file.CA = fromDir(o.CA)[0]
 	}
 	if len(o.Program) > 0 {
 		file.Run = &config.Run{Command: slices.Clone(o.Program), ContainerPaths: o.ContainerPaths, Workload: o.Workload}

@@ -38,7 +38,7 @@ const (
 )
 
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and one of Image,
-// Program and Handler.
+// Program, URL and Handler.
 type Options struct {
 	// ConfigFile is the path of a gatehouse.yaml, or of its directory. The following fields, if
 	// set, override the settings in that file.
@@ -59,6 +59,10 @@ type Options struct {
 	// gatehouse.yaml. ContainerPaths is run.containerPaths in that file.
 	Program        []string
 	ContainerPaths bool
+	// URL is the address of a webhook that is already running, as url in gatehouse.yaml.
+	URL string
+	// CA is a file with the certificates that verify a webhook's own certificate, as ca in that file.
+	CA string
 	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
 	// it over HTTPS. It replaces run and url in ConfigFile. The client configuration has the
 	// credentials of the service account that the manifests name.
@@ -100,7 +104,7 @@ type Options struct {
 // Paths returns the files and directories that the options name, for source.NewSandbox. Those that
 // ConfigFile names are not among them.
 func (o Options) Paths() []string {
-	paths := slices.Concat([]string{o.ConfigFile}, o.Manifests, o.Tests, o.Samples)
+	paths := slices.Concat([]string{o.ConfigFile, o.CA}, o.Manifests, o.Tests, o.Samples)
 	return slices.DeleteFunc(paths, func(path string) bool { return path == "" || path == "-" })
 }
 
@@ -175,7 +179,7 @@ func (j *job) nameManifestsInCommand(file *config.File) {
 		return
 	}
 	var flags []string
-	for _, path := range file.ResolveEach(file.Manifests) {
+	for _, path := range file.Manifests {
 		flags = append(flags, "--manifests="+path)
 	}
 	end := slices.Index(append(slices.Clip(j.Command), "--"), "--")
@@ -234,7 +238,7 @@ func (j *job) readConfig() (file *config.File, files *source.Sandbox, err error)
 	}
 	file = &config.File{Dir: "."}
 	if j.ConfigFile != "" {
-		if file, err = config.Load(files, j.ConfigFile); err != nil {
+		if file, err = config.Load(files, j.ConfigFile, j.overridden()...); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -251,17 +255,30 @@ func (j *job) readConfig() (file *config.File, files *source.Sandbox, err error)
 	return file, confined, err
 }
 
-// setPaths overrides the manifests, tests and samples of a gatehouse.yaml with the options that are
-// set.
+// overridden returns the fields of a gatehouse.yaml that the options replace.
+func (o Options) overridden() (fields []string) {
+	for field, isSet := range map[string]bool{
+		"manifests": o.Manifests != nil, "tests": o.Tests != nil, "samples": o.Samples != nil, "ca": o.CA != "",
+		"command": o.Image || len(o.Program) > 0 || o.URL != "" || o.Handler != nil,
+	} {
+		if isSet {
+			fields = append(fields, field)
+		}
+	}
+	return fields
+}
+
+// setPaths overrides the paths in a gatehouse.yaml with the options that are set.
 func (j *job) setPaths(file *config.File) {
+	file.CA = cmp.Or(j.CA, file.CA)
 	if j.Manifests != nil {
-		file.Manifests = pathsFor(file, j.Manifests...)
+		file.Manifests, file.ManifestsFrom = j.Manifests, ""
 	}
 	if j.Tests != nil {
-		file.Tests = pathsFor(file, j.Tests...)
+		file.Tests = j.Tests
 	}
 	if j.Samples != nil {
-		file.Samples = pathsFor(file, j.Samples...)
+		file.Samples = j.Samples
 	}
 }
 
@@ -272,12 +289,15 @@ func (j *job) setServer(file *config.File) error {
 		return errors.New("--image runs the program of the image: remove the local program, and use run.args in " +
 			"gatehouse.yaml for other arguments")
 	}
+	if j.URL != "" {
+		return j.setURL(file)
+	}
 	if j.Image || len(j.Program) > 0 {
 		file.Run, file.URL = cmp.Or(file.Run, &config.Run{}), ""
 		file.Run.Image, file.Run.Command = j.Image, slices.Clone(j.Program)
 	}
-	if len(j.Program) > 0 && strings.Contains(j.Program[0], "/") && j.ConfigFile != "" {
-		file.Run.Command[0] = pathsFor(file, j.Program[0])[0]
+	if len(j.Program) > 0 && strings.Contains(j.Program[0], "/") && file.Dir != "." {
+		file.Run.Command[0], _ = filepath.Abs(j.Program[0]) // an empty path is an error later
 	}
 	switch {
 	case j.Handler != nil:
@@ -286,14 +306,15 @@ func (j *job) setServer(file *config.File) error {
 		file.Run.ContainerPaths = file.Run.ContainerPaths || j.ContainerPaths
 		file.Run.Workload = cmp.Or(j.Workload, file.Run.Workload)
 	case j.ConfigFile == "":
-		return errors.New("the program is missing: add --image, or name it after --; in Go, set Image, Program or Handler")
+		return errors.New("the program is missing: name it after --, or add --image or --url; in Go, set Program, " +
+			"Image, URL or Handler")
 	case file.URL == "":
 		return fmt.Errorf(`%s: "url" or "run" is missing: set url if the webhook's server is already running, `+
 			"or run to start it, or add --image", file.Path)
 	}
 	switch run := file.Run; {
 	case run == nil && j.Workload != "":
-		return errors.New("--workload is only for a server that Gatehouse starts: add --image, or name a program")
+		return errors.New(workloadNeedsStart)
 	case run != nil && run.Image && (run.Uses("${kubeconfig}") || run.Uses("${configDir}")):
 		return fmt.Errorf("%s: run: an image cannot read the files of this machine: remove "+
 			"${kubeconfig} and ${configDir}",
@@ -302,14 +323,19 @@ func (j *job) setServer(file *config.File) error {
 	return nil
 }
 
-// pathsFor makes paths absolute if a gatehouse.yaml was read. Paths in the options are relative to
-// the working directory, but would otherwise be resolved against the directory of that file.
-func pathsFor(file *config.File, paths ...string) []string {
-	paths = slices.Clone(paths)
-	for i, path := range paths {
-		if path != "-" && file.Path != "" && !filepath.IsAbs(path) {
-			paths[i], _ = filepath.Abs(path) // an empty path is an error later
-		}
+const workloadNeedsStart = "--workload is only for a server that Gatehouse starts: add --image, or name a program"
+
+// setURL is the part of setServer for a webhook that is already running.
+func (j *job) setURL(file *config.File) error {
+	switch {
+	case j.Image || len(j.Program) > 0 || j.Handler != nil || j.ContainerPaths:
+		return errors.New("--url is for a webhook that is already running: remove it, or the options that start one")
+	case j.Workload != "":
+		return errors.New(workloadNeedsStart)
+	case len(file.Manifests) == 0:
+		return errors.New("--url needs --manifests: name a file with the ValidatingWebhookConfiguration or the " +
+			"MutatingWebhookConfiguration, which says which requests the webhook gets")
 	}
-	return paths
+	file.Run, file.URL = nil, j.URL
+	return config.CheckURL(j.URL)
 }

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -23,7 +24,7 @@ type announcer struct {
 func (j *job) announceFailures(a *announcer) {
 	j.webhook.Cases.OnResult = func(c cases.Result) {
 		var result reports.Result
-		result.AddCases([]reports.Case{c.Case})
+		result.AddCases([]reports.Case{withOutput(c)})
 		a.announce(result.Findings)
 	}
 	j.run.OnConfirmed = func(f check.Finding) {
@@ -69,7 +70,32 @@ func (a *announcer) brief(text string) string {
 
 func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 	return func(other reports.Finding) bool {
-		hasSameCause := f.Case == "" && f.Cause != "" && other.Cause == f.Cause
+		hasSameCause := f.Cause != "" && other.Cause == f.Cause
 		return other.Level == reports.LevelFailure && (other.Key == f.Key || hasSameCause)
 	}
+}
+
+// announceManySamples says early that the run will be long, if the webhooks get many samples of a kind.
+func (j *job) announceManySamples() {
+	const many = 10
+	counts, most := map[string]int{}, ""
+	for _, s := range j.webhook.Written {
+		r := j.webhook.ResourceOf(s.Object)
+		if r == nil || (!j.webhook.Names(r) && !r.HasConversionWebhook()) {
+			continue
+		}
+		counts[r.Kind]++
+		if counts[r.Kind] > counts[most] {
+			most = r.Kind
+		}
+	}
+	if counts[most] < many || len(j.run.Checks) == 0 {
+		return
+	}
+	line := fmt.Sprintf("with %d samples of the kind %s, this run will be long: to shorten it, give fewer samples",
+		counts[most], most)
+	if j.run.Inputs > 0 {
+		line += " or a lower --inputs"
+	}
+	j.webhook.Progress(line)
 }

@@ -124,10 +124,13 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Item = check.WebhookItem(f.Webhook)
 		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
 	}
-	config := manifest.Position{File: j.webhook.Config.Path}
+	config := manifest.Position{File: j.webhook.Config.ManifestsFrom}
 	finding.Position = cmp.Or(finding.Position, config)
 	if finding.Position.IsGenerated() {
 		finding.Source = config.File
+	}
+	if f.Result.IsUntrusted() {
+		finding.Fix = check.FixUntrusted
 	}
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")

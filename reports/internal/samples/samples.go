@@ -176,7 +176,8 @@ func Golden(t *testing.T, name string, got []byte) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s is out of date; see the difference, then run go test -update (-want +got):\n%s", path, diff)
+		t.Errorf("%s is out of date; see the difference, then run hack/go test -update (-want +got):\n%s",
+			path, diff)
 	}
 }
 

@@ -19,7 +19,8 @@ import (
 // journal collects the requests, responses and failures of one run of a case, for its result.
 type journal struct {
 	c          *format.LoadedCase
-	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
+	apiGroups  []string // see Runner.APIGroups
+	part       string   // the running part of the case, such as namespace, setup[0] or steps[1]
 	failures   []reports.Failure
 	retries    []reports.Failure // the errors after which a request was sent again
 	wording    []reports.Failure // the differences that are only in wording

@@ -117,7 +117,7 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 	effects := newPendingEffects(s, c.Needs)
 	return &run{
 		runner: s, c: c, left: left, effects: effects, staticFiles: sets.New[string](),
-		journal: &journal{c: c, part: "namespace", secretParts: sets.New[string]()},
+		journal: &journal{c: c, apiGroups: s.APIGroups, part: "namespace", secretParts: sets.New[string]()},
 		users:   &users{runner: s, caseName: name, left: left, effects: effects},
 		vars: format.Vars{
 			Case: name, Namespace: left.namespace,

@@ -50,7 +50,7 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 // includes Secrets that the case did not create: a list response can contain them, and a webhook
 // can get reviews of other users' requests.
 func (j *journal) redact(result *reports.Case) {
-	redactor := Redactor(j.c)
+	redactor := Redactor(j.c).Keeping(j.apiGroups...)
 	if slices.ContainsFunc(ObjectsOf(j.c), secrets.Is) { // the excerpt of the table would show the values
 		result.Fixture = nil
 	}

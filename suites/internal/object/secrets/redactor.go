@@ -19,6 +19,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -39,10 +40,11 @@ const minBeginning = 64
 // Redactor redacts the values of some Secrets in texts. The zero value knows none.
 type Redactor struct {
 	values []string // sorted
+	groups []string // see Keeping
 }
 
 // NewRedactor returns a Redactor for the Secrets anywhere in decoded JSON. It finds their values as text, in
-// quotes and in base64.
+// quotes and in base64. It keeps the API groups of the CRDs among the objects; see [Redactor.Keeping].
 func NewRedactor[T any](objects ...T) Redactor {
 	var r Redactor
 	add := func(path []string, value any) any {
@@ -51,10 +53,29 @@ func NewRedactor[T any](objects ...T) Redactor {
 	}
 	for _, object := range objects {
 		eachSecret(object, false, func(secret map[string]any) any { return MapValues(nil, secret, add) })
+		group, _ := edit.Get(object, "spec", "group").(string)
+		if edit.Get(object, "kind") == "CustomResourceDefinition" {
+			r = r.Keeping(group)
+		}
 	}
 	slices.Sort(r.values)
 	r.values = slices.Compact(r.values)
 	return r
+}
+
+// Keeping returns a Redactor that does not redact inside the names of some API groups. The user name
+// "postgres" in a Secret should not garble postgresql.example.com.
+func (r Redactor) Keeping(groups ...string) Redactor {
+	r.groups = sets.List(sets.New(r.groups...).Insert(groups...))
+	return r
+}
+
+// isInGroup reports whether text[start:end] lies within the name of a group that r keeps.
+func (r Redactor) isInGroup(text string, start, end int) bool {
+	return slices.ContainsFunc(r.groups, func(group string) bool {
+		from, to := max(end-len(group), 0), min(start+len(group), len(text))
+		return len(group) >= end-start && strings.Contains(text[from:to], group)
+	})
 }
 
 // add records a value to redact. field is the top-level field of the Secret that contains it, such
@@ -151,7 +172,8 @@ func (r Redactor) replace(text string, isCoincidence func(text string, start, en
 	}
 	var redacted strings.Builder
 	for start := 0; start < len(text); {
-		if end := r.endOfValue(text, start); end > start && !isCoincidence(text, start, end) {
+		end := r.endOfValue(text, start)
+		if end > start && !isCoincidence(text, start, end) && !r.isInGroup(text, start, end) {
 			redacted.WriteString(mark)
 			start = end
 		} else {

@@ -106,3 +106,21 @@ func TestValuesThatAreNotUTF8(t *testing.T) {
 		}
 	}
 }
+
+func TestNameOfAnAPIGroupStays(t *testing.T) {
+	type object = map[string]any
+	r := NewRedactor(
+		object{"kind": "Secret", "stringData": object{"user": "postgres", "password": "example.com/sesame"}},
+		object{"kind": "CustomResourceDefinition", "spec": object{"group": "postgresql.example.com"}})
+	for text, want := range map[string]string{
+		"Backup.postgresql.example.com/v1": "Backup.postgresql.example.com/v1",
+		"postgres postgresql.example.com":  "[redacted] postgresql.example.com",
+		"postgresql.example.compostgres":   "postgresql.example.com[redacted]",
+		"postgresql.example.org":           "[redacted]ql.example.org",
+		"postgresql.example.com/sesame":    "postgresql.[redacted]",
+	} {
+		if got := r.Text(text); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -71,6 +71,19 @@ func (c *Call) HasException() bool { return c.Crash != "" || len(c.StackTraces) 
 // IsUntrusted reports whether API servers reject the certificate of the server.
 func (c *Call) IsUntrusted() bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
 
+// IsUntrusted reports whether a call of the request failed for its certificate. r may be nil.
+func (r *Result) IsUntrusted() bool {
+	return r != nil && slices.ContainsFunc(r.Calls, (*Call).IsUntrusted)
+}
+
+// The cause and the fix of each finding and each failed case with an untrusted certificate.
+const (
+	CauseUntrusted = "the webhook's certificate is not trusted"
+	FixUntrusted   = "If the webhook has its own certificate, give its CA with --ca FILE, or with ca in " +
+		"gatehouse.yaml. It must be valid for the webhook's Service or URL. If Gatehouse starts the program, that " +
+		"can also read tls.crt and tls.key from ${certDir}: pass this placeholder in a flag or in run.env."
+)
+
 // HasConnected reports whether the review reached the program.
 func (c *Call) HasConnected() bool {
 	operation, isNetwork := errors.AsType[*net.OpError](c.Err)

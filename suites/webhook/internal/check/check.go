@@ -305,11 +305,13 @@ type Finding struct {
 func (f Finding) Cause() string {
 	isNote := f.level() == reports.LevelNote
 	switch {
+	case f.Result.IsUntrusted() && !isNote:
+		return CauseUntrusted
 	case f.Operation != nil && !isNote:
 		return f.Operation.cause()
 	case f.Place() != "" && !isNote:
 		return CauseOfCrash(f.StackTraces)
-	case f.IsCrash() && f.Result.Defect != Untrusted && !isNote:
+	case f.IsCrash() && !isNote:
 		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
 	case f.ShowsCase && f.Result.Denied():
 		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)

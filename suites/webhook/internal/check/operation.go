@@ -156,7 +156,8 @@ func (o Operation) WritesNull(field edit.Path) bool {
 	isField := func(inner edit.Path) bool {
 		return inner.Get(o.Value) == nil && o.Pointer+inner.Pointer() == field.Pointer()
 	}
-	return (o.Verb == "add" || o.Verb == "replace") && (isField(nil) || slices.ContainsFunc(edit.Leaves(o.Value), isField))
+	hasValue := o.Verb == "add" || o.Verb == "replace"
+	return hasValue && (isField(nil) || slices.ContainsFunc(edit.Leaves(o.Value), isField))
 }
 
 // cause identifies the operation across requests, for [Finding.Cause]: by its webhook, its verb,

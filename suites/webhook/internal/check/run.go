@@ -183,7 +183,8 @@ func (r *run) runInputs() {
 	}
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
 	inputs := slices.Clone(r.ExtraInputs)
-	for _, s := range r.Samples {
+	for i, s := range r.Samples {
+		r.progress(fmt.Sprintf("planning variations: %d of %d samples", i, len(r.Samples)))
 		limit := r.Inputs
 		if s.Source != Admitted && generated > 1 {
 			limit = (limit + 1) / 2

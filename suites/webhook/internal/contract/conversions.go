@@ -69,7 +69,7 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 // storage version. It stores and reads back each object that the user provided, even if no webhook
 // matches it.
 func survivesStorage(p *pass) check.Outcome {
-	isRejected := func(s samples.Written) bool { return s.Role == samples.Rejected } // reported separately
+	isRejected := func(s samples.Written) bool { return s.Rejection != nil } // reported separately
 	written := slices.DeleteFunc(slices.Clone(p.webhook.Samples().Written), isRejected)
 	for _, s := range p.Samples {
 		if s.IsFromCase && s.Source != check.Denied {

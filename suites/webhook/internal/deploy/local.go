@@ -80,7 +80,7 @@ func (h *localHost) choosePorts(ctx context.Context) (err error) {
 	h.port = h.command.portFor(c.Port)
 	if h.port == 0 && err == nil {
 		return errors.New("the manifests do not say on which port the webhook listens: add its Service and its " +
-			"workload, or a flag such as --port=${port} to the command, or set run.port")
+			"workload, or a flag such as '--port=${port}' to the command, or set run.port in gatehouse.yaml")
 	}
 	needed := []int{h.port}
 	for _, probe := range h.command.probes() {

@@ -221,15 +221,10 @@ func Connect(ctx context.Context, serverURL string, ca []byte) (*Endpoint, error
 		address = net.JoinHostPort(u.Hostname(), "443")
 	}
 	s := &Endpoint{Address: address, URLHost: u.Hostname()}
-	if ca != nil {
-		s.Roots = x509.NewCertPool()
-		if !s.Roots.AppendCertsFromPEM(ca) {
-			return nil, errors.New("ca: the file does not contain a certificate in PEM format")
-		}
-	}
+	s.Roots = s.RootsWith(ca)
 	connection, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("url: %s: %w: start the webhook's server first, or use run to let Gatehouse start it",
+		return nil, fmt.Errorf("url: %s: %w: start the webhook's server first, or let Gatehouse start it",
 			serverURL, err)
 	}
 	return s, connection.Close()

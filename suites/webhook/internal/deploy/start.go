@@ -32,6 +32,8 @@ type Command struct {
 	// Authority signs the server's certificate for ServerNames.
 	Authority   *certs.Authority
 	ServerNames []string
+	// CA has further certificates, in PEM, that verify the server. It may be nil.
+	CA []byte
 	// OnStart, if not nil, gets the command line before the first process starts.
 	OnStart func(words []string)
 
@@ -92,6 +94,7 @@ func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint
 		dial: h.dial, rotate: h.writeCertificate, ports: command.ports,
 		restart: func(ctx context.Context) (*Endpoint, error) { return start(ctx, command, 0) },
 	}
+	s.Roots = s.RootsWith(command.CA)
 	err := s.launch(ctx, h, command)
 	s.HasExitedOnce = errors.Is(err, process.ErrSucceeded)
 	if s.HasExitedOnce { // some programs write their certificate, exit, and expect a restart

@@ -34,6 +34,7 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 	command := deploy.Command{
 		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig,
 		APIServer: p.proxy.Address(), Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
+		CA: p.project.CA, OnStart: func(words []string) { p.info.CommandLine = words },
 	}
 	serviceAccount := p.project.Manifests.WebhookServiceAccount()
 	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
@@ -45,7 +46,7 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		if err := p.readContainer(ctx, workload, source); err != nil {
 			return nil, err
 		}
-		command.Container, command.OnStart = p.info.Container, func(words []string) { p.info.CommandLine = words }
+		command.Container = p.info.Container
 	}
 	if command.Run.Image {
 		return p.startImage(ctx, command)

@@ -12,11 +12,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
@@ -56,8 +54,8 @@ type Program struct {
 type Info struct {
 	// StartError says why the process has not become ready, or is nil.
 	StartError *StartError
-	// Container describes the webhook's container in the manifests, and CommandLine is the command
-	// that was started for it. Both are empty if the manifests have no workload for the webhook.
+	// Container describes the webhook's container in the manifests, if they have one. CommandLine is
+	// the command that was started.
 	Container   pod.Container
 	CommandLine []string
 	// Images are the container images that run. It is nil for a local program.
@@ -164,8 +162,7 @@ func (p *Program) startServer(ctx context.Context) (err error) {
 	return nil
 }
 
-func (p *Program) newServer(ctx context.Context) (server *deploy.Endpoint, err error) {
-	var content []byte
+func (p *Program) newServer(ctx context.Context) (*deploy.Endpoint, error) {
 	switch {
 	case p.project.Handler != nil:
 		handler, err := p.project.Handler(p.proxy.RESTConfig())
@@ -175,20 +172,8 @@ func (p *Program) newServer(ctx context.Context) (server *deploy.Endpoint, err e
 		return deploy.Serve(handler, p.authority, p.project.Manifests.ServerNames())
 	case p.project.Config.Run != nil:
 		return p.startProcess(ctx)
-	case p.project.Config.CA != "":
-		if content, err = manifest.ReadFile(p.project.Config.Resolve(p.project.Config.CA)); err != nil {
-			return nil, &reports.InputError{Err: err}
-		}
 	}
-	server, err = deploy.Connect(ctx, p.project.Config.URL, content)
-	if err == nil {
-		return server, nil
-	}
-	err = fmt.Errorf("%s: %w", p.project.Config.Path, err)
-	if errors.As(err, new(*net.OpError)) { // it is not running
-		return nil, err
-	}
-	return nil, &reports.InputError{Err: err}
+	return deploy.Connect(ctx, p.project.Config.URL, p.project.CA)
 }
 
 // Follow starts to capture the program's output. The returned function returns the redacted output

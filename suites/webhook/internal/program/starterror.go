@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
@@ -15,6 +16,8 @@ import (
 // StartError says why a process has not become ready.
 type StartError struct {
 	*deploy.StartError
+	// Command is the redacted command line, or "" if the program did not run.
+	Command string
 	// Rejected are the requests of the process that the API server rejected. Last are its last
 	// successful requests, which can show what a hanging process is waiting for.
 	Rejected, Last []string
@@ -29,6 +32,12 @@ type StartError struct {
 
 func (e *StartError) Error() string {
 	lines := []string{e.Err.Error()}
+	if e.Cause != "" {
+		lines = append(lines, "the likely cause: "+e.Cause)
+	}
+	if e.Command != "" {
+		lines = append(lines, "the command: "+e.Command)
+	}
 	if e.Output != "" {
 		lines = append(lines, "the end of its output:", indent(e.Output))
 	}
@@ -37,9 +46,6 @@ func (e *StartError) Error() string {
 	}
 	if len(e.Last) > 0 {
 		lines = append(lines, "its last successful requests:", indent(strings.Join(e.Last, "\n")))
-	}
-	if e.Cause != "" {
-		lines = append(lines, "the likely cause: "+e.Cause)
 	}
 	if len(e.Differences) > 0 {
 		lines = append(lines, "it does not run exactly as in its pod:", indent(strings.Join(e.Differences, "\n")))
@@ -55,6 +61,7 @@ func indent(text string) string {
 func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 	const maxRejected, maxLast = 8, 5
 	e := &StartError{StartError: failed}
+	e.Command = output.CommandLine(p.project.Redactor().Texts(p.info.CommandLine))
 	for _, request := range p.proxy.Requests() {
 		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
 		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Rejected, text) {

@@ -2,6 +2,7 @@ package project
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -17,14 +18,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
-// Load reads the manifests, the samples and the tables that Config names.
+// Load reads the manifests, the samples, the tables and the CA that Config names.
 func (p *Project) Load(stdin io.Reader) error {
-	objects, err := p.Sandbox.Read(stdin, p.Config.ResolveEach(p.Config.Manifests)...)
+	if err := p.readCA(); err != nil {
+		return fmt.Errorf("ca: %w", err)
+	}
+	objects, err := p.Sandbox.Read(stdin, p.Config.Manifests...)
 	if err != nil {
 		return cmp.Or(p.misplacedTable(), err)
 	}
 	var written []manifest.Object
-	for _, path := range p.Config.ResolveEach(p.Config.Samples) {
+	for _, path := range p.Config.Samples {
 		found, err := p.readSamples(path)
 		if err != nil {
 			return err
@@ -33,7 +37,7 @@ func (p *Project) Load(stdin io.Reader) error {
 	}
 	if len(p.Config.Tests) > 0 {
 		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: p.Sandbox}
-		p.Tables, err = tables.Load(options, p.Config.ResolveEach(p.Config.Tests)...)
+		p.Tables, err = tables.Load(options, p.Config.Tests...)
 		if err != nil {
 			return err
 		}
@@ -66,9 +70,20 @@ func (p *Project) Load(stdin io.Reader) error {
 	return p.chooseServer(p.Config.Run)
 }
 
+func (p *Project) readCA() (err error) {
+	if p.Config.CA == "" {
+		return nil
+	}
+	p.CA, err = p.Sandbox.ReadFile(p.Config.CA)
+	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(p.CA) {
+		return fmt.Errorf("%s does not contain a certificate in PEM format", p.Config.CA)
+	}
+	return err
+}
+
 // misplacedTable returns an error if the user passed a table of cases as a manifest.
 func (p *Project) misplacedTable() error {
-	for _, path := range p.Config.ResolveEach(p.Config.Manifests) {
+	for _, path := range p.Config.Manifests {
 		if path == "-" || p.Sandbox.HasKustomization(path) {
 			continue
 		}

@@ -39,11 +39,14 @@ type Project struct {
 	Unreadable []*manifest.InvalidError
 	// Tables have the author's cases.
 	Tables *tables.Loaded
+	// CA has the certificates, in PEM, of the file that Config names, or is nil.
+	CA []byte
 	// Handler makes the webhook's handler if it runs in this process.
 	Handler func(*rest.Config) (http.Handler, error)
-	// Progress gets the lines that the container engine prints while it pulls an image.
-	Progress func(line string)
-	Waits    Waits
+	// Progress gets lines that stay on the screen, such as those of the container engine while it
+	// pulls an image. Status gets a line that replaces the previous one.
+	Progress, Status func(line string)
+	Waits            Waits
 
 	redactor     secrets.Redactor
 	readsSecrets sync.Once
@@ -51,13 +54,21 @@ type Project struct {
 
 // New returns a project with the default waits, and without tables.
 func New() *Project {
-	return &Project{Tables: &tables.Loaded{}, Progress: func(string) {}, Waits: DefaultWaits()}
+	return &Project{Tables: &tables.Loaded{}, Progress: func(string) {}, Status: func(string) {}, Waits: DefaultWaits()}
 }
 
 // Redactor returns the redactor for the Secrets that the author has written.
 func (p *Project) Redactor() secrets.Redactor {
-	p.readsSecrets.Do(func() { p.redactor = secrets.NewRedactor(p.objects()...) })
+	p.readsSecrets.Do(func() { p.redactor = secrets.NewRedactor(p.objects()...).Keeping(p.APIGroups()...) })
 	return p.redactor
+}
+
+// APIGroups returns the API group of each CRD in the manifests.
+func (p *Project) APIGroups() (groups []string) {
+	for _, crd := range p.Manifests.CRDs {
+		groups = append(groups, crd.Spec.Group)
+	}
+	return groups
 }
 
 // StartsProcess reports whether Gatehouse starts the program as a process.

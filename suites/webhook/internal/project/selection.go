@@ -205,7 +205,7 @@ func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 		return reports.Gap{
 			Reason: "the webhook's clientConfig does not point to the pod that --image runs, so Gatehouse does " +
 				"not call the webhook",
-			Fix: "Add the Service that selects its pods. If it runs elsewhere, check it with url in gatehouse.yaml.",
+			Fix: "Add the Service that selects its pods. If it runs elsewhere, check it with --url.",
 		}
 	}
 	return reports.Gap{}

@@ -19,7 +19,7 @@ func responseChecks() []*check.Check {
 			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
 			Fix: "Serve a certificate that caBundle verifies. Its subject alternative names must contain " +
 				"SERVICE.NAMESPACE.svc, or the host of clientConfig.url. If Gatehouse starts the server, use the " +
-				"certificate in ${certDir}. If the server runs at a url, set ca or caBundle.",
+				"certificate in ${certDir}. If the server has its own certificate, set --ca or caBundle.",
 			Source: "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle",
 		},
 		Scope: check.Samples, Requests: sendRequests, Observe: isTrusted,
@@ -63,7 +63,7 @@ func responseChecks() []*check.Check {
 func isTrusted(_ *check.Pass, r *check.Result) check.Outcome {
 	if r.Defect == check.Untrusted {
 		return check.Failed(check.Finding{
-			Result: r, KeyPart: "certificate", CausePart: "certificate", Message: r.Problem,
+			Result: r, KeyPart: "certificate", Message: r.Problem,
 		})
 	}
 	return check.Passed(r)

@@ -38,7 +38,7 @@ func (m *Manager) History(ctx context.Context) (History, error) {
 	for _, id := range slices.SortedFunc(maps.Keys(registered), webhookID.compare) {
 		all.Missed = append(all.Missed, &manifests.Webhook{
 			MutatingWebhook: entry{Name: id.name}, Configuration: id.configuration, Mutating: id.isMutating,
-			Position: manifest.Position{File: m.project.Config.Path},
+			Position: manifest.Position{File: m.project.Config.ManifestsFrom},
 		})
 	}
 	for _, h := range all.Missed {

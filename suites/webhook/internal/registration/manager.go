@@ -91,7 +91,7 @@ func NewManager(
 ) *Manager {
 	objects := &checkObjects{api: api, byPath: map[string]Object{}}
 	conversions := &heldConversions{byCRD: map[string]*heldConversion{}}
-	reader := newReader(api, objects, p.Config.Path)
+	reader := newReader(api, objects, p.Config.ManifestsFrom)
 	return &Manager{
 		project: p, api: api, program: program, forwarder: forwarder, objects: objects, conversions: conversions,
 		reader: reader,

@@ -38,7 +38,7 @@ func TestRoles(t *testing.T) {
 	written := []string{
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: usable}}",
 		"{apiVersion: v1, kind: Secret, metadata: {name: setup}}",
-		"{apiVersion: example.com/v1, kind: Unknown, metadata: {name: unknown-kind}}",
+		"{apiVersion: apps/v1, kind: Unknown, metadata: {name: unknown-kind}}",
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: unknown-field}, spec: {}}",
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: INVALID}}",
 		"{apiVersion: v1, kind: Pod, metadata: {name: early}, spec: {priorityClassName: late, " +

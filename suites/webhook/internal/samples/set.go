@@ -27,7 +27,7 @@ type Set struct {
 type Written struct {
 	*check.Sample
 	Role Role
-	// Rejection says why the API server does not accept the sample, if Role is Rejected.
+	// Rejection says why the API server does not accept the sample, if Role is Rejected or Foreign.
 	Rejection error
 	// EarlyRejection is set if the sample is only accepted after a later sample was created. It is
 	// the message with which the sample was first rejected.
@@ -47,6 +47,9 @@ const (
 	OnlySetup
 	// Rejected means that the API server does not accept the object, so the run leaves it out.
 	Rejected
+	// Foreign means that the object belongs to another project, so the run leaves it out: the API
+	// server does not serve its group, and no webhook rule names it.
+	Foreign
 )
 
 // Unprepared returns a Set in which only Written is filled in, for a run that sends no samples.

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -50,6 +51,9 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 		if s.api.ResourceOf(sample.Object) == nil {
 			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct the sample, or add its "+
 				"CustomResourceDefinition to the manifests", sample.Object["kind"], sample.Object["apiVersion"]))
+			if s.isForeign(sample.Object) {
+				sample.Role = Foreign
+			}
 			continue
 		}
 		sample.Object = s.api.InNamespace(sample.Object, cmp.Or(home, check.Namespace))
@@ -76,6 +80,21 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 		return true
 	})
 	return shared, s.api.Err()
+}
+
+// isForeign reports whether an object has an API group that is neither served nor named by a webhook rule.
+func (s *Sampler) isForeign(object Object) bool {
+	group := format.Object(object).Unstructured().GroupVersionKind().Group
+	known := sets.New(s.project.APIGroups()...)
+	for _, r := range s.api.Resources() {
+		known.Insert(r.Group)
+	}
+	for _, h := range s.project.Manifests.Webhooks {
+		for _, rule := range h.AllRules() {
+			known.Insert(rule.APIGroups...)
+		}
+	}
+	return !known.Has(group)
 }
 
 // reject takes a sample out of the run, because the API server has not accepted it.
@@ -223,9 +242,11 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 	results := map[*check.Sample]*check.Result{}
 	var earlier []Object
 	wanted := slices.DeleteFunc(slices.Clone(all), func(s *check.Sample) bool { return s.Source == check.Denied })
+	shortcuts := s.survey(ctx, wanted)
 	repeatWhileAnySucceeds(wanted, func(sample *check.Sample) bool {
+		s.showProgress("finding what the samples need", len(results), len(wanted))
 		others := slices.DeleteFunc(slices.Clone(earlier), edit.IsSameAs(sample.Object))
-		first, r := results[sample], s.findSetup(ctx, sample, others)
+		first, r := results[sample], shortcuts.findSetup(ctx, sample, others)
 		if !r.Allowed() {
 			results[sample] = cmp.Or(first, r)
 			return sample.IsFromCase || r.MayBeWrong() // no retry, which could hide a crash
@@ -239,7 +260,8 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 		results[sample] = r
 		return true
 	})
-	for _, sample := range wanted {
+	for i, sample := range wanted {
+		s.showProgress("checking the order of the samples", i, len(wanted))
 		r := results[sample]
 		sample.Setup = r.Setup
 		written := s.writtenOf(sample)
@@ -285,12 +307,7 @@ const deniedWithoutMessage = "the webhook denies the object"
 // as kubectl apply would. It keeps only those that are needed for the sample to be allowed and
 // mutated in the same fields. If neither attempt is allowed, it tries without any setup.
 func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier []Object) *check.Result {
-	with := func(setup ...[]Object) check.Step {
-		step := sample.Creation().Named("create-with-other-samples", "CREATE while only some other samples exist")
-		// The list must not be nil, which stands for the sample's setup.
-		step.Setup, step.Mode = append([]Object{}, slices.Concat(setup...)...), check.DryRun
-		return step
-	}
+	with := func(setup ...[]Object) check.Step { return creationWith(sample, setup...) }
 	r := s.sender.Send(ctx, with(sample.Setup))
 	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.program.Proxy().IsUsed()
 	if r.Defect != 0 || (r.Allowed() && !mayReadEarlier) {
@@ -300,7 +317,7 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 		r = s.sendPrepared(ctx, r.Step)
 	}
 	complete := s.sendPrepared(ctx, with(sample.Setup, earlier))
-	isEnough := func(r *check.Result) bool { return r.Allowed() && sets.New(traits(r)...).HasAll(traits(complete)...) }
+	isEnough := func(r *check.Result) bool { return isAsGood(r, complete) }
 	switch {
 	case r.Allowed() && (complete.Broken != nil || complete.Rejected()): // checks report that
 		return complete
@@ -329,6 +346,23 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 		return smallest
 	}
 	return complete
+}
+
+// creationWith returns a dry run that creates a sample while only the objects in setup exist.
+func creationWith(sample *check.Sample, setup ...[]Object) check.Step {
+	step := sample.Creation().Named("create-with-other-samples", "CREATE while only some other samples exist")
+	// The list must not be nil, which stands for the sample's setup.
+	step.Setup, step.Mode = append([]Object{}, slices.Concat(setup...)...), check.DryRun
+	return step
+}
+
+// isAsGood reports whether r is allowed, and has all traits of another creation of its sample.
+func isAsGood(r, other *check.Result) bool {
+	return r.Allowed() && sets.New(traits(r)...).HasAll(traits(other)...)
+}
+
+func (s *Sampler) showProgress(task string, done, all int) {
+	s.project.Status(fmt.Sprintf("%s: %d of %d", task, done, all))
 }
 
 // sendPrepared stores the setup of a step, gives the webhook's caches time to catch up, and then

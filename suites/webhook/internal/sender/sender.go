@@ -94,14 +94,13 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 // certificate. The process may just have replaced its certificate and its caBundle.
 func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *check.Result {
 	const maxReconnects = 3
-	isUntrusted := (*check.Call).IsUntrusted
-	if !slices.ContainsFunc(r.Calls, isUntrusted) || !s.project.StartsProcess() || s.reconnects == maxReconnects {
+	if !r.IsUntrusted() || !s.project.StartsProcess() || s.reconnects == maxReconnects {
 		return r
 	}
 	s.reconnects++
 	s.api.Fail(s.registration.Connect(ctx))
 	second := s.sendOnce(ctx, r.Step)
-	if !slices.ContainsFunc(second.Calls, isUntrusted) && second.HasReached() {
+	if !second.IsUntrusted() && second.HasReached() {
 		r.Circumstance = check.BeforeNewIssuer
 	}
 	return second

@@ -204,7 +204,7 @@ func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
 			Key: "process", Reason: "Gatehouse did not start the webhook's process",
-			Fix: `Replace "url" with "run" in gatehouse.yaml, so that Gatehouse starts the webhook.`,
+			Fix: "Name the program after -- in place of the URL, or accept the gap in a baseline.",
 		}
 	}
 	return reports.Gap{}

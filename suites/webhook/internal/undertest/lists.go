@@ -5,12 +5,14 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -74,6 +76,29 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 		if item.Requests > 0 || s.IsInvalid {
 			list.Check(item)
 		}
+	}
+}
+
+// ListForeignSamples puts the samples of other projects on the checklist, as one gap. Its key has
+// their API groups, so that a baseline does not accept a misspelled one.
+func (w *Webhook) ListForeignSamples(list *reports.Checklist) {
+	foreign := slices.DeleteFunc(slices.Clone(w.Samples().Written), func(s samples.Written) bool {
+		return s.Role != samples.Foreign
+	})
+	groups, kinds := sets.New[string](), sets.New[string]()
+	for _, s := range foreign {
+		kind := format.Object(s.Object).Unstructured().GroupVersionKind().GroupKind()
+		groups.Insert(kind.Group)
+		kinds.Insert(kind.String())
+	}
+	gap := reports.Gap{
+		Key:    "foreign-samples " + strings.Join(sets.List(groups), " "),
+		Reason: "the manifests do not define the API groups of these kinds, so Gatehouse left their samples out",
+		Detail: strings.Join(sets.List(kinds), ", "),
+		Fix:    "If the webhook reads such objects, add their CRDs to the manifests. Otherwise, remove the samples.",
+	}
+	for _, s := range foreign {
+		list.Add(s.Item(), gap)
 	}
 }
 

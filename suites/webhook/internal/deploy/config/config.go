@@ -16,8 +16,9 @@ type File struct {
 	// https://127.0.0.1:9443, without a path. The server's certificate must be valid for the
 	// Service in the webhook configuration or for the host of this URL. Set either url or run.
 	URL string `json:"url,omitempty"`
-	// CA is a file with PEM certificates that verify the server at url. The certificates in
-	// caBundle verify it too. If both are absent, the system's authorities verify it.
+	// CA is a file with PEM certificates that verify the server at url, or a program that has its
+	// own certificate. The certificates in caBundle verify it too. If both are absent, the system's
+	// authorities verify a server at url.
 	CA string `json:"ca,omitempty"`
 	// Run describes how Gatehouse starts the webhook's server.
 	Run *Run `json:"run,omitempty"`
@@ -40,6 +41,9 @@ type File struct {
 	// Path is the path of the file, and Dir is its directory.
 	Path string `json:"-"`
 	Dir  string `json:"-"`
+	// ManifestsFrom is Path, or "" if the manifests are named elsewhere. It is the position of the
+	// findings that have none in the manifests.
+	ManifestsFrom string `json:"-"`
 }
 
 // User is what webhooks get as request.userInfo.

@@ -30,22 +30,24 @@ func PathOf(path string) string {
 }
 
 // Load reads a gatehouse.yaml. path is the file or its directory. files may be nil. The error
-// contains one line for each problem: FILE:LINE:COLUMN: MESSAGE.
-func Load(files *source.Sandbox, path string) (*File, error) {
+// contains one line for each problem: FILE:LINE:COLUMN: MESSAGE. In the result, the paths of the
+// manifests, tests, samples and CA are relative to the working directory. The fields named in
+// overridden, such as "command", may be absent or name missing files, because the caller replaces them.
+func Load(files *source.Sandbox, path string, overridden ...string) (*File, error) {
 	path = PathOf(path)
 	data, err := files.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: write it with gatehouse webhook init, or name the manifests and the program: "+
-			"gatehouse webhook --manifests DIR -- PROGRAM, or --image in place of the program", err)
+			"gatehouse webhook --manifests DIR -- PROGRAM, or --image or --url in place of the program", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the webhook's configuration: %w", err)
 	}
-	return Parse(files, path, data)
+	return Parse(files, path, data, overridden...)
 }
 
 // Parse is like Load for data that was read from path.
-func Parse(files *source.Sandbox, path string, data []byte) (*File, error) {
+func Parse(files *source.Sandbox, path string, data []byte, overridden ...string) (*File, error) {
 	root, problems := tree.Parse(path, data)
 	if root == nil {
 		return nil, problems.Err()
@@ -58,24 +60,26 @@ func Parse(files *source.Sandbox, path string, data []byte) (*File, error) {
 	decoder := &tree.Decoder{Problems: problems}
 	file := &File{Path: path, Dir: filepath.Dir(path)}
 	decoder.Decode(root, file)
-	file.Path, file.Dir = path, filepath.Dir(path)
-	c := checker{files: files, file: file, root: root, problems: decoder.Problems}
+	file.Path, file.Dir, file.ManifestsFrom = path, filepath.Dir(path), path
+	c := checker{files: files, file: file, root: root, overridden: overridden, problems: decoder.Problems}
 	if len(c.problems) == 0 {
 		c.check()
 	}
 	if err := c.problems.Err(); err != nil {
 		return nil, err
 	}
+	file.resolvePaths()
 	return file, nil
 }
 
 // checker validates what decoding gatehouse.yaml does not, such as port ranges and whether files
 // exist.
 type checker struct {
-	files    *source.Sandbox
-	file     *File
-	root     *tree.Node
-	problems tree.Problems
+	files      *source.Sandbox
+	file       *File
+	root       *tree.Node
+	overridden []string
+	problems   tree.Problems
 }
 
 func (c *checker) check() {
@@ -94,25 +98,28 @@ func (c *checker) check() {
 func (c *checker) server() {
 	f := c.file
 	switch {
-	case f.Run == nil && f.URL != "" && len(f.Manifests) == 0:
+	case f.Run == nil && f.URL != "" && len(f.Manifests) == 0 && !slices.Contains(c.overridden, "manifests"):
 		c.problems.Addf(c.root, `"manifests" is missing: add the files with the webhook configurations`)
 	case f.URL != "" && f.Run != nil:
 		c.problems.Addf(c.root.Get("run"), `run: "url" is set too: use only one of them`)
 	}
 	if n := c.root.Get("url"); n != nil {
-		u, err := url.Parse(f.URL)
-		if err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
-			c.problems.Addf(n, "url: got %q, want https://HOST:PORT: the webhook configurations contain the paths",
-				f.URL)
+		if err := CheckURL(f.URL); err != nil {
+			c.problems.Addf(n, "%v", err)
 		}
-	}
-	if n := c.root.Get("ca"); n != nil && f.URL == "" {
-		c.problems.Addf(n,
-			`ca: use it only with "url": a server that Gatehouse starts gets its certificate from Gatehouse`)
 	}
 	if f.Run != nil {
 		c.run(c.root.Get("run"))
 	}
+}
+
+// CheckURL returns an error unless a text is a valid value of File.URL.
+func CheckURL(text string) error {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
+		return fmt.Errorf("url: got %q, want https://HOST:PORT: the webhook configurations contain the paths", text)
+	}
+	return nil
 }
 
 func (c *checker) run(n *tree.Node) {
@@ -124,6 +131,7 @@ func (c *checker) run(n *tree.Node) {
 				c.problems.Addf(local, `%s: it is only for a local program: remove it or "image"`, name)
 			}
 		}
+	case slices.Contains(c.overridden, "command"):
 	case command == nil:
 		c.problems.Addf(n, `"command" is missing: add the program and its arguments, or set "image: true"`)
 	case len(run.Command) == 0:
@@ -178,17 +186,21 @@ func Expand(text string, values map[string]string) string {
 
 // paths reports files that do not exist.
 func (c *checker) paths() {
-	for i, n := range items(c.root.Get("manifests")) {
-		if c.file.Manifests[i] != "-" {
+	inEffect := func(field string) *tree.Node {
+		if slices.Contains(c.overridden, field) {
+			return nil
+		}
+		return c.root.Get(field)
+	}
+	for _, n := range items(inEffect("manifests")) {
+		if n.Text != "-" {
 			c.exists(n)
 		}
 	}
-	for _, list := range []*tree.Node{c.root.Get("tests"), c.root.Get("samples")} {
-		for _, n := range items(list) {
-			c.exists(n)
-		}
+	for _, n := range slices.Concat(items(inEffect("tests")), items(inEffect("samples"))) {
+		c.exists(n)
 	}
-	if n := c.root.Get("ca"); n != nil {
+	if n := inEffect("ca"); n != nil {
 		c.exists(n)
 	}
 }
@@ -203,7 +215,7 @@ func items(n *tree.Node) []*tree.Node {
 
 // exists reports a path that does not exist, or that must not be read.
 func (c *checker) exists(n *tree.Node) {
-	path := c.file.Resolve(n.Text)
+	path := c.file.resolve(n.Text)
 	if err := c.files.Check(path); err != nil {
 		c.problems.Addf(n, "%v", err)
 	} else if _, err := os.Stat(path); err != nil {
@@ -211,21 +223,25 @@ func (c *checker) exists(n *tree.Node) {
 	}
 }
 
-// Resolve converts a path that is relative to gatehouse.yaml into one that can be opened from the
+// resolve converts a path that is relative to gatehouse.yaml into one that can be opened from the
 // working directory. It returns "-" and absolute paths unchanged.
-func (f *File) Resolve(path string) string {
+func (f *File) resolve(path string) string {
 	if path == "-" || filepath.IsAbs(path) {
 		return path
 	}
 	return filepath.Join(f.Dir, path)
 }
 
-// ResolveEach is like Resolve for several paths.
-func (f *File) ResolveEach(paths []string) (resolved []string) {
-	for _, path := range paths {
-		resolved = append(resolved, f.Resolve(path))
+// resolvePaths applies resolve to the paths of the files that Gatehouse reads.
+func (f *File) resolvePaths() {
+	for _, paths := range [][]string{f.Manifests, f.Tests, f.Samples} {
+		for i, path := range paths {
+			paths[i] = f.resolve(path)
+		}
 	}
-	return resolved
+	if f.CA != "" {
+		f.CA = f.resolve(f.CA)
+	}
 }
 
 // IsLocal reports whether the file describes a server that runs on this machine, outside a container.

@@ -45,23 +45,20 @@ target: envtest
 		t.Fatal(err)
 	}
 	want := &config.File{
-		Manifests: []string{"webhook.yaml", "-"},
+		Manifests: []string{filepath.Join(dir, "webhook.yaml"), "-"},
 		Run: &config.Run{
 			Command: []string{"./manager", "--cert-dir=${certDir}", "--port=${port}"},
 			Env:     map[string]string{"LOG": "debug"},
 			Ready:   config.Ready{Path: "/healthz", Timeout: "5s"},
 		},
-		Samples: []string{"good.yaml"}, Tests: []string{"bad.yaml"},
-		Target: "envtest", Path: path, Dir: dir,
+		Samples: []string{filepath.Join(dir, "good.yaml")}, Tests: []string{filepath.Join(dir, "bad.yaml")},
+		Target: "envtest", Path: path, Dir: dir, ManifestsFrom: path,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if d := got.Run.ReadyTimeout(); d != 5*time.Second {
 		t.Errorf("ready timeout is %s", d)
-	}
-	if got := got.Resolve("webhook.yaml"); got != filepath.Join(dir, "webhook.yaml") {
-		t.Errorf("resolved to %s", got)
 	}
 }
 
@@ -72,8 +69,7 @@ func TestParseErrors(t *testing.T) {
 		{"plain http", "manifests: [webhook.yaml]\nurl: http://127.0.0.1\n",
 			`2:6: url: got "http://127.0.0.1", want https://HOST:PORT`},
 		{"a path in the url", "manifests: [webhook.yaml]\nurl: https://127.0.0.1/validate\n", "2:6: url: got"},
-		{"ca without url", "manifests: [webhook.yaml]\nca: webhook.yaml\nrun: {command: [x]}\n",
-			"2:5: ca: use it only with"},
+		{"run without a command", "run: {port: 1}\n", `1:6: "command" is missing`},
 		{"an unknown field", server + "sample: {}\n", `3:1: unknown field "sample"; did you mean "samples"?`},
 		{"no manifests", "url: https://127.0.0.1:9443\n", `1:1: "manifests" is missing`},
 		{"a missing file", "manifests: [none.yaml]\nurl: https://127.0.0.1:9443\n", "1:13: none.yaml: no such file"},

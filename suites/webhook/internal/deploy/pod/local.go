@@ -11,27 +11,18 @@ import (
 // This file adapts a container to a process on this machine.
 
 // CommandLine returns a local command, followed by the container's arguments. The command replaces
-// the program in the container's entry point, such as /manager or python3 /app/main.py. If both
-// have a flag with the same name, the container's flag is dropped.
+// the container's program and its script, such as /manager or python3 /app/main.py. If both have a
+// flag with the same name, or the same subcommand, the container's is dropped.
 func (c *Container) CommandLine(command []string) []string {
-	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
-	entryPoint := c.Command
-	for _, word := range slices.DeleteFunc(slices.Clone(command), isFlag) {
-		same := slices.IndexFunc(entryPoint, func(other string) bool { return path.Base(other) == path.Base(word) })
-		if same >= 0 { // a script follows the flags of its interpreter
-			entryPoint = entryPoint[same+1:]
-		} else if len(entryPoint) > 0 && !isFlag(entryPoint[0]) {
-			entryPoint = entryPoint[1:]
-		}
-	}
 	nameOf := func(flag string) string {
 		name, _, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
 		return name
 	}
-	words, own := slices.Clone(command), slices.Concat(entryPoint, c.Args)
+	words, own := slices.Clone(command), c.argumentsFor(command)
 	for i := 0; i < len(own); i++ {
 		isSame := func(word string) bool { return isFlag(word) && nameOf(word) == nameOf(own[i]) }
 		switch {
+		case isSubcommand(own, i) && hasWord(command[1:], own[i]):
 		case !isFlag(own[i]) || !slices.ContainsFunc(command, isSame):
 			words = append(words, own[i])
 		case !strings.Contains(own[i], "=") && i+1 < len(own) && !isFlag(own[i+1]):
@@ -39,6 +30,55 @@ func (c *Container) CommandLine(command []string) []string {
 		}
 	}
 	return words
+}
+
+// argumentsFor returns the words of the container's command line after its program. If that is an
+// interpreter or a wrapper, it also skips what this starts.
+func (c *Container) argumentsFor(command []string) []string {
+	words := slices.Concat(c.Command, c.Args)
+	// Without a command, the image's entry point is the program, unless the arguments begin with one.
+	for isProgram := len(c.Command) > 0; len(words) > 0; {
+		isLauncher := launcher.MatchString(path.Base(words[0]))
+		isRepeated := hasWord(command, words[0]) && (isLauncher || isFile(words[0]))
+		if !isProgram && !isRepeated {
+			break
+		}
+		words, isProgram = words[1:], false
+		if started := indexOfStarted(words); isLauncher && started >= 0 {
+			words, isProgram = words[started:], true
+		}
+	}
+	return words
+}
+
+// launcher matches the names of common programs that start another program or a script.
+var launcher = regexp.MustCompile(`^(python[\d.]*|node|java|ruby|perl|php|dotnet|(ba)?sh|tini|dumb-init)$`)
+
+// indexOfStarted returns the index of the program or the script in the arguments of a launcher, or -1.
+func indexOfStarted(arguments []string) int {
+	flagsWithValue := []string{"-cp", "-classpath", "-r", "--require", "--import", "-W", "-X"}
+	for i, word := range arguments {
+		if !isFlag(word) && (i == 0 || !slices.Contains(flagsWithValue, arguments[i-1])) {
+			return i
+		}
+	}
+	return -1
+}
+
+func isFlag(word string) bool { return strings.HasPrefix(word, "-") }
+
+func isFile(word string) bool { return !isFlag(word) && strings.ContainsAny(word, "./") }
+
+// hasWord reports whether a local command has a word of the container's. A file may be in another directory.
+func hasWord(command []string, word string) bool {
+	return slices.ContainsFunc(command, func(local string) bool {
+		return local == word || (isFile(word) && path.Base(local) == path.Base(word))
+	})
+}
+
+// isSubcommand reports whether words[i] is neither a flag nor a possible value of one.
+func isSubcommand(words []string, i int) bool {
+	return !isFlag(words[i]) && (i == 0 || !isFlag(words[i-1]) || strings.Contains(words[i-1], "="))
 }
 
 var (

@@ -52,12 +52,12 @@ func newHandler(config *rest.Config) (http.Handler, error) {
 	return mgr.GetWebhookServer().WebhookMux(), nil
 }
 
-var _ = BeforeSuite(func() {
+var _ = BeforeSuite(func(ctx SpecContext) {
 	ctrl.SetLogger(GinkgoLogr)
 	Expect(errors.Join(netv1.AddToScheme(scheme), netv2.AddToScheme(scheme))).To(Succeed())
 
 	By("starting fakeapi with the project's manifests and webhooks")
-	server, err := webhook.Start(context.Background(), options)
+	server, err := webhook.Start(ctx, options)
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(server.Stop)
 

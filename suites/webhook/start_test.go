@@ -1,0 +1,67 @@
+package webhook_test
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+)
+
+func TestStartOutlivesItsContext(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	instance, err := webhook.Start(ctx, project(t, nil, nil))
+	cancel()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer instance.Stop()
+	configMaps := kubernetes.NewForConfigOrDie(instance.RESTConfig()).CoreV1().ConfigMaps("default")
+	red := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Data: map[string]string{"color": "red"}}
+	for range 20 { // a server that stops may still answer the first ones
+		if _, err := configMaps.Create(t.Context(), red, metav1.CreateOptions{}); !apierrors.IsForbidden(err) {
+			t.Fatalf("got %v, want the webhook's denial", err)
+		}
+	}
+}
+
+func TestProgramWithItsOwnCertificate(t *testing.T) {
+	t.Parallel()
+	authority, err := certs.NewAuthority("own")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := deploy.CertificateFiles(authority, []string{"operator.shop.svc"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := operatorProject(t)
+	dir := filepath.Dir(o.ConfigFile)
+	for name, content := range files {
+		writeFiles(t, dir, map[string]string{name: string(content)})
+	}
+	o.Program, o.Focus = append(o.Program, "--certificate=tls.crt", "--key=tls.key"), "^(test/|contract.endpoint)"
+	o.Tests = []string{filepath.Join(dir, "test.yaml")}
+	got := text(checkWithClock(t, o, newFakeClock()))
+	wantMatches(t, got, map[string]int{"^FAIL": 1, "unknown authority": 1, "--ca": 1, `\$\{certDir\}`: 1})
+	o.CA, o.Focus = filepath.Join(dir, "ca.crt"), "contract.(endpoint.tls|process.starts)"
+	wantMatches(t, text(check(t, o)), map[string]int{"^passed: checked 2 of 2 rules": 1})
+}
+
+func TestHiddenWebhookGetsNoAdviceOnSelectors(t *testing.T) {
+	t.Parallel()
+	first := strings.NewReplacer("Validating", "Mutating", "colors", "first").Replace(colors)
+	o := project(t, func(corev1.ConfigMap) { panic("always") }, map[string]string{"colors.yaml": first + "---\n" + colors})
+	o.Inputs, o.Samples = -1, []string{}
+	got := allText(checkWithClock(t, o, newFakeClock()))
+	wantMatches(t, got, map[string]int{"an earlier webhook gives no valid response": 1, "Add a case": 0})
+}
