@@ -46,7 +46,8 @@ command line. The container engine is $GATEHOUSE_ENGINE, else docker, else podma
 
 For a webhook that is already running, give --url and --ca in place of a program.
 
-gatehouse.yaml can hold these settings; the command line wins. gatehouse webhook init writes that file, and a first table.
+gatehouse.yaml can hold these settings; the command line wins.
+gatehouse webhook init writes that file, and a first table.
 
 To list the rules, run "gatehouse behaviors contract." (with the dot).
 

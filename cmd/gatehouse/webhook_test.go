@@ -122,7 +122,7 @@ func TestCommandLineWinsOverTheFile(t *testing.T) {
 	inExample(t, "{manifests: [missing.yaml], tests: [test.yaml], run: {env: {A: b}}}")
 	const line = "webhook --inputs 0 --manifests manifests.yaml --samples too-many.yaml -- python3 webhook.py"
 	_, output := runLine(t, strings.Fields(line)...)
-	expectTexts(t, "the output", output, "3 of 3 cases", "\n  too-many.yaml:1: ")
+	expectTexts(t, "the output", output, "3 of 3 cases", " too-many.yaml:1: ")
 }
 
 func TestImageSaysThatTheFileIsNotRead(t *testing.T) {

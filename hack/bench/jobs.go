@@ -25,7 +25,8 @@ type job struct {
 var jobs = []job{
 	{name: "gatehouse conformance", arguments: fixed("conformance")},
 	{name: "a webhook check, with the Python example",
-		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), status: 1},
+		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml",
+			"--tests", "suites/webhook/example/test.yaml"), status: 1},
 	{name: "50 webhook cases, with the Python example", arguments: webhookCases, isOnlyFake: true},
 	{name: "a webhook check, with controller-runtime and a large CRD", arguments: operatorCheck, isOnlyFake: true},
 	{name: "500 policy cases", arguments: policyCases, isOnlyFake: true},
@@ -64,8 +65,9 @@ func webhookCases(directory string) ([]string, error) {
 		table = fmt.Appendf(table, "- {name: good-%d, create: large.yaml, expect: allowed}\n", i)
 		table = fmt.Appendf(table, "- {name: bad-%d, create: too-many.yaml, expect: {denied: size}}\n", i)
 	}
-	arguments := []string{"webhook", "--inputs", "0", "--config", filepath.Join(directory, "gatehouse.yaml")}
-	return arguments, os.WriteFile(filepath.Join(directory, "test.yaml"), table, 0o600)
+	path := filepath.Join(directory, "test.yaml")
+	arguments := []string{"webhook", "--inputs", "0", "--config", directory, "--tests", path}
+	return arguments, os.WriteFile(path, table, 0o600)
 }
 
 // measureJobs prints a row for each selected job.

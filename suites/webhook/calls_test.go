@@ -341,7 +341,7 @@ func TestSampleOfAnUnknownKindIsOneFailure(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{
 		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [monitor.yaml, blue.yaml], tests: [test.yaml]}",
-		"monitor.yaml":   "{apiVersion: example.com/v1, kind: Monitor, metadata: {name: a}}",
+		"monitor.yaml":   "{apiVersion: apps/v1, kind: Monitor, metadata: {name: a}}",
 	})
 	o.Inputs = 1
 	report := check(t, o)

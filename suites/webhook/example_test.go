@@ -54,7 +54,9 @@ func limitReplicas(*rest.Config) (http.Handler, error) {
 
 // This example lists the specs that the label case selects. A suite runs them with ginkgo.RunSpecs.
 func ExampleSpecs() {
-	webhook.Specs(webhook.Options{ConfigFile: "example/gatehouse.yaml", Handler: limitReplicas})
+	webhook.Specs(webhook.Options{
+		ConfigFile: "example/gatehouse.yaml", Tests: []string{"example/test.yaml"}, Handler: limitReplicas,
+	})
 
 	config, _ := ginkgo.GinkgoConfiguration()
 	config.LabelFilter = "case"

@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -73,6 +74,14 @@ func withException(message string, traces stacktrace.List) string {
 	return message + "; " + reach.Cut(traces.Exception())
 }
 
+// htmlPage matches an HTML page at the end of a message.
+var htmlPage = regexp.MustCompile(`(?is)<(!doctype )?html\b.*`)
+
+// headline returns a redacted message without an HTML page, and without JSON's escapes for HTML.
+func headline(message string) string {
+	return htmlPage.ReplaceAllString(edit.Unescape(message), "(an HTML page)")
+}
+
 // lastLines returns the end of a program's output.
 func lastLines(output string) string {
 	const maxLines = 5
@@ -88,7 +97,7 @@ func briefObject(f check.Finding, object check.Object) string {
 	}
 	if s := f.Input.Sample; s != nil && object["kind"] == s.Object["kind"] {
 		object = edit.Without(edit.Without(object, "apiVersion"), "kind")
-		if edit.NameOf(object) == edit.NameOf(s.Object) {
+		if edit.NameOf(object) == edit.NameOf(s.Object) && !f.Input.Edits.Touch("metadata") {
 			object = edit.Without(object, "metadata", "name")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,6 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
@@ -294,10 +296,7 @@ func (j *job) setServer(file *config.File) error {
 	}
 	if j.Image || len(j.Program) > 0 {
 		file.Run, file.URL = cmp.Or(file.Run, &config.Run{}), ""
-		file.Run.Image, file.Run.Command = j.Image, slices.Clone(j.Program)
-	}
-	if len(j.Program) > 0 && strings.Contains(j.Program[0], "/") && file.Dir != "." {
-		file.Run.Command[0], _ = filepath.Abs(j.Program[0]) // an empty path is an error later
+		j.setProgram(file.Run, file.Dir)
 	}
 	switch {
 	case j.Handler != nil:
@@ -321,6 +320,23 @@ func (j *job) setServer(file *config.File) error {
 			file.Path)
 	}
 	return nil
+}
+
+// setProgram puts Image or Program into the run section of the gatehouse.yaml in dir.
+func (j *job) setProgram(run *config.Run, dir string) {
+	if run.Command != nil && run.Dir != "" { // it is the directory for the file's own command
+		run.Dir, _ = os.Getwd() // after an error, the default applies
+	}
+	run.Image, run.Command = j.Image, slices.Clone(j.Program)
+	if j.Image {
+		return
+	}
+	if run.Args != nil { // without the flags that Program has too
+		run.Args = (&pod.Container{Args: run.Args}).CommandLine(j.Program)[len(j.Program):]
+	}
+	if strings.Contains(j.Program[0], "/") && dir != "." {
+		run.Command[0], _ = filepath.Abs(j.Program[0]) // an empty path is an error later
+	}
 }
 
 const workloadNeedsStart = "--workload is only for a server that Gatehouse starts: add --image, or name a program"

@@ -121,6 +121,34 @@ func TestBypassOfBothRulesIsOneEntry(t *testing.T) {
 	wantMatches(t, allText(report), map[string]int{"^WARN contract.no-bypass.generated": 1})
 }
 
+func TestBypassesOfTwoDenialsAreTwoEntries(t *testing.T) {
+	t.Parallel()
+	onlyCreations := func(_ context.Context, r admission.Request) admission.Response {
+		switch object := string(r.Object.Raw); {
+		case r.Operation != "CREATE":
+		case strings.Contains(object, `"red"`):
+			return admission.Denied("not red")
+		case strings.Contains(object, `"shape":""`):
+			return admission.Denied("the shape is empty")
+		}
+		return admission.Allowed("")
+	}
+	o := answering(t, onlyCreations, map[string]string{})
+	o.Focus, o.Inputs = "no-bypass", 40
+	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL": 1, "^WARN": 1, "the shape is empty": 1})
+}
+
+func TestGapOfAKindDoesNotRepeatAnInvalidPatch(t *testing.T) {
+	t.Parallel()
+	o := agentProject(t, namedStruct, "agents", "{}")
+	o.Samples, o.Inputs = []string{}, 1
+	o.Handler = reviewing(func(context.Context, admission.Request) admission.Response {
+		return admission.Patched("", jsonpatch.NewOperation("add", "/spec/name", 1))
+	})
+	got := text(checkWithClock(t, o, newFakeClock()))
+	wantMatches(t, got, map[string]int{"--samples": 0, "1 kind, .* because of the findings above": 1})
+}
+
 func TestCrashAtOnePlaceIsOneEntry(t *testing.T) {
 	skipIfShort(t, "each crash needs a new connection")
 	t.Parallel()
@@ -144,10 +172,11 @@ const paletteSecret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: pa
 func TestHeadlineHasNoMarkup(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{
-		"<!DOCTYPE html><p>black&lt;white":           "not 200$",
-		`{"error": "a \u003c b, black\u003Cwhite"}`:  `not 200: \{"error":"a < b, \[redacted\]"\}$`,
-		strings.Repeat("-", 60) + "ultramarine blue": `-\[redac\.\.\.$`,
-		"\x1b[2J": `not 200: "\\u001b\[2J"$`,
+		"<!DOCTYPE html><p>black&lt;white":             "not 200$",
+		`{"error": "a \u003c b, black\u003Cwhite"}`:    `not 200: \{"error":"a < b, \[redacted\]"\}$`,
+		strings.Repeat("-", 60) + "ultramarine blue":   `-\[redac\.\.\.$`,
+		"upstream: <html><p>no":                        `upstream: \(an HTML page\)$`,
+		"\x1b[2J":                                      `not 200: "\\u001b\[2J"$`,
 		"TypeError: no b\n    at f (/app/hook.js:3:1)": `not 200: "TypeError: no b"$`,
 	} {
 		o := project(t, nil, map[string]string{"gatehouse.yaml": onlySamples, "colors.yaml": colors + paletteSecret})

@@ -75,7 +75,8 @@ func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 	}
 }
 
-// announceManySamples says early that the run will be long, if the webhooks get many samples of a kind.
+// announceManySamples says early that the run will be long, if the webhooks get many samples of a
+// kind.
 func (j *job) announceManySamples() {
 	const many = 10
 	counts, most := map[string]int{}, ""

@@ -115,7 +115,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
 	}
-	finding.Message = edit.Unescape(withException(finding.Message, f.StackTraces))
+	finding.Message = headline(withException(finding.Message, f.StackTraces))
 	isOfConfiguration := f.Path != "" || (f.Result != nil && f.Result.Defect == check.NotServed)
 	if isOfConfiguration && f.Webhook != nil && len(f.Webhook.Rewritten) > 0 {
 		finding.Message += " (" + writtenByProgram(f.Webhook) + ")"

@@ -63,7 +63,8 @@ func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {
 	var samples []string
 	for _, kind := range []string{
 		"v1, kind: ConfigMap", "a.example.org/v1, kind: Dashboard", "gateway.networking.k8s.io/v1, kind: Gateway",
-		"apps/v1, kind: Typo", "apps/v9, kind: Deployment", "named.example.org/v1, kind: Named",
+		"apps/v1, kind: Typo", "apps/v9, kind: Deployment", "extensions/v1beta1, kind: Deployment",
+		"named.example.org/v1, kind: Named",
 	} {
 		samples = append(samples, "{apiVersion: "+kind+", metadata: {name: a}}")
 	}
@@ -73,7 +74,7 @@ func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {
 	})
 	o.Inputs = -1
 	wantMatches(t, text(check(t, o)), map[string]int{
-		"^FAIL input.valid .* (Typo|Deployment|Named) a$": 3, "^failed: 3 failures, 1 gap;": 1,
+		"^FAIL input.valid .* (Typo|Deployment|Named) a$": 4, "^failed: 4 failures, 1 gap;": 1,
 		"Dashboard.a.example.org, Gateway.gateway.networking.k8s.io$": 1,
 	})
 }

@@ -15,8 +15,8 @@ type Instance struct {
 }
 
 // Start starts an API server and a webhook as Check does, and returns when the webhook is registered. It
-// sends no cases and no samples. ctx limits only the start: both servers run until Stop is called. The
-// error is a *reports.InputError if the options or the files that they name are invalid.
+// sends no cases and no samples. ctx limits only the start: both servers run until Stop is called.
+// The error is a *reports.InputError if the options or the files that they name are invalid.
 func Start(ctx context.Context, o Options) (*Instance, error) {
 	o.Focus, o.Inputs = "", 0
 	j := newJob(o)

@@ -2,6 +2,7 @@ package webhook_test
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func TestProgramWithItsOwnCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := operatorProject(t)
+	o := operatorProject(t, "{matchLabels: {kubernetes.io/metadata.name: tenant}}", "{}")
 	dir := filepath.Dir(o.ConfigFile)
 	for name, content := range files {
 		writeFiles(t, dir, map[string]string{name: string(content)})
@@ -60,8 +61,20 @@ func TestProgramWithItsOwnCertificate(t *testing.T) {
 func TestHiddenWebhookGetsNoAdviceOnSelectors(t *testing.T) {
 	t.Parallel()
 	first := strings.NewReplacer("Validating", "Mutating", "colors", "first").Replace(colors)
-	o := project(t, func(corev1.ConfigMap) { panic("always") }, map[string]string{"colors.yaml": first + "---\n" + colors})
+	o := project(t, func(corev1.ConfigMap) { panic("always") }, map[string]string{
+		"colors.yaml": first + "---\n" + colors,
+	})
 	o.Inputs, o.Samples = -1, []string{}
 	got := allText(checkWithClock(t, o, newFakeClock()))
 	wantMatches(t, got, map[string]int{"an earlier webhook gives no valid response": 1, "Add a case": 0})
+}
+
+func TestTypedProgramWinsOverTheFile(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], run: {command: [a], dir: ., args: [--a=file, '--port=${port}']}}",
+	})
+	o.Handler, o.Program = nil, []string{"sh", "-c", "ls start_test.go && exit 7", "--a=typed"}
+	_, err := webhook.Start(t.Context(), o)
+	wantMatches(t, fmt.Sprint(err), map[string]int{"exit status 7": 1, `--a=typed --port=\d+$`: 1})
 }

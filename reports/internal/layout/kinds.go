@@ -35,7 +35,8 @@ func KindTable(kinds []reports.KindCounts) [][]string {
 	return rows
 }
 
-// JoinWildcards replaces the kinds that only a wildcard matches with their sum, if there are several.
+// JoinWildcards replaces the kinds that only a wildcard matches with their sum, if there are
+// several.
 func JoinWildcards(kinds []reports.KindCounts) []reports.KindCounts {
 	var named []reports.KindCounts
 	var sum reports.KindCounts

@@ -136,7 +136,7 @@ func (p *writer) heading(label string, fails bool, text string) {
 }
 
 // findings writes the failures or the warnings of one rule. If several of them have the same effect
-// or fix, it prints that text only once.
+// or fix, it prints that text only once, except after an excerpt.
 func (p *writer) findings(entries []layout.Entry) {
 	isWarning := entries[0].Label == layout.Warning && !entries[0].Fails
 	proofs, maxLines, shown := maxProofs, linesOfFailure, entries
@@ -151,6 +151,7 @@ func (p *writer) findings(entries []layout.Entry) {
 		switch {
 		case len(e.Excerpt) > 0 && !p.All:
 			e.Evidence, e.Effect = e.Excerpt, ""
+			advised.Clear() // the fix is short, and belongs to what was seen
 			p.Lines(2, e.Proof(linesOfExcerpt))
 		case i >= proofs:
 			e.Focus = ""

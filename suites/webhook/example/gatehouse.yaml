@@ -1,4 +1,3 @@
 manifests: [manifests.yaml]
-tests: [test.yaml]
 run:
   command: [python3, webhook.py]

@@ -93,7 +93,8 @@ func jsonText(value any) string {
 	return Unescape(string(data))
 }
 
-// Unescape restores the characters <, > and &, which encoding/json escapes, in a text that quotes JSON.
+// Unescape restores the characters <, > and &, which encoding/json escapes, in a text that quotes
+// JSON.
 func Unescape(text string) string {
 	return strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&").Replace(text)
 }

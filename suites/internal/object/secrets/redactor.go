@@ -44,7 +44,8 @@ type Redactor struct {
 }
 
 // NewRedactor returns a Redactor for the Secrets anywhere in decoded JSON. It finds their values as text, in
-// quotes and in base64. It keeps the API groups of the CRDs among the objects; see [Redactor.Keeping].
+// quotes and in base64. It keeps the API groups of the CRDs among the objects; see
+// [Redactor.Keeping].
 func NewRedactor[T any](objects ...T) Redactor {
 	var r Redactor
 	add := func(path []string, value any) any {

@@ -30,7 +30,8 @@ const (
 	addSamples       = "Give an allowed example of each kind with --samples, such as one from the project's documentation."
 )
 
-// NeedsAllowedSample returns the outcome of a rule that cannot go on because the sample is not allowed.
+// NeedsAllowedSample returns the outcome of a rule that cannot go on because the sample is not
+// allowed.
 func NeedsAllowedSample(p *Pass) Outcome {
 	return NotChecked(reports.Gap{
 		Key: allowedSampleKey, Reason: "the rule needs an allowed object, but the sample is rejected",

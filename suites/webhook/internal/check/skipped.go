@@ -49,10 +49,11 @@ func (r *run) dropReportedSkips() {
 			return hasFailedCase || slices.ContainsFunc(findings, s.isReportedBy)
 		})
 	}
+	failures := slices.DeleteFunc(findings, func(f Finding) bool { return f.level() != reports.LevelFailure })
 	for _, kind := range r.kinds {
-		if kind != nil && !kind.sample.IsGenerated() {
+		if kind != nil {
 			creation := skip{sample: kind.sample, stepID: creationID}
-			kind.Gap.FromFinding = slices.ContainsFunc(findings, creation.isReportedBy)
+			kind.Gap.FromFinding = slices.ContainsFunc(failures, creation.isReportedBy)
 		}
 	}
 }

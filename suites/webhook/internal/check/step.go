@@ -286,7 +286,8 @@ func (r *Result) Reason() string {
 	return message
 }
 
-// ReasonWithoutName is like Reason, but leaves out the name of an invalid object, which may be random.
+// ReasonWithoutName is like Reason, but leaves out the name of an invalid object, which may be
+// random.
 func (r *Result) ReasonWithoutName() string {
 	if _, reason, found := strings.Cut(r.Reason(), `" is invalid: `); found {
 		return reason

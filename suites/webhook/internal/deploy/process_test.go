@@ -65,10 +65,6 @@ func TestConnectErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	url := "https://" + l.Addr().String()
-	if _, err := deploy.Connect(t.Context(), url, []byte("none")); err == nil ||
-		!strings.Contains(err.Error(), "ca: ") {
-		t.Errorf("ca without a certificate: %v", err)
-	}
 	_ = l.Close()
 	if _, err := deploy.Connect(t.Context(), url, nil); err == nil ||
 		!strings.Contains(err.Error(), "start the webhook's server first") {

@@ -64,7 +64,8 @@ func workloadTable(run Run) reports.Table {
 	return table
 }
 
-// exposures returns a line for each Service that makes a workload reachable from outside the cluster.
+// exposures returns a line for each Service that makes a workload reachable from outside the
+// cluster.
 func exposures(set *manifests.Installation, w manifests.Workload) (lines []string) {
 	for _, service := range set.ServicesOf(&w) {
 		if t := service.Spec.Type; t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer {

@@ -39,7 +39,8 @@ func (s Selection) Names(r *check.Resource) bool {
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
 }
 
-// WithoutWildcards returns the selection of only those resources that the webhook rules list by name.
+// WithoutWildcards returns the selection of only those resources that the webhook rules list by
+// name.
 func (s Selection) WithoutWildcards() Selection {
 	h := new(*s.Webhook)
 	h.Rules = slices.Clone(h.Rules)

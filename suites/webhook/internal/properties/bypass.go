@@ -3,6 +3,7 @@ package properties
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"reflect"
 	"strings"
@@ -87,12 +88,16 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
 		f.CausePart, f.Version = "version", version.Version
 	}
+	if r.Called(f.Webhook) { // each validation may have to be fixed, not just a webhook rule
+		reason := crc32.ChecksumIEEE([]byte(denied.Denial.DenialKey()))
+		f.CausePart = fmt.Sprint(cmp.Or(f.CausePart, r.ID), " ", f.Webhook, " ", reason)
+	}
 	if !p.IsFromDenied && p.IsEdited() {
 		if f.Webhook.Mutating && !r.Called(f.Webhook) {
 			return check.NotApplicable("the mutating webhook only denies what it cannot change")
 		}
 		f.KeyPart = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
-		f.Fix += onlyIfNew
+		f.Field, f.Fix = p.Edits[0].Path.Field().String(), f.Fix+onlyIfNew
 	}
 	return check.Failed(f)
 }

@@ -107,8 +107,6 @@ func fixForBrokenCall(r *check.Result) string {
 		return "For DELETE, request.object is null: read request.oldObject. " + expectAbsentFields
 	case c.Request.SubResource != "":
 		return "Decode the object by request.kind, which can differ for a subresource. " + expectAbsentFields
-	case c.Request.Operation == admissionv1.Create && !r.Input.IsEdited():
-		return "For CREATE, request.oldObject is null. " + expectAbsentFields
 	}
 	return "Allow or deny such an object. " + expectAbsentFields
 }

@@ -134,11 +134,15 @@ func converts(p *check.Pass) check.Outcome {
 	})
 }
 
-// conversionFinding returns the message, the fix and the cause for the way in which a conversion failed.
+// conversionFinding returns the message, the fix and the cause for the way in which a conversion
+// failed.
 func conversionFinding(r *check.Result) check.Finding {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
-			return check.Finding{CausePart: "no response", Message: cmp.Or(r.Problem, problem), Fix: expectAbsentFields}
+			return check.Finding{
+				CausePart: "no response", Message: cmp.Or(r.Problem, problem),
+				Fix: "Convert such an object too. " + expectAbsentFields,
+			}
 		}
 		var review apiextensionsv1.ConversionReview
 		_ = json.Unmarshal([]byte(c.Evidence().Response), &review) // otherwise, the API server says what is wrong
@@ -315,6 +319,16 @@ func (a *additions) take(removal edit.Change, lost []edit.Change) edit.Path {
 	return nil
 }
 
+// isOmittedZero reports whether a change only omits a zero value, as omitempty does. That is not so
+// if the field has another default, even if its parent is gone too.
+func isOmittedZero(schema *edit.Schema, c edit.Change) bool {
+	var value any
+	if declared := edit.SchemaAt(schema, c.Path).Default; declared != nil {
+		_ = json.Unmarshal(declared.Raw, &value) // the API server has accepted the schema
+	}
+	return c.IsRemoval() && edit.IsZero(c.Old) && edit.IsZero(value)
+}
+
 // differences returns each value that an object has lost, and each that it has gained.
 func differences(p *check.Pass, original, converted object) (lost []edit.Change, added additions) {
 	for _, change := range p.Diff(original, converted) {
@@ -328,7 +342,7 @@ func differences(p *check.Pass, original, converted object) (lost []edit.Change,
 			c.Path, c.Old, c.New = change.Path.Child(path...), path.Get(change.Old), path.Get(change.New)
 			switch {
 			case len(scalarsIn(c.Old)) == 0 && edit.IsZero(c.New): // an empty list or object
-			case c.Old != nil && edit.IsZero(c.Old) && c.IsRemoval() && !isMetadata: // as by omitempty
+			case !isMetadata && isOmittedZero(p.SchemaOf(original), c):
 			case c.Old != nil:
 				lost = append(lost, c)
 			case !isMetadata:

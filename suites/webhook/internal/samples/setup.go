@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -82,7 +83,8 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 	return shared, s.api.Err()
 }
 
-// isForeign reports whether an object has an API group that is neither served nor named by a webhook rule.
+// isForeign reports whether an object has an API group that is neither served nor named by a
+// webhook rule.
 func (s *Sampler) isForeign(object Object) bool {
 	group := format.Object(object).Unstructured().GroupVersionKind().Group
 	known := sets.New(s.project.APIGroups()...)
@@ -94,7 +96,7 @@ func (s *Sampler) isForeign(object Object) bool {
 			known.Insert(rule.APIGroups...)
 		}
 	}
-	return !known.Has(group)
+	return !known.Has(group) && !scheme.Scheme.IsGroupRegistered(group) // such as the removed group extensions
 }
 
 // reject takes a sample out of the run, because the API server has not accepted it.

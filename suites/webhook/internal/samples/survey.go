@@ -20,8 +20,8 @@ type survey struct {
 	needed []Object
 }
 
-// survey sends the author's samples. It has no results for those of cases, or if the program reads no
-// objects, because findSetup is fast for them.
+// survey sends the author's samples. It has no results for those of cases, or if the program reads
+// no objects, because findSetup is fast for them.
 func (s *Sampler) survey(ctx context.Context, all []*check.Sample) *survey {
 	v := &survey{sampler: s, alone: map[*check.Sample]*check.Result{}, inOrder: map[*check.Sample]*check.Result{}}
 	if len(all) < 2 || all[0].IsFromCase {

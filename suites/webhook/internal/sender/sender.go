@@ -272,6 +272,7 @@ func (s *Sender) convert(ctx context.Context, step check.Step) *check.Result {
 	if !s.arrangeFor(ctx, check.Step{Setup: step.Setup}) {
 		return r
 	}
+	s.counts.AddStep()
 	from := s.api.ResourceOf(object)
 	to := new(*from)
 	to.Version = r.Version

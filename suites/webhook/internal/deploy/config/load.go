@@ -32,7 +32,8 @@ func PathOf(path string) string {
 // Load reads a gatehouse.yaml. path is the file or its directory. files may be nil. The error
 // contains one line for each problem: FILE:LINE:COLUMN: MESSAGE. In the result, the paths of the
 // manifests, tests, samples and CA are relative to the working directory. The fields named in
-// overridden, such as "command", may be absent or name missing files, because the caller replaces them.
+// overridden, such as "command", may be absent or name missing files, because the caller replaces
+// them.
 func Load(files *source.Sandbox, path string, overridden ...string) (*File, error) {
 	path = PathOf(path)
 	data, err := files.ReadFile(path)

@@ -22,7 +22,7 @@ func (c *Container) CommandLine(command []string) []string {
 	for i := 0; i < len(own); i++ {
 		isSame := func(word string) bool { return isFlag(word) && nameOf(word) == nameOf(own[i]) }
 		switch {
-		case isSubcommand(own, i) && hasWord(command[1:], own[i]):
+		case isRepeated(own, i, command):
 		case !isFlag(own[i]) || !slices.ContainsFunc(command, isSame):
 			words = append(words, own[i])
 		case !strings.Contains(own[i], "=") && i+1 < len(own) && !isFlag(own[i+1]):
@@ -36,29 +36,38 @@ func (c *Container) CommandLine(command []string) []string {
 // interpreter or a wrapper, it also skips what this starts.
 func (c *Container) argumentsFor(command []string) []string {
 	words := slices.Concat(c.Command, c.Args)
+	// If both name the same script, the words before it only start it.
+	if i := indexOfScript(command); i > 0 && path.Ext(command[i]) != "" {
+		isSame := func(word string) bool { return path.Base(word) == path.Base(command[i]) }
+		if same := slices.IndexFunc(words, isSame); same >= 0 {
+			return words[same+1:]
+		}
+	}
 	// Without a command, the image's entry point is the program, unless the arguments begin with one.
 	for isProgram := len(c.Command) > 0; len(words) > 0; {
-		isLauncher := launcher.MatchString(path.Base(words[0]))
-		isRepeated := hasWord(command, words[0]) && (isLauncher || isFile(words[0]))
-		if !isProgram && !isRepeated {
+		script := indexOfScript(words)
+		isLocal := hasWord(command, words[0]) && (script > 0 || isFile(words[0]))
+		if !isProgram && !isLocal {
 			break
 		}
-		words, isProgram = words[1:], false
-		if started := indexOfStarted(words); isLauncher && started >= 0 {
-			words, isProgram = words[started:], true
-		}
+		words, isProgram = words[max(script, 1):], script > 0
 	}
 	return words
 }
 
 // launcher matches the names of common programs that start another program or a script.
-var launcher = regexp.MustCompile(`^(python[\d.]*|node|java|ruby|perl|php|dotnet|(ba)?sh|tini|dumb-init)$`)
+var launcher = regexp.MustCompile(`^(python[\d.]*|node|npm|java|ruby|perl|php|dotnet|(ba)?sh|env|tini|dumb-init)$`)
 
-// indexOfStarted returns the index of the program or the script in the arguments of a launcher, or -1.
-func indexOfStarted(arguments []string) int {
+// indexOfScript returns the index of the script or the program that a command line starts, or -1 if
+// it does not begin with a launcher.
+func indexOfScript(words []string) int {
+	if !launcher.MatchString(path.Base(words[0])) {
+		return -1
+	}
 	flagsWithValue := []string{"-cp", "-classpath", "-r", "--require", "--import", "-W", "-X"}
-	for i, word := range arguments {
-		if !isFlag(word) && (i == 0 || !slices.Contains(flagsWithValue, arguments[i-1])) {
+	for i := 1; i < len(words); i++ {
+		isSetting := isFlag(words[i]) || strings.Contains(words[i], "=") || slices.Contains(flagsWithValue, words[i-1])
+		if !isSetting {
 			return i
 		}
 	}
@@ -69,7 +78,18 @@ func isFlag(word string) bool { return strings.HasPrefix(word, "-") }
 
 func isFile(word string) bool { return !isFlag(word) && strings.ContainsAny(word, "./") }
 
-// hasWord reports whether a local command has a word of the container's. A file may be in another directory.
+// isRepeated reports whether own[i] is a subcommand that the local command has too. A word after a
+// flag may be its value, so it counts only if the word is clearly a subcommand in the other list.
+func isRepeated(own []string, i int, command []string) bool {
+	if isSubcommand(own, i) {
+		return hasWord(command[1:], own[i])
+	}
+	local := slices.Index(command, own[i])
+	return local > 0 && isSubcommand(command, local) && slices.Index(own, own[i]) == i
+}
+
+// hasWord reports whether a local command has a word of the container's. A file may be in another
+// directory.
 func hasWord(command []string, word string) bool {
 	return slices.ContainsFunc(command, func(local string) bool {
 		return local == word || (isFile(word) && path.Base(local) == path.Base(word))
