@@ -116,12 +116,23 @@ func briefObject(f check.Finding, object check.Object) string {
 	return cutAround(object, edit.ParseField(object, f.Field))
 }
 
-// cutAround returns an object as YAML. While that is long, it leaves out the fields beside the path
-// to one field, the outer ones first.
+// cutAround returns an object as YAML. While that is long, it shortens what lies beside the path to
+// one field: first it folds deep structs and lists, and then it leaves fields out.
 func cutAround(object check.Object, field edit.Path) string {
-	const maxLines = 12
+	const maxLines, minDepth, maxDepth = 12, 2, 6
+	isLong := func() bool { return strings.Count(whole(object), "\n") > maxLines }
+	for depth := maxDepth; depth >= minDepth && isLong(); depth-- {
+		var folds edit.Edits
+		for _, leaf := range edit.Leaves(object) {
+			isInField := len(field) > 0 && leaf.HasPrefix(field)
+			if len(leaf) > depth && !isInField && !field.HasPrefix(leaf[:depth]) {
+				folds = append(folds, edit.Edit{Op: edit.Set, Path: leaf[:depth], Value: "…"})
+			}
+		}
+		object = folds.Apply(object)
+	}
 	remark := ""
-	for depth := 0; depth < len(field) && strings.Count(whole(object), "\n") > maxLines; depth++ {
+	for depth := 0; depth < len(field) && isLong(); depth++ {
 		parent, name := field[:depth], field[depth]
 		siblings, _ := parent.Get(object).(check.Object)
 		for sibling := range siblings {

@@ -218,7 +218,7 @@ func TestLongObjectIsCutAroundItsEdit(t *testing.T) {
 			"data: {color: blue, shape: round}}",
 	})
 	o.Focus, o.Inputs = "contract.answers", 20
-	wantMatches(t, text(check(t, o)), map[string]int{"color: blue\n +# and other fields": 1, "labels:": 0})
+	wantMatches(t, text(check(t, o)), map[string]int{"color: blue": 1, "labels: …": 1})
 }
 
 func TestProcessEndsWithItsLastLines(t *testing.T) {

@@ -49,7 +49,9 @@ func ownRequestBugs() []Bug {
 func TestCrashForAnOwnRequestHasTheCauseOfItsPlace(t *testing.T) {
 	t.Parallel()
 	bug := Bug{Edit: "spec.size: 0", Validate: func(r *Review) {
-		r.CrashIf(r.Get("metadata", "annotations", "reconciled") != nil || r.Get("spec", "size") == int64(0))
+		if r.Get("metadata", "annotations", "reconciled") != nil || r.Get("spec", "size") == int64(0) {
+			panic("with a stack trace")
+		}
 	}}
 	isSelected := func(id string) bool { return id == "contract.answers" || id == "contract.own-requests" }
 	rules, causes := sets.New[string](), sets.New[string]()
