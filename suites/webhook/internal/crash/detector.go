@@ -62,9 +62,7 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 	for _, c := range r.Calls {
 		d.expected.notice(c)
 		d.expected.setCrash(c)
-		if c.Err != nil && !d.isProcess { // the server of a Handler logs only its panics, and does so at once
-			c.StackTraces = stacktrace.Find(output())
-		}
+		d.findPanicOfHandler(c, output)
 	}
 	if d.isProcess {
 		d.stackFinder.findAll(ctx, r, d.expected.needingStackTraces(r), output, p)
@@ -82,6 +80,7 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string, p Patience) {
 	c := r.Calls[0]
 	d.expected.setCrash(c)
+	d.findPanicOfHandler(c, output)
 	if d.isProcess && r.Circumstance == check.FromProgram && isSuspicious(r, c) && d.expected.needsStackTrace(c) {
 		c.StackTraces = d.stackFinder.attribute(ctx, c, d.stackFinder.await(ctx, c, output, p), p)
 		d.expected.setCrash(c)
@@ -92,6 +91,14 @@ func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func
 		r.Broken = c
 	case c.Denies():
 		r.Denial = c
+	}
+}
+
+// findPanicOfHandler sets the stack traces of a failed call of a Handler. Its server logs only
+// panics, and does so at once.
+func (d *Detector) findPanicOfHandler(c *check.Call, output func() string) {
+	if c.Err != nil && !d.isProcess {
+		c.StackTraces = stacktrace.Find(output())
 	}
 }
 
