@@ -133,6 +133,20 @@ func TestImageSaysThatTheFileIsNotRead(t *testing.T) {
 	}
 }
 
+func TestURLDoesNotTrustTheFile(t *testing.T) {
+	outside := filepath.Join(t.TempDir(), "private.yaml")
+	check(t, os.WriteFile(outside, []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"), 0o600))
+	inExample(t, "{manifests: [manifests.yaml], samples: ["+outside+"], run: {command: [touch, ran, '${port}']}}")
+	status, output := runLine(t, "webhook", "--url=https://other.invalid", "--focus=names-unique")
+	if status != exitUsage || !strings.Contains(output, outside) {
+		t.Errorf("a file outside is read for another machine: exit status %d\n%s", status, output)
+	}
+	status, output = runLine(t, "webhook", "--url=https://127.0.0.1:1")
+	if _, err := os.Stat("ran"); err == nil || !strings.Contains(output, "start the webhook's server first") {
+		t.Errorf("want only an attempt to connect: exit status %d\n%s", status, output)
+	}
+}
+
 func TestFailedStartComesFirst(t *testing.T) {
 	inExample(t, "manifests: [manifests.yaml]")
 	var output bytes.Buffer

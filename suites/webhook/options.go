@@ -181,6 +181,9 @@ func (j *job) nameManifestsInCommand(file *config.File) {
 		return
 	}
 	var flags []string
+	if j.Image { // with --manifests, the file is no longer read by default
+		flags = append(flags, "--config="+file.Path)
+	}
 	for _, path := range file.Manifests {
 		flags = append(flags, "--manifests="+path)
 	}
