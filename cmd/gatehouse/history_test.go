@@ -47,7 +47,7 @@ func TestHistory(t *testing.T) {
 	const (
 		suites  = repositoryRoot + "/suites/"
 		first   = suites + "policy/examples/first-test"
-		webhook = "webhook --config DIR/gatehouse.yaml --samples DIR/large.yaml --inputs 1"
+		webhook = "webhook --config DIR/gatehouse.yaml --tests DIR/test.yaml --samples DIR/large.yaml --inputs 1"
 	)
 	for _, tt := range []struct {
 		name, example, line string

@@ -49,7 +49,7 @@ func examples() map[string]example {
 			dir: "../../suites/policy/crd-example", line: "crd test new", unused: all, extended: "crd.yaml",
 		},
 		"webhook": {
-			dir: "../../suites/webhook/example", line: "webhook --inputs 1 --config new/gatehouse.yaml",
+			dir: "../../suites/webhook/example", line: "webhook --inputs 1 --config new --tests new/test.yaml",
 			unused: all, extended: "manifests.yaml", readsOnlyNamed: true,
 		},
 	}
