@@ -58,7 +58,7 @@ type Gap struct {
 	Items []Item `json:"items"`
 	// Reason says why the items were not checked.
 	Reason string `json:"reason"`
-	// Detail, if not empty, is one line that tells the gap from others with the same reason, such as
+	// Detail, if not empty, is one line that distinguishes gaps with the same reason, such as
 	// a kind with its denial. It names its subject, so reports show it in place of the items' names.
 	Detail string `json:"detail,omitempty"`
 	// FromFinding means that a failure or a warning reports the cause of the gap. A terminal does

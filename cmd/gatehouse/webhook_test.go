@@ -150,9 +150,10 @@ func TestURLDoesNotTrustTheFile(t *testing.T) {
 func TestFailedStartComesFirst(t *testing.T) {
 	inExample(t, "manifests: [manifests.yaml]")
 	var output bytes.Buffer
-	status := run(t.Context(), strings.Fields("webhook -- python3 missing.py"), &output, &output)
+	status := run(t.Context(), strings.Fields("webhook --all -- python3 missing.py"), &output, &output)
 	const want = "gatehouse: the webhook ended before it was ready (exit status 2)\n  the command: python3 missing.py\n"
-	if status != exitEnvironment || !strings.HasPrefix(output.String(), want) {
+	report, isFirst := strings.CutPrefix(output.String(), want)
+	if status != exitEnvironment || !isFirst || !strings.Contains(report, "NOT CHECKED") {
 		t.Errorf("exit status %d\n%s", status, &output)
 	}
 }

@@ -22,18 +22,19 @@ import (
 // place of a crash, or an untrusted certificate, becomes the cause of its failure.
 func withOutput(result cases.Result) reports.Case {
 	last, n := result.Last(), len(result.Transcript)
-	if printed := cmp.Or(lastLines(last.LastOutput), last.Output); n > 0 && last.Broken != nil && printed != "" {
+	result.Transcript, result.Failures = slices.Clone(result.Transcript), slices.Clone(result.Failures)
+	if printed := cmp.Or(last.Output, lastLines(last.LastOutput)); n > 0 && last.Broken != nil && printed != "" {
 		output := stacktrace.WithOwnFrames(cmp.Or(last.Broken.StackTraces.String(), printed))
 		output = shorten(strings.TrimRight(output, "\n"))
-		result.Transcript = slices.Clone(result.Transcript)
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
 	}
-	result.Failures = slices.Clone(result.Failures)
 	switch {
 	case len(result.Failures) == 0:
 	case last.IsUntrusted():
 		result.Failures[0].Cause, result.Failures[0].Fix = check.CauseUntrusted, check.FixUntrusted
-		result.Transcript = nil // it would only repeat the message
+		if n > 0 {
+			result.Transcript[n-1].Decision = "the call failed" // the failure's message has the error
+		}
 	case last.Broken != nil && last.Broken.StackTraces.Place() != "":
 		result.Failures[0].Cause = check.CauseOfCrash(last.Broken.StackTraces)
 	}

@@ -52,8 +52,11 @@ func TestProgramWithItsOwnCertificate(t *testing.T) {
 	}
 	o.Program, o.Focus = append(o.Program, "--certificate=tls.crt", "--key=tls.key"), "^(test/|contract.endpoint)"
 	o.Tests = []string{filepath.Join(dir, "test.yaml")}
-	got := text(checkWithClock(t, o, newFakeClock()))
-	wantMatches(t, got, map[string]int{"^FAIL": 1, "unknown authority": 1, "--ca": 1, `\$\{certDir\}`: 1})
+	result := checkWithClock(t, o, newFakeClock())
+	wantMatches(t, text(result), map[string]int{"^FAIL": 1, "unknown authority": 1, "--ca": 1, `\$\{certDir\}`: 1})
+	if len(result.Cases[0].Transcript) == 0 {
+		t.Error("the failed case has no transcript")
+	}
 	o.CA, o.Focus = filepath.Join(dir, "ca.crt"), "contract.(endpoint.tls|process.starts)"
 	wantMatches(t, text(check(t, o)), map[string]int{"^passed: checked 2 of 2 rules": 1})
 }

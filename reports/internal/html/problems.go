@@ -21,7 +21,7 @@ type (
 		OtherAnchors []string
 		// AllOthers is the whole list, if Others is shortened.
 		AllOthers string
-		// OtherProofs has the key and the evidence of each of them that has its own.
+		// OtherProofs has the key and the evidence of each other finding that has evidence.
 		OtherProofs []fact
 
 		Anchor, Run, Label, Mark, Heading string

@@ -113,7 +113,7 @@ func (p *writer) causes(entries []layout.Entry) {
 	p.Line("")
 }
 
-// recap repeats the failures and warnings with one line for each, if they do not fit on a screen.
+// recap repeats the failures and warnings with one line for each, if there are more than maxUnlisted.
 func (p *writer) recap(problems []layout.Entry) {
 	if len(problems) <= maxUnlisted {
 		return

@@ -80,7 +80,7 @@ func (r *Result) IsUntrusted() bool {
 const (
 	CauseUntrusted = "the webhook's certificate is not trusted"
 	FixUntrusted   = "If the webhook has its own certificate, give its CA with --ca FILE, or with ca in " +
-		"gatehouse.yaml. It must be valid for the webhook's Service or URL. If Gatehouse starts the program, that " +
+		"gatehouse.yaml. It must be valid for the webhook's Service or URL. A program that Gatehouse starts " +
 		"can also read tls.crt and tls.key from ${certDir}: pass this placeholder in a flag or in run.env."
 )
 

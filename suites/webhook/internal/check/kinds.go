@@ -81,7 +81,7 @@ func (s *Summary) addUnusable(tested string, kind *UnusableKind) {
 	}
 }
 
-// UnusableKinds returns the kinds for which the rule needed an allowed sample in vain.
+// UnusableKinds returns the kinds for which the rule needed an allowed sample and had none.
 func (s Summary) UnusableKinds() []*UnusableKind {
 	return s.unusableFor(func(string) bool { return true })
 }
