@@ -255,10 +255,10 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 	})
 }
 
-func TestBuiltInParamsStayOffClusters(t *testing.T) {
+func TestOnlyServicesAreBuiltInParamsOnClusters(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, nil)
-		got := cluster.run(t, "--focus ^vap-params/contents/identity")
+		got := cluster.run(t, "--focus ^vap-params/built-in-kinds/selected-")
 		if counts := got.report.Conformance.Total.CaseCounts; got.report.ExitStatus != 0 || counts.Pass != 1 {
 			t.Errorf("exit status %d and %+v, want 0 and one case that passes", got.report.ExitStatus, counts)
 		}

@@ -223,7 +223,8 @@ func (r *mutatingRun) newInput(
 	if err != nil {
 		return nil, err
 	}
-	in.Authorizer, in.Params, in.Observe = r.authorizer, param, newObserver(ctx, &c.step, param, r.options.TraceAll)
+	in.Params = withoutBuiltInKind(param)
+	in.Authorizer, in.Observe = r.authorizer, newObserver(ctx, &c.step, param, r.options.TraceAll)
 	return in, nil
 }
 

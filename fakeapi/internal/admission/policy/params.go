@@ -96,3 +96,14 @@ func withKind(param runtime.Object, kind schema.GroupVersionKind) runtime.Object
 	param.GetObjectKind().SetGroupVersionKind(kind)
 	return param
 }
+
+// withoutBuiltInKind removes apiVersion and kind from a param of a built-in kind. The informers of
+// kube-apiserver drop these fields, and only its validating policies restore them.
+func withoutBuiltInKind(param runtime.Object) runtime.Object {
+	if _, isCustom := param.(runtime.Unstructured); isCustom || param == nil {
+		return param
+	}
+	param = param.DeepCopyObject()
+	param.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{})
+	return param
+}

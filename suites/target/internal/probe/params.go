@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -85,6 +86,10 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 	}
 	// content has the fields that the kind requires in addition to metadata. Rounds do not run in parallel.
 	var content map[string]any
+	if gvk == corev1.SchemeGroupVersion.WithKind("Service") {
+		// A copy of one of the cluster's Services could take its traffic, or create a load balancer.
+		content = map[string]any{"spec": map[string]any{"clusterIP": corev1.ClusterIPNone}}
+	}
 	result := probe{
 		name: fmt.Sprintf("%s as params of %s", mapping.Resource.GroupResource(), kind.policies.Resource),
 		write: func(ctx context.Context, worker, token string) error {
