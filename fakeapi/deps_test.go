@@ -67,7 +67,7 @@ func mayImport(path, imported string) bool {
 	// Each part of the webhook check imports only those before it.
 	order := []string{
 		"check", "project", "crash", "apiclient", "program", "forwarder", "registration", "reach", "sender",
-		"samples", "cases", "undertest",
+		"samples", "cases", "footprint", "undertest",
 	}
 	indexOf := func(path string) int {
 		return slices.IndexFunc(order, func(part string) bool { return path == webhook+part })
@@ -83,17 +83,18 @@ func mayImport(path, imported string) bool {
 		server + "registry":  {server + "server"},
 		server + "admission": {server + "store", server + "registry", server + "server"},
 
-		"suites/internal":      {"suites/admission", "suites/policy", "suites/preflight", "suites/webhook"},
-		shared + "client":      {"fakeapi", "fixtures", "reports", "suites"},
-		"suites/target":        {shared + "cases"},
-		shared + "cluster":     {shared + "cases", "suites/target"},
-		shared + "object":      {shared + "cases", shared + "lint"},
-		shared + "driver":      {shared + "cases", shared + "lint"},
-		shared + "lint":        {shared + "cases"},
-		shared + "cases":       {shared + "lint"},
-		webhook + "deploy":     {shared + "cases", webhook + "check"},
-		webhook + "check":      {webhook + "properties"},
-		webhook + "properties": {webhook + "project", webhook + "undertest"},
+		"suites/internal":       {"suites/admission", "suites/policy", "suites/preflight", "suites/webhook"},
+		shared + "client":       {"fakeapi", "fixtures", "reports", "suites"},
+		"suites/target":         {shared + "cases"},
+		shared + "cluster":      {shared + "cases", "suites/target"},
+		shared + "object":       {shared + "cases", shared + "lint", shared + "installation"},
+		shared + "driver":       {shared + "cases", shared + "lint", shared + "installation"},
+		shared + "installation": {shared + "cases", shared + "lint"},
+		shared + "lint":         {shared + "cases"},
+		shared + "cases":        {shared + "lint", shared + "installation"},
+		webhook + "deploy":      {shared + "cases", webhook + "check"},
+		webhook + "check":       {webhook + "properties"},
+		webhook + "properties":  {webhook + "project", webhook + "undertest"},
 	} {
 		if below(path, dir) && slices.ContainsFunc(forbidden, func(root string) bool { return below(imported, root) }) {
 			return false

@@ -33,7 +33,9 @@ func TestClusterParamsOnEnvtest(t *testing.T) {
 		"no optional plugins": {"ValidatingAdmissionPolicy"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := &envtest.Environment{ControlPlaneStartTimeout: 5 * time.Minute, ControlPlaneStopTimeout: time.Minute}
+			server := &envtest.Environment{
+				ControlPlaneStartTimeout: 5 * time.Minute, ControlPlaneStopTimeout: time.Minute,
+			}
 			if plugins != nil {
 				flags := server.ControlPlane.GetAPIServer().Configure()
 				flags.Disable("disable-admission-plugins").Set("admission-control", plugins...)
@@ -70,7 +72,8 @@ func expectParamUpdates(t *testing.T, client kubernetes.Interface, kind, fields 
 			paramKind: {apiVersion: v1, kind: %[2]s},
 			matchConstraints: {resourceRules: [
 				{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [secrets], resourceNames: [%[1]s]}]},
-			validations: [{expression: "false", messageExpression: "string(params.metadata.labels.text)"}]}}`, name, kind),
+			validations: [{expression: "false", messageExpression: "string(params.metadata.labels.text)"}]}}`,
+			name, kind),
 		admissionPath + "validatingadmissionpolicybindings": fmt.Sprintf(`{metadata: {name: %[1]s}, spec: {
 			policyName: %[1]s, validationActions: [Deny],
 			paramRef: {selector: {matchLabels: {app: param}}, parameterNotFoundAction: Deny}}}`, name),

@@ -16,8 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -251,7 +251,7 @@ func lintWebhooks(submissions []*submission, redactor secrets.Redactor) error {
 	if !slices.ContainsFunc(objects, manifest.Object.IsWebhookConfiguration) {
 		return nil
 	}
-	set, err := manifests.New(objects)
+	set, err := installation.New(objects)
 	if err != nil {
 		return err
 	}

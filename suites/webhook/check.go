@@ -18,7 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
@@ -378,7 +378,7 @@ func (j *job) describe(result *reports.Result) {
 // subjectOf returns the subject of the report's headline: the name of the only webhook, or a text
 // such as "3 webhooks of system/manager". As in the summary line, the number includes the webhooks
 // that were not checked.
-func subjectOf(set *manifests.Installation, tallies []reports.Tally) string {
+func subjectOf(set *installation.Installation, tallies []reports.Tally) string {
 	all := set.AllWebhooks()
 	count := len(all)
 	for _, tally := range tallies {

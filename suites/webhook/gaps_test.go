@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -83,7 +83,7 @@ func TestEachServedWriteIsMatchable(t *testing.T) {
 			var rule admissionregistrationv1.RuleWithOperations
 			rule.Operations = append(rule.Operations, operation)
 			rule.APIGroups, rule.Resources = []string{""}, []string{r.Name}
-			got := len(lint.MatchableResources(&manifests.Installation{}, &manifests.Webhook{}, rule)) > 0
+			got := len(lint.MatchableResources(&installation.Installation{}, &installation.Webhook{}, rule)) > 0
 			if got != want && (want || strings.Contains(r.Name, "/")) { // the verbs of a main resource are not known
 				t.Errorf("%s of %s is matchable: %t, want %t", operation, r.Name, got, want)
 			}

@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
@@ -144,11 +144,11 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 }
 
 // writtenByProgram says in which fields a stored webhook differs from the manifests.
-func writtenByProgram(h *manifests.Webhook) string {
-	if h.Origin == manifests.AwaitsSetup {
+func writtenByProgram(h *installation.Webhook) string {
+	if h.Origin == installation.AwaitsSetup {
 		return "the program registers the webhook only while some objects of your cases or samples exist"
 	}
-	if slices.Contains(h.Rewritten, "admissionReviewVersions") && h.Origin == manifests.FromProgram {
+	if slices.Contains(h.Rewritten, "admissionReviewVersions") && h.Origin == installation.FromProgram {
 		return "the program registered this webhook at run time"
 	}
 	return "at run time, the program set the webhook's " + strings.Join(h.Rewritten, ", ")

@@ -13,7 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // renewBefore is the shortest time for which a certificate should remain valid.
@@ -42,7 +42,7 @@ func (c *checker) certificates() {
 }
 
 // valueOf returns the value of a key in a Secret.
-func valueOf(secret manifests.Secret, key string) []byte {
+func valueOf(secret installation.Secret, key string) []byte {
 	if text, isText := secret.StringData[key]; isText {
 		return []byte(text)
 	}
@@ -55,7 +55,7 @@ func (c *checker) mountedSecrets() (names []string) {
 		mounts := c.set.ContainerOf(c.webhook, &w).VolumeMounts
 		for _, volume := range w.Template.Spec.Volumes {
 			isVolume := func(m corev1.VolumeMount) bool { return m.Name == volume.Name }
-			for _, source := range manifests.Projections(volume) {
+			for _, source := range installation.Projections(volume) {
 				if source.Secret != nil && slices.ContainsFunc(mounts, isVolume) {
 					names = append(names, source.Secret.Name)
 				}
@@ -71,13 +71,13 @@ func (c *checker) mountedSecrets() (names []string) {
 // A certificate for another name may be for metrics or for a database. So if another mounted Secret
 // is missing or empty, and may get the right certificate later, such a certificate counts only if
 // the webhook's caBundle verifies it.
-func (c *checker) servedSecrets() (others []manifests.Secret) {
+func (c *checker) servedSecrets() (others []installation.Secret) {
 	service, isFilledLater := c.webhook.ClientConfig.Service, false
 	if service == nil {
 		return nil
 	}
 	for _, name := range c.mountedSecrets() {
-		i := slices.IndexFunc(c.set.Secrets, func(s manifests.Secret) bool {
+		i := slices.IndexFunc(c.set.Secrets, func(s installation.Secret) bool {
 			return s.Namespace == service.Namespace && s.Name == name
 		})
 		if i < 0 {
@@ -88,7 +88,7 @@ func (c *checker) servedSecrets() (others []manifests.Secret) {
 		isTLS, data := secret.Type == corev1.SecretTypeTLS, valueOf(secret, corev1.TLSCertKey)
 		switch certificate, err := parseFirst(data); {
 		case err == nil && certificate.VerifyHostname(c.webhook.ServerName()) == nil:
-			return []manifests.Secret{secret}
+			return []installation.Secret{secret}
 		case len(data) == 0:
 			isFilledLater = isFilledLater || isTLS || len(secret.Data)+len(secret.StringData) == 0
 		case isTLS || len(valueOf(secret, corev1.TLSPrivateKeyKey)) > 0:
@@ -98,7 +98,7 @@ func (c *checker) servedSecrets() (others []manifests.Secret) {
 	if !isFilledLater {
 		return others
 	}
-	return slices.DeleteFunc(others, func(secret manifests.Secret) bool { // unless the caBundle was made for it
+	return slices.DeleteFunc(others, func(secret installation.Secret) bool { // unless the caBundle was made for it
 		data := valueOf(secret, corev1.TLSCertKey)
 		certificate, err := parseFirst(data)
 		return err != nil || certificate.DNSNames == nil ||
@@ -128,10 +128,11 @@ func (c *checker) requestedCertificate() {
 	}
 	server := c.webhook.ServerName()
 	_, domain, _ := strings.Cut(server, ".")
-	isForServer := func(requested manifests.Certificate) bool {
+	isForServer := func(requested installation.Certificate) bool {
 		return slices.Contains(requested.DNSNames, server) || slices.Contains(requested.DNSNames, "*."+domain)
 	}
-	i := slices.IndexFunc(c.set.Certificates, func(requested manifests.Certificate) bool { return requested.Name == name })
+	isNamed := func(requested installation.Certificate) bool { return requested.Name == name }
+	i := slices.IndexFunc(c.set.Certificates, isNamed)
 	other := slices.IndexFunc(c.set.Certificates, isForServer)
 	if i >= 0 && c.set.Certificates[i].IsCA && !isForServer(c.set.Certificates[i]) {
 		// The annotation names a CA, so the server's certificate is another Certificate.
@@ -139,7 +140,7 @@ func (c *checker) requestedCertificate() {
 			c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the CA %s, but the "+
 				"Certificate of the Service, %s, is self-signed", annotation, name, c.set.Certificates[other].Name)
 		}
-		i = slices.IndexFunc(c.set.Certificates, func(served manifests.Certificate) bool {
+		i = slices.IndexFunc(c.set.Certificates, func(served installation.Certificate) bool {
 			return !served.IsCA || (served.DNSNames != nil && slices.Contains(c.mountedSecrets(), served.SecretName))
 		})
 		if i < 0 || other >= 0 {
@@ -162,7 +163,7 @@ func (c *checker) requestedCertificate() {
 }
 
 // servingCertificate checks a certificate that the webhook's server presents.
-func (c *checker) servingCertificate(secret manifests.Secret) {
+func (c *checker) servingCertificate(secret installation.Secret) {
 	problem := c.servingProblem(valueOf(secret, corev1.TLSCertKey))
 	isReported := slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Position == secret.Position })
 	if problem != "" && !isReported {

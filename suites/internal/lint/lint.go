@@ -13,7 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // Finding is a problem in a manifest.
@@ -21,7 +21,7 @@ type Finding struct {
 	// Rule is the id of the broken rule, such as contract.registration.names-unique.
 	Rule string
 	// Webhook is nil if the finding is about another object.
-	Webhook *manifests.Webhook
+	Webhook *installation.Webhook
 	// Position is the position of the object.
 	Position tree.Position
 	// Path is the field, such as webhooks[0].timeoutSeconds.
@@ -33,7 +33,7 @@ type Finding struct {
 }
 
 // Check returns the problems in the manifests. now is the time at which certificates must be valid.
-func Check(set *manifests.Installation, now time.Time) []Finding {
+func Check(set *installation.Installation, now time.Time) []Finding {
 	c := &checker{set: set, now: now}
 	for _, h := range set.Webhooks {
 		c.webhook, c.dead = h, sets.New[ruleEntry]()
@@ -57,9 +57,9 @@ func Check(set *manifests.Installation, now time.Time) []Finding {
 
 // checker checks the webhooks one after the other and collects the findings.
 type checker struct {
-	set      *manifests.Installation
+	set      *installation.Installation
 	now      time.Time
-	webhook  *manifests.Webhook // the webhook to check
+	webhook  *installation.Webhook // the webhook to check
 	findings []Finding
 	// dead holds the resources in the current webhook's rules for which API servers never call it.
 	dead sets.Set[ruleEntry]

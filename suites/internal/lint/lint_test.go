@@ -17,8 +17,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
 // base is a correct configuration. The tests replace RULE, and FIELDS with more fields of the
@@ -207,13 +207,13 @@ spec: {podSelector: {matchLabels: {app: webhook}}, ingress: [{ports: [{port: ALL
 	}
 }
 
-func parse(t *testing.T, text string) *manifests.Installation {
+func parse(t *testing.T, text string) *installation.Installation {
 	t.Helper()
 	objects, err := manifest.Parse("test.yaml", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	set, err := manifests.New(objects)
+	set, err := installation.New(objects)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // This file checks what a webhook that fails closed prevents while its server is down.
@@ -79,14 +79,14 @@ func (c *checker) ownNamespaceMatched(own string) {
 		}
 	}
 	if c.matches("", "secrets", admissionregistrationv1.Create) &&
-		manifests.Selects(c.webhook.ObjectSelector, helmLabels) {
+		installation.Selects(c.webhook.ObjectSelector, helmLabels) {
 		c.report("does-not-block-itself", "objectSelector", "while the webhook is down, helm upgrade cannot repair it, because "+
 			"the API server rejects the Secrets with the label owner: helm in which Helm keeps its releases")
 		return
 	}
 	for _, object := range c.ownObjects() {
 		if c.matches(object.group, strings.ToLower(object.kind)+"s", admissionregistrationv1.Update) &&
-			manifests.Selects(c.webhook.ObjectSelector, object.labels) {
+			installation.Selects(c.webhook.ObjectSelector, object.labels) {
 			c.report("does-not-block-itself", "namespaceSelector",
 				"while the webhook is down, the API server rejects changes of the webhook's own %s %s/%s: no update, such as "+
 					"helm upgrade, can repair the webhook", object.kind, own, object.name)
@@ -131,7 +131,7 @@ func (c *checker) installation() {
 	if !c.webhook.FailsClosed() || ref == nil || len(c.set.WorkloadsOf(ref)) == 0 || len(c.webhook.MatchConditions) > 0 {
 		return
 	}
-	if c.webhook.Origin != manifests.FromManifests { // it does not exist before its process runs
+	if c.webhook.Origin != installation.FromManifests { // it does not exist before its process runs
 		return
 	}
 	isOwn := func(o manifest.Object) bool {
@@ -141,9 +141,9 @@ func (c *checker) installation() {
 		i := slices.IndexFunc(c.set.CRDs, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
 			return crd.Spec.Group == object.GroupVersionKind().Group && crd.Spec.Names.Kind == object.GetKind()
 		})
-		if i < 0 || isInstalledLater(object) || !manifests.Selects(c.webhook.ObjectSelector, object.GetLabels()) ||
+		if i < 0 || isInstalledLater(object) || !installation.Selects(c.webhook.ObjectSelector, object.GetLabels()) ||
 			(c.set.CRDs[i].Spec.Scope == apiextensionsv1.NamespaceScoped &&
-				!manifests.Selects(c.webhook.NamespaceSelector, c.set.NamespaceLabels(object.GetNamespace()))) {
+				!installation.Selects(c.webhook.NamespaceSelector, c.set.NamespaceLabels(object.GetNamespace()))) {
 			continue
 		}
 		resource := object.GroupVersionKind().GroupVersion().WithResource(c.set.CRDs[i].Spec.Names.Plural)
@@ -231,7 +231,7 @@ func (c *checker) ownNamespace() string {
 // matchesNamespace reports whether an object without labels in a namespace passes the webhook's
 // selectors and matchConditions.
 func (c *checker) matchesNamespace(namespace string) bool {
-	return c.selectsNamespace(namespace) && manifests.Selects(c.webhook.ObjectSelector, nil)
+	return c.selectsNamespace(namespace) && installation.Selects(c.webhook.ObjectSelector, nil)
 }
 
 // selectsNamespace reports whether an ordinary pod in a namespace passes the webhook's
@@ -244,7 +244,7 @@ func (c *checker) selectsNamespace(namespace string) bool {
 
 // selectsPod is like selectsNamespace, for the pods of a template.
 func (c *checker) selectsPod(namespace string, template corev1.PodTemplateSpec) bool {
-	return manifests.Selects(c.webhook.NamespaceSelector, c.set.NamespaceLabels(namespace)) &&
+	return installation.Selects(c.webhook.NamespaceSelector, c.set.NamespaceLabels(namespace)) &&
 		!isExempt(c.webhook.MatchConditions, namespace, template)
 }
 
@@ -260,8 +260,8 @@ func (c *checker) matchesOwnPods() bool {
 	if len(needed) == 0 {
 		return c.matchesNamespace(c.ownNamespace())
 	}
-	return slices.ContainsFunc(needed, func(w manifests.Workload) bool {
+	return slices.ContainsFunc(needed, func(w installation.Workload) bool {
 		return c.selectsPod(c.ownNamespace(), w.Template) &&
-			manifests.Selects(c.webhook.ObjectSelector, w.Template.Labels)
+			installation.Selects(c.webhook.ObjectSelector, w.Template.Labels)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // defaultNames are the names that controller-gen gives to configurations.
@@ -23,7 +23,7 @@ func (c *checker) name() {
 // injectsCABundle reports whether some program is expected to set the caBundle of a webhook: the
 // caBundle is a dummy value, an annotation asks for its injection, or a role in the manifests
 // allows changing webhook configurations.
-func (c *checker) injectsCABundle(h *manifests.Webhook) bool {
+func (c *checker) injectsCABundle(h *installation.Webhook) bool {
 	hasPlaceholder := func(o manifest.Object) bool { return o.Position == h.Position && o.GetName() == h.Configuration }
 	if slices.ContainsFunc(c.set.Placeholders, hasPlaceholder) {
 		return true

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // webhookRule is an entry in the field rules of a webhook.
@@ -112,9 +112,9 @@ func (c *checker) connectOperation() {
 // servers never call the webhook, such as pods/log, or pods/exec without the operation CONNECT.
 // Their groups and names may contain wildcards.
 func MatchableResources(
-	set *manifests.Installation, h *manifests.Webhook, rule webhookRule,
+	set *installation.Installation, h *installation.Webhook, rule webhookRule,
 ) []schema.GroupResource {
-	return slices.DeleteFunc(manifests.ResourcesIn(rule), func(named schema.GroupResource) bool {
+	return slices.DeleteFunc(installation.ResourcesIn(rule), func(named schema.GroupResource) bool {
 		alone := *h
 		rule.APIGroups, rule.Resources = []string{named.Group}, []string{named.Resource}
 		alone.Rules = []webhookRule{rule}
@@ -162,10 +162,10 @@ func operationsOf(named schema.GroupResource) []admissionregistrationv1.Operatio
 func (c *checker) otherOperations() {
 	const isExact = false
 	for i, rule := range c.webhook.Rules {
-		for _, named := range manifests.ResourcesIn(rule) {
+		for _, named := range installation.ResourcesIn(rule) {
 			operations := operationsOf(named)
 			if operations == nil || slices.Contains(connectResources, named.Resource) ||
-				manifests.MatchesRules(c.webhook.Rules, isExact, named.WithVersion(""), operations...) {
+				installation.MatchesRules(c.webhook.Rules, isExact, named.WithVersion(""), operations...) {
 				continue
 			}
 			f := c.report("rules-match", fmt.Sprintf("rules[%d].operations", i),
@@ -191,7 +191,7 @@ func matchesScope(rule webhookRule, scope admissionregistrationv1.ScopeType) boo
 
 // matchesResource reports whether a webhook rule matches a resource.
 func matchesResource(rule webhookRule, resource string) bool {
-	return slices.ContainsFunc(rule.Resources, func(r string) bool { return manifests.MatchesPattern(r, resource) })
+	return slices.ContainsFunc(rule.Resources, func(r string) bool { return installation.MatchesPattern(r, resource) })
 }
 
 // includes reports whether a webhook rule matches one of the operations.

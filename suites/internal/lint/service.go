@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // This file checks that calls from the API server can reach the pods of a webhook.
@@ -79,7 +79,7 @@ func (c *checker) clientConfig() {
 // forgottenService reports manifests that have no Service, although they have workloads in the namespace in which the
 // webhook's Service must be.
 func (c *checker) forgottenService(ref *admissionregistrationv1.ServiceReference) {
-	i := slices.IndexFunc(c.set.Workloads, func(w manifests.Workload) bool {
+	i := slices.IndexFunc(c.set.Workloads, func(w installation.Workload) bool {
 		return w.Namespace == ref.Namespace && w.CanServe()
 	})
 	if i >= 0 {
@@ -91,7 +91,7 @@ func (c *checker) forgottenService(ref *admissionregistrationv1.ServiceReference
 // pods checks whether a Service sends requests to a port of pods in the manifests.
 func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 	ref := c.webhook.ClientConfig.Service
-	isServer := func(w manifests.Workload) bool { return w.Namespace == ref.Namespace && w.CanServe() }
+	isServer := func(w installation.Workload) bool { return w.Namespace == ref.Namespace && w.CanServe() }
 	selected := c.set.WorkloadsOf(ref)
 	i := slices.IndexFunc(c.set.Workloads, isServer)
 	if i >= 0 && len(selected) == 0 && len(service.Spec.Selector) > 0 {
@@ -101,7 +101,7 @@ func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 			ref.Namespace, ref.Name, labels.Set(service.Spec.Selector), other.Kind, other.Name,
 			labels.Set(other.Template.Labels))
 	}
-	server := slices.IndexFunc(selected, func(w manifests.Workload) bool { return numberOf(port, w) != 0 })
+	server := slices.IndexFunc(selected, func(w installation.Workload) bool { return numberOf(port, w) != 0 })
 	for _, workload := range selected {
 		// Containers need not list the numbers of their ports.
 		isElsewhere := slices.ContainsFunc(portsOf(workload), func(p corev1.ContainerPort) bool {
@@ -133,7 +133,7 @@ func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 }
 
 // mentions reports whether the commands, arguments or variables of a workload contain a text, such as a port.
-func mentions(workload manifests.Workload, text string) bool {
+func mentions(workload installation.Workload, text string) bool {
 	return slices.ContainsFunc(workload.Template.Spec.Containers, func(container corev1.Container) bool {
 		words := slices.Concat(container.Command, container.Args)
 		for _, variable := range container.Env {
@@ -143,7 +143,7 @@ func mentions(workload manifests.Workload, text string) bool {
 	})
 }
 
-func portsOf(workload manifests.Workload) []corev1.ContainerPort {
+func portsOf(workload installation.Workload) []corev1.ContainerPort {
 	var ports []corev1.ContainerPort
 	for _, container := range workload.Template.Spec.Containers {
 		ports = append(ports, container.Ports...)
@@ -151,7 +151,7 @@ func portsOf(workload manifests.Workload) []corev1.ContainerPort {
 	return ports
 }
 
-func imagesOf(workload manifests.Workload) string {
+func imagesOf(workload installation.Workload) string {
 	var images []string
 	for _, container := range workload.Template.Spec.Containers {
 		images = append(images, container.Image)
@@ -160,7 +160,7 @@ func imagesOf(workload manifests.Workload) string {
 }
 
 // numberOf returns the number of a port that a workload lists, or 0.
-func numberOf(port intstr.IntOrString, workload manifests.Workload) int32 {
+func numberOf(port intstr.IntOrString, workload installation.Workload) int32 {
 	for _, p := range portsOf(workload) {
 		if port == intstr.FromString(p.Name) || port == intstr.FromInt32(p.ContainerPort) {
 			return p.ContainerPort
@@ -170,12 +170,12 @@ func numberOf(port intstr.IntOrString, workload manifests.Workload) int32 {
 }
 
 // networkPolicies reports the NetworkPolicies of a workload if none of them allows requests to a port.
-func (c *checker) networkPolicies(workload manifests.Workload, port int32) {
+func (c *checker) networkPolicies(workload installation.Workload, port int32) {
 	var names []string
 	for _, policy := range c.set.NetworkPolicies {
 		types := policy.Spec.PolicyTypes
 		if policy.Namespace != workload.Namespace ||
-			!manifests.Selects(&policy.Spec.PodSelector, workload.Template.Labels) ||
+			!installation.Selects(&policy.Spec.PodSelector, workload.Template.Labels) ||
 			(len(types) > 0 && !slices.Contains(types, networkingv1.PolicyTypeIngress)) {
 			continue
 		}
@@ -201,8 +201,8 @@ func (c *checker) networkPolicies(workload manifests.Workload, port int32) {
 func (c *checker) serverService(namespace string, port int32) string {
 	for _, service := range c.set.Services {
 		ref := &admissionregistrationv1.ServiceReference{Namespace: namespace, Name: service.Name}
-		host := manifests.ServerName(admissionregistrationv1.WebhookClientConfig{Service: ref})
-		hasHost := func(h *manifests.Webhook) bool { return h.ServerName() == host }
+		host := installation.ServerName(admissionregistrationv1.WebhookClientConfig{Service: ref})
+		hasHost := func(h *installation.Webhook) bool { return h.ServerName() == host }
 		if c.set.Service(ref) == service && hasPort(service, port) && len(c.set.WorkloadsOf(ref)) > 0 &&
 			!slices.ContainsFunc(c.set.AllWebhooks(), hasHost) {
 			return service.Name

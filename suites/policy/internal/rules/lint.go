@@ -22,7 +22,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -249,7 +249,7 @@ func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, p
 	for _, r := range served {
 		for _, subresource := range append([]string{""}, r.Subresources...) {
 			name := strings.TrimSuffix(r.Resource+"/"+subresource, "/")
-			switch isMatched := manifests.MatchesPattern(pattern, name); {
+			switch isMatched := installation.MatchesPattern(pattern, name); {
 			case isMatched && has(rule.APIGroups, r.Group) && has(rule.APIVersions, r.Version):
 				return ""
 			case isMatched:

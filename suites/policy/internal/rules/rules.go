@@ -18,7 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -53,7 +53,7 @@ func (s Spec) matches(r client.Resource, subresource string) bool {
 	for _, rule := range s.MatchConstraints.ResourceRules {
 		all = append(all, rule.RuleWithOperations)
 	}
-	return manifests.MatchesRules(all, isExact, r.GroupVersion().WithResource(path.Join(r.Resource, subresource)))
+	return installation.MatchesRules(all, isExact, r.GroupVersion().WithResource(path.Join(r.Resource, subresource)))
 }
 
 // CRDOf decodes a manifest as a CustomResourceDefinition. It ignores errors, which the API server

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -84,7 +84,7 @@ func (c *Client) SchemaOf(object Object) *edit.Schema {
 func (c *Client) Serves(named schema.GroupResource) bool {
 	return slices.ContainsFunc(c.Resources(), func(r *check.Resource) bool {
 		matches := func(subresource string) bool {
-			return manifests.MatchesPattern(named.Resource, path.Join(r.Resource, subresource))
+			return installation.MatchesPattern(named.Resource, path.Join(r.Resource, subresource))
 		}
 		isInGroup := named.Group == "*" || named.Group == r.Group
 		return isInGroup && (matches("") || slices.ContainsFunc(r.Subresources, matches))

@@ -7,7 +7,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -37,7 +37,7 @@ func (t unobserved) RESTConfig() *rest.Config {
 
 // Allows reports whether a service account may make a request.
 func (c *Client) Allows(
-	ctx context.Context, serviceAccount manifests.ServiceAccount, request authorizationv1.ResourceAttributes,
+	ctx context.Context, serviceAccount installation.ServiceAccount, request authorizationv1.ResourceAttributes,
 ) (bool, error) {
 	const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 	user := workloads.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name)

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -52,7 +52,7 @@ func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Respon
 	return responses
 }
 
-func titleOf(h *manifests.Webhook) string {
+func titleOf(h *installation.Webhook) string {
 	if h.IsConversion {
 		return "conversion webhook of " + h.Configuration
 	}

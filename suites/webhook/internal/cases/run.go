@@ -14,7 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -31,7 +31,7 @@ type caseRun struct {
 	writes             []expectedWrite
 	// otherWebhook is a webhook in the manifests that matches the resource of the last step, but
 	// that the program does not serve. It may explain a failure, and is nil if there is none.
-	otherWebhook *manifests.Webhook
+	otherWebhook *installation.Webhook
 	// resume turns the webhooks on again after Undo paused the forwarder.
 	resume func()
 }
@@ -136,7 +136,7 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 // forwarder paused, so that no webhook can block the deletion of the case's namespace.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
 	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // deleted with its CRD
-	hasSideEffects := slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects)
+	hasSideEffects := slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*installation.Webhook).HasSideEffects)
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
 		if hasSideEffects { // let the webhook see the deletion, so that it can undo its side effects
 			c.runner.sender.DeleteAsUser(ctx, object)

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -18,7 +18,7 @@ func (f *fragile) Send(_ context.Context, step check.Step) *check.Result {
 	r, sent := &check.Result{Step: step, Code: http.StatusOK}, edit.Merged(step.Old, step.Body)
 	switch size := (edit.Path{"spec", "size"}).Get(sent); {
 	case step.Without != check.AllWebhooks && step.Without != check.MutatingWebhooks:
-		r.Code, r.Broken = http.StatusInternalServerError, &check.Call{Webhook: &manifests.Webhook{Mutating: true}}
+		r.Code, r.Broken = http.StatusInternalServerError, &check.Call{Webhook: &installation.Webhook{Mutating: true}}
 	case size == nil:
 		r.Code = http.StatusUnprocessableEntity
 	case size == int64(0) && step.Without == check.MutatingWebhooks:

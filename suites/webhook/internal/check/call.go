@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -31,7 +31,7 @@ import (
 // values of Secrets, so use them only for decisions. For messages, use methods such as Status and
 // Evidence, which redact those values.
 type Call struct {
-	Webhook *manifests.Webhook
+	Webhook *installation.Webhook
 	// Path is the path of the webhook's URL at the time of the call.
 	Path string
 	// Review is the encoded body of the HTTP request, and Request is the request decoded from it.
@@ -58,7 +58,7 @@ var ErrNotReady = errors.New("the webhook is not ready yet")
 
 // ResponseLimit returns the time after which a call counts as a hang. It is longer than the
 // webhook's timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
-func ResponseLimit(h *manifests.Webhook) time.Duration {
+func ResponseLimit(h *installation.Webhook) time.Duration {
 	return min(h.Timeout()+5*time.Second, 25*time.Second)
 }
 

@@ -37,7 +37,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
@@ -81,7 +81,7 @@ type UnderTest interface {
 // Environment is what checks know about a webhook.
 type Environment struct {
 	// Webhooks lists all webhooks under test, including conversion webhooks.
-	Webhooks []*manifests.Webhook
+	Webhooks []*installation.Webhook
 	// Manifests are the objects of the installation.
 	Manifests []manifest.Object
 	// User makes the requests for the samples that name no user.
@@ -254,7 +254,7 @@ func (in Input) String() string {
 // Finding is one reason why a rule is broken.
 type Finding struct {
 	// Webhook is the webhook to blame. The default is the webhook that decided Result.
-	Webhook *manifests.Webhook
+	Webhook *installation.Webhook
 	// KeyPart is the part of Key that the check supplies to tell its findings apart. Baselines
 	// store the key, so it must contain only ids and field paths. The default is the step id of
 	// Result, or else Path.

@@ -16,12 +16,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-var webhook = &manifests.Webhook{MutatingWebhook: admissionregistrationv1.MutatingWebhook{Name: "w"}}
+var webhook = &installation.Webhook{MutatingWebhook: admissionregistrationv1.MutatingWebhook{Name: "w"}}
 
 // fake denies the objects for which a function returns true.
 type fake struct {
@@ -196,7 +196,7 @@ func TestOnlyItsOwnFindingExplainsASkip(t *testing.T) {
 		}}
 		tested := &fake{denies: func(check.Object) bool { return true }}
 		got := run(t, tested, check.Options{Checks: []*check.Check{skipping, reporting}, Inputs: 2})
-		state := got.Tests([]*manifests.Webhook{webhook})[0].State
+		state := got.Tests([]*installation.Webhook{webhook})[0].State
 		if (got.Gap().Reason != "") != test.isGap || (state == reports.TestNotChecked) != test.isGap {
 			t.Errorf("%s: got the gap %q and the state %q", name, got.Gap().Reason, state)
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
@@ -28,7 +28,7 @@ func CallsRule() reports.Rule {
 // failure classifies how a webhook failed. It is comparable, so that results with the same failure
 // can be grouped.
 type failure struct {
-	webhook *manifests.Webhook
+	webhook *installation.Webhook
 	// isCrash is false for a patch or a conversion that the API server has rejected.
 	isCrash bool
 	defect  Defect

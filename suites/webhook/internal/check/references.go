@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
@@ -143,7 +143,7 @@ func (r *run) noteUnvaried(names []string, reason string) {
 // onlyInManifests returns the names of the custom resources in the manifests that a mutating webhook
 // may read, unless another object of their kind is varied.
 func (p *Pass) onlyInManifests(varied []*Sample) (names []string) {
-	if !slices.ContainsFunc(p.Environment().Webhooks, func(h *manifests.Webhook) bool { return h.Mutating }) {
+	if !slices.ContainsFunc(p.Environment().Webhooks, func(h *installation.Webhook) bool { return h.Mutating }) {
 		return nil
 	}
 	for _, o := range p.Environment().Manifests {

@@ -6,7 +6,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
@@ -53,7 +53,7 @@ func (r *Resource) HasConversionWebhook() bool {
 }
 
 // IsConvertedBy reports whether a webhook is the conversion webhook of the resource.
-func (r *Resource) IsConvertedBy(h *manifests.Webhook) bool {
+func (r *Resource) IsConvertedBy(h *installation.Webhook) bool {
 	return h.IsConversion && h.Configuration == r.GroupResource().String()
 }
 

@@ -6,12 +6,12 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
 
 func TestHasLastingFailure(t *testing.T) {
-	h := &manifests.Webhook{Mutating: true}
+	h := &installation.Webhook{Mutating: true}
 	failed := func(response deploy.HTTPResponse) *Result {
 		c := &Call{Webhook: h, HTTPResponse: response}
 		return &Result{Calls: []*Call{c}, Broken: c}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
@@ -306,7 +306,7 @@ func (r *Result) Patcher() *Call {
 }
 
 // Changer returns the first webhook that has changed a field, or else the last one that has patched the object.
-func (r *Result) Changer(field edit.Path) *manifests.Webhook {
+func (r *Result) Changer(field edit.Path) *installation.Webhook {
 	overlaps := func(c edit.Change) bool { return field.HasPrefix(c.Path) || c.Path.HasPrefix(field) }
 	for _, c := range r.Calls {
 		if slices.ContainsFunc(c.Changes(), overlaps) {
@@ -356,10 +356,10 @@ func (r *Result) reached() (names []string) {
 }
 
 // Called reports whether the request has reached a webhook.
-func (r *Result) Called(h *manifests.Webhook) bool { return r.callOf(h) != nil }
+func (r *Result) Called(h *installation.Webhook) bool { return r.callOf(h) != nil }
 
 // callOf returns the first call of a webhook, or nil.
-func (r *Result) callOf(h *manifests.Webhook) *Call {
+func (r *Result) callOf(h *installation.Webhook) *Call {
 	if i := slices.IndexFunc(r.Calls, func(c *Call) bool { return c.Webhook == h }); i >= 0 {
 		return r.Calls[i]
 	}

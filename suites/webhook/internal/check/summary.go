@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // Summary holds the outcomes of a check for all inputs.
@@ -171,7 +171,7 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 // Tests returns the JUnit tests for the rule: one for each webhook to which it applies, or a single
 // one for the process. The responses affect only the states of the tests, so each run lists the
 // same tests.
-func (s Summary) Tests(all []*manifests.Webhook) (tests []reports.Test) {
+func (s Summary) Tests(all []*installation.Webhook) (tests []reports.Test) {
 	if s.Check.Only == Process {
 		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule()}}
 	}
@@ -184,7 +184,7 @@ func (s Summary) Tests(all []*manifests.Webhook) (tests []reports.Test) {
 	return tests
 }
 
-func kindOf(h *manifests.Webhook) Kinds {
+func kindOf(h *installation.Webhook) Kinds {
 	switch {
 	case h.IsConversion:
 		return Conversion
@@ -232,6 +232,6 @@ func InputsRule() reports.Rule {
 func RuleItem(id string) reports.Item { return reports.Item{Kind: reports.KindRule, Name: id} }
 
 // WebhookItem returns the entry that represents a webhook in a report.
-func WebhookItem(h *manifests.Webhook) reports.Item {
+func WebhookItem(h *installation.Webhook) reports.Item {
 	return reports.Item{Kind: reports.KindWebhook, Name: h.Title(), Position: h.Position}
 }

@@ -23,7 +23,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -309,7 +309,7 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 	return stop
 }
 
-func (f Bug) manifests(t testing.TB, isFixed bool) *manifests.Installation {
+func (f Bug) manifests(t testing.TB, isFixed bool) *installation.Installation {
 	text := crd
 	if f.Bare == "" {
 		text = strings.Replace(text, "properties:\n              size:", projectFields, 1)
@@ -332,7 +332,7 @@ func (f Bug) manifests(t testing.TB, isFixed bool) *manifests.Installation {
 	if f.Bare == "" {
 		text += projectManifests
 	}
-	set, err := manifests.New(parse(t, text))
+	set, err := installation.New(parse(t, text))
 	if err != nil {
 		t.Fatal(err)
 	}

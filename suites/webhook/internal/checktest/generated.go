@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -77,7 +77,7 @@ func (w *withoutServer) SchemaOf(object) *edit.Schema {
 func (w *withoutServer) Send(_ context.Context, step check.Step) *check.Result {
 	request := &admissionv1.AdmissionRequest{Operation: admissionv1.Create}
 	r := &Review{Server: &Server{IsFixed: true}, AdmissionRequest: request, Object: runtime.DeepCopyJSON(step.Body)}
-	call := &check.Call{Webhook: &manifests.Webhook{Mutating: true}, Request: request}
+	call := &check.Call{Webhook: &installation.Webhook{Mutating: true}, Request: request}
 	if w.mutate != nil && reflect.DeepEqual(step.Body, w.sample) {
 		w.mutate(r)
 		request.Object.Raw, _ = json.Marshal(step.Body) // no error for decoded JSON

@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
@@ -42,7 +42,7 @@ webhooks:
 func NewProject(t *testing.T, manifestText string) *project.Project {
 	t.Helper()
 	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: test}, stringData: {a: " + Password + "}}"
-	installation, err := manifests.New(parse(t, manifestText+"\n---\n"+secret))
+	installation, err := installation.New(parse(t, manifestText+"\n---\n"+secret))
 	NoError(t, err)
 	byName := Bug{Bare: "it has no widgets", Validate: func(r *Review) {
 		if r.Name == "crash" {

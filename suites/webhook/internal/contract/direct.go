@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
@@ -112,7 +112,7 @@ func typicalCalls(p *pass) []*check.Result {
 // stores the objects that the request needs.
 func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
 	typical := typicalCalls(p)
-	return check.Each(p.webhook.Manifests.Webhooks, func(h *manifests.Webhook) check.Outcome {
+	return check.Each(p.webhook.Manifests.Webhooks, func(h *installation.Webhook) check.Outcome {
 		i := slices.IndexFunc(typical, func(r *check.Result) bool { return r.Called(h) })
 		switch {
 		case i >= 0:

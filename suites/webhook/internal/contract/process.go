@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -164,7 +164,7 @@ func hasPermissions(p *pass) check.Outcome {
 
 func hasGoodCertificate(p *pass) check.Outcome {
 	w := p.webhook
-	return check.Each(w.Served(), func(h *manifests.Webhook) check.Outcome {
+	return check.Each(w.Served(), func(h *installation.Webhook) check.Outcome {
 		certificate := w.Forwarder.Client(h).Certificate
 		if certificate == nil {
 			return noCertificate()
@@ -194,7 +194,7 @@ func hasGoodCertificate(p *pass) check.Outcome {
 // margin is that large because issuers backdate NotBefore by up to a day.
 func isMadeByProgram(w *undertest.Webhook, certificate *x509.Certificate) bool {
 	encoded := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})
-	isInManifests := slices.ContainsFunc(w.Manifests.Secrets, func(s manifests.Secret) bool {
+	isInManifests := slices.ContainsFunc(w.Manifests.Secrets, func(s installation.Secret) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(s.Data)), func(v []byte) bool {
 			return bytes.Contains(v, encoded)
 		})

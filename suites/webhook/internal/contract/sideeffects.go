@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
@@ -116,7 +116,7 @@ type writeSearch struct {
 }
 
 // writers maps each kind of write (see kindOf) to the webhooks that are known to make it.
-type writers map[string]sets.Set[*manifests.Webhook]
+type writers map[string]sets.Set[*installation.Webhook]
 
 // repetitions is how many more times a write must accompany a request before the request counts as
 // its cause.
@@ -253,7 +253,7 @@ func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]*apiprox
 }
 
 // blame returns a finding about a confirmed kind of write for each webhook that causes it.
-func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Finding) check.Outcome {
+func (s writeSearch) blame(writers []*installation.Webhook, kind string, f check.Finding) check.Outcome {
 	f.CausePart, f.IsCertain, f.NeedsWholeRun = kind, true, s.needsWholeRun
 	// Events are sent from a queue, so they can arrive before the response in one run and after it
 	// in the next. Use the same key and level for both.
@@ -266,7 +266,7 @@ func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Fi
 		f.Message += " (Gatehouse called each webhook separately, but could not tell which one writes)"
 		return check.Failed(f)
 	}
-	return check.Each(writers, func(h *manifests.Webhook) check.Outcome {
+	return check.Each(writers, func(h *installation.Webhook) check.Outcome {
 		f.Webhook = h
 		return check.Failed(f)
 	})
@@ -274,7 +274,7 @@ func (s writeSearch) blame(writers []*manifests.Webhook, kind string, f check.Fi
 
 // writersOf returns the webhooks that make the given kind of write for r, during their call or
 // within delay after it.
-func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration) (writers []*manifests.Webhook) {
+func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration) (writers []*installation.Webhook) {
 	if kind == events {
 		delay = s.webhook.Waits.Idle
 	}

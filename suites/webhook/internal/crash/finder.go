@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
@@ -245,7 +245,7 @@ func (t *stackFinder) repeat(ctx context.Context, c *check.Call) (output func() 
 
 // response is a map key that groups the calls which a webhook answers in the same way.
 type response struct {
-	webhook      *manifests.Webhook
+	webhook      *installation.Webhook
 	httpCode     int
 	statusCode   int32
 	denialReason string

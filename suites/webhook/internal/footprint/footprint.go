@@ -18,7 +18,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
@@ -31,7 +31,7 @@ import (
 type Run struct {
 	// Manifests holds the webhooks in their current state on the API server. History adds the
 	// webhooks and webhook rules that existed at other times in the run.
-	Manifests *manifests.Installation
+	Manifests *installation.Installation
 	History   registration.History
 	// Resources are those that the API server serves.
 	Resources   []*check.Resource
@@ -68,7 +68,7 @@ func Describe(run Run) *reports.Section {
 }
 
 // additions returns how many objects of each kind an installation adds to a cluster.
-func additions(set *manifests.Installation) reports.Fact {
+func additions(set *installation.Installation) reports.Fact {
 	counts := map[string]int{}
 	for _, o := range set.All {
 		counts[o.GetKind()]++
@@ -82,7 +82,7 @@ func additions(set *manifests.Installation) reports.Fact {
 	return reports.Fact{Name: "adds", Lines: []string{line}, Minor: true}
 }
 
-func apiServices(set *manifests.Installation) (lines []string) {
+func apiServices(set *installation.Installation) (lines []string) {
 	for _, o := range set.All {
 		if o.GetKind() == "APIService" {
 			lines = append(lines, "APIService "+o.GetName())
@@ -92,7 +92,7 @@ func apiServices(set *manifests.Installation) (lines []string) {
 }
 
 // policies returns a line for each admission policy and each of their bindings.
-func policies(set *manifests.Installation) (lines []string) {
+func policies(set *installation.Installation) (lines []string) {
 	for _, o := range set.Installed {
 		if o.GroupVersionKind().Group != admissionregistrationv1.GroupName {
 			continue
@@ -161,7 +161,7 @@ func needs(run Run) (lines []string) {
 }
 
 // missingSecrets returns the Secrets without which pods cannot start, and that no manifest makes.
-func missingSecrets(set *manifests.Installation) []string {
+func missingSecrets(set *installation.Installation) []string {
 	names := sets.New[string]()
 	for _, w := range set.Workloads {
 		for _, volume := range w.Template.Spec.Volumes {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
@@ -35,7 +35,7 @@ func rules(resources string) string {
 func newRun(t *testing.T, text string) footprint.Run {
 	objects, err := manifest.Parse("chart.yaml", []byte(text))
 	checktest.NoError(t, err)
-	set, err := manifests.New(objects)
+	set, err := installation.New(objects)
 	checktest.NoError(t, err)
 	return footprint.Run{Manifests: set, HasStarted: true, Responses: reach.Responses{}}
 }

@@ -15,8 +15,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 )
 
@@ -32,13 +32,13 @@ const (
 
 // describeRules returns report lines that say which requests each webhook in a group matched at any
 // time in the run. It also returns their webhook rules, as split by matchableParts.
-func describeRules(run Run, group []*manifests.Webhook) (all []webhookRule, lines []string) {
+func describeRules(run Run, group []*installation.Webhook) (all []webhookRule, lines []string) {
 	for _, h := range group {
 		rules := slices.Concat(h.AllRules(), run.History.Rules[h])
 		parts := matchableParts(run, h, rules)
 		all = append(all, parts...)
 		own := requestLines(run, h, parts)
-		if dead := len(manifests.ResourcesIn(rules...)) - len(manifests.ResourcesIn(parts...)); dead > 0 {
+		if dead := len(installation.ResourcesIn(rules...)) - len(installation.ResourcesIn(parts...)); dead > 0 {
 			own = append(own, reports.Count(dead, "resource")+" that no request to this API server can match")
 		}
 		for _, line := range linesOr(own, "no webhook rules") {
@@ -51,7 +51,7 @@ func describeRules(run Run, group []*manifests.Webhook) (all []webhookRule, line
 // requestLines returns a line for each set of operations that a webhook matches, such as "CREATE,
 // UPDATE of pods (core)". If the webhook rule is no longer stored, the line begins with when it
 // was, such as "for a while".
-func requestLines(run Run, h *manifests.Webhook, parts []webhookRule) (lines []string) {
+func requestLines(run Run, h *installation.Webhook, parts []webhookRule) (lines []string) {
 	when := map[string]string{}
 	mark := func(parts []webhookRule, text string) {
 		for _, part := range parts {
@@ -92,7 +92,7 @@ func operationsOf(part webhookRule) string {
 
 // matchableParts splits webhook rules into "parts": webhook rules with a single resource each. It
 // drops the resources, the operations and the scopes that no request can have.
-func matchableParts(run Run, h *manifests.Webhook, rules []webhookRule) (parts []webhookRule) {
+func matchableParts(run Run, h *installation.Webhook, rules []webhookRule) (parts []webhookRule) {
 	for _, rule := range rules {
 		for _, named := range lint.MatchableResources(run.Manifests, h, rule) {
 			scope := scopeOf(run, rule, named)
@@ -119,7 +119,7 @@ func scopeOf(run Run, rule webhookRule, named schema.GroupResource) admissionreg
 	for _, r := range run.Resources {
 		hasVersion := slices.Contains(rule.APIVersions, r.Version) || slices.Contains(rule.APIVersions, "*")
 		switch {
-		case r.Group != named.Group || !manifests.MatchesPattern(parent, r.Resource) || (isBuiltin && !hasVersion):
+		case r.Group != named.Group || !installation.MatchesPattern(parent, r.Resource) || (isBuiltin && !hasVersion):
 		case r.IsNamespaced:
 			scopes.Insert(namespaced)
 		default:
@@ -142,7 +142,7 @@ func scopeOf(run Run, rule webhookRule, named schema.GroupResource) admissionreg
 // resourceLines lists the resources in some webhook rules by their API groups.
 func resourceLines(rules []webhookRule) []string {
 	resources := map[string]sets.Set[string]{}
-	for _, named := range manifests.ResourcesIn(rules...) {
+	for _, named := range installation.ResourcesIn(rules...) {
 		insert(resources, named.Group, named.Resource)
 	}
 	return byGroup(resources)
@@ -152,7 +152,7 @@ func resourceLines(rules []webhookRule) []string {
 // else a core resource, and counts the others.
 func someResources(rules []webhookRule) string {
 	var wildcards, core, others []string
-	for _, named := range manifests.ResourcesIn(rules...) {
+	for _, named := range installation.ResourcesIn(rules...) {
 		switch {
 		case strings.HasPrefix(named.Resource, "*"):
 			wildcards = append(wildcards, byGroup(map[string]sets.Set[string]{named.Group: sets.New(named.Resource)})...)
@@ -167,9 +167,9 @@ func someResources(rules []webhookRule) string {
 
 // describeScope describes the namespaces and the objects for which a webhook is called, as a
 // summary and in full. parts are its webhook rules, as split by matchableParts.
-func describeScope(run Run, h *manifests.Webhook, parts []webhookRule) (summary, lines []string) {
+func describeScope(run Run, h *installation.Webhook, parts []webhookRule) (summary, lines []string) {
 	isNamespace := func(r webhookRule) bool {
-		return r.APIGroups[0] == "" && manifests.MatchesPattern("namespaces/*", r.Resources[0])
+		return r.APIGroups[0] == "" && installation.MatchesPattern("namespaces/*", r.Resources[0])
 	}
 	isSelected := func(r webhookRule) bool { return *r.Scope != clusterScoped || isNamespace(r) || isWildcard(r) }
 	isCertain := func(r webhookRule) bool { return *r.Scope == clusterScoped && !isNamespace(r) }
@@ -199,7 +199,7 @@ func describeScope(run Run, h *manifests.Webhook, parts []webhookRule) (summary,
 
 // namespaceLines returns a namespaceSelector in words. If other labels than the name decide, a second
 // line says whether it selects kube-system and the webhook's own namespace.
-func namespaceLines(run Run, h *manifests.Webhook) []string {
+func namespaceLines(run Run, h *installation.Webhook) []string {
 	others := cmp.Or(h.NamespaceSelector, &metav1.LabelSelector{}).DeepCopy()
 	excluded := sets.New[string]()
 	isExclusion := func(r metav1.LabelSelectorRequirement) bool {
@@ -230,7 +230,7 @@ func namespaceLines(run Run, h *manifests.Webhook) []string {
 		notable.Insert(service.Namespace)
 	}
 	selected := slices.DeleteFunc(sets.List(notable), func(name string) bool {
-		return !manifests.Selects(h.NamespaceSelector, run.Manifests.NamespaceLabels(name))
+		return !installation.Selects(h.NamespaceSelector, run.Manifests.NamespaceLabels(name))
 	})
 	if labels != "" && len(selected) > 0 {
 		lines = append(lines, "with the labels in the manifests, the selector matches "+reports.JoinAnd(selected))
@@ -260,7 +260,7 @@ func selectorText(selector *metav1.LabelSelector) string {
 }
 
 // conditions returns the report lines for the objectSelector and the matchConditions of a webhook.
-func conditions(run Run, h *manifests.Webhook) (lines []string) {
+func conditions(run Run, h *installation.Webhook) (lines []string) {
 	if selector := selectorText(h.ObjectSelector); selector != "" {
 		lines = append(lines, "only objects "+run.Redactor.ServerText(selector))
 	}

@@ -15,7 +15,7 @@ import (
 	"k8s.io/component-helpers/auth/rbac/validation"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
@@ -152,7 +152,7 @@ func TestRulesAgreeWithAccessReviews(t *testing.T) {
 	w, rows := install(t, text.String())
 	allowed := 0
 	for i := range serviceAccounts {
-		serviceAccount := manifests.ServiceAccount{Namespace: fmt.Sprint("team", i), Name: "a"}
+		serviceAccount := installation.ServiceAccount{Namespace: fmt.Sprint("team", i), Name: "a"}
 		details := rows[serviceAccount.Namespace+"/a"].Details
 		for _, request := range requests() {
 			want, err := w.API.Allows(t.Context(), serviceAccount, request)

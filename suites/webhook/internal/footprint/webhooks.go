@@ -12,11 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-func typeOf(h *manifests.Webhook) string {
+func typeOf(h *installation.Webhook) string {
 	switch {
 	case h.IsConversion:
 		return "conversion"
@@ -37,7 +37,7 @@ func webhookTable(run Run) reports.Table {
 			"of its objects.",
 	}
 	var keys []string
-	groups := map[string][]*manifests.Webhook{}
+	groups := map[string][]*installation.Webhook{}
 	for _, h := range slices.Concat(run.Manifests.AllWebhooks(), run.History.MissedConversions) {
 		key := fmt.Sprint(typeOf(h), lifetime(h), selectorText(h.NamespaceSelector), conditions(run, h), outage(h),
 			servers(run.Manifests, h))
@@ -61,7 +61,7 @@ func webhookTable(run Run) reports.Table {
 
 // nameCell returns the first cell of the row for a group of webhooks, such as "3 mutating
 // webhooks". For a single webhook, it adds the name.
-func nameCell(group []*manifests.Webhook) []string {
+func nameCell(group []*installation.Webhook) []string {
 	lines := []string{reports.Count(len(group), typeOf(group[0])+" webhook")}
 	if len(group) == 1 {
 		lines = append(lines, group[0].QualifiedName())
@@ -69,18 +69,18 @@ func nameCell(group []*manifests.Webhook) []string {
 	return append(lines, lifetime(group[0])...)
 }
 
-func lifetime(h *manifests.Webhook) []string {
+func lifetime(h *installation.Webhook) []string {
 	switch h.Origin {
-	case manifests.Deleted:
+	case installation.Deleted:
 		return []string{"until the program deleted it"}
-	case manifests.AwaitsSetup:
+	case installation.AwaitsSetup:
 		return []string{"while your setup objects existed"}
 	default:
 		return nil
 	}
 }
 
-func conversionRow(run Run, group []*manifests.Webhook) reports.Row {
+func conversionRow(run Run, group []*installation.Webhook) reports.Row {
 	crds := map[string]sets.Set[string]{}
 	for _, h := range group {
 		crd := schema.ParseGroupResource(h.Configuration)
@@ -93,7 +93,7 @@ func conversionRow(run Run, group []*manifests.Webhook) reports.Row {
 	}
 }
 
-func admissionRow(run Run, group []*manifests.Webhook) (row reports.Row) {
+func admissionRow(run Run, group []*installation.Webhook) (row reports.Row) {
 	all, rules := describeRules(run, group)
 	var unreached []string
 	for _, h := range group {
@@ -135,7 +135,7 @@ func missedRow(run Run) (row reports.Row) {
 }
 
 // outage says what happens to the requests of a webhook that does not answer.
-func outage(h *manifests.Webhook) string {
+func outage(h *installation.Webhook) string {
 	switch {
 	case h.IsConversion:
 		return "reads and writes that need another version fail"
@@ -147,7 +147,7 @@ func outage(h *manifests.Webhook) string {
 
 // externalHost returns the host of a webhook that is called through a URL or an ExternalName
 // Service. For other webhooks, it returns "".
-func externalHost(set *manifests.Installation, h *manifests.Webhook) string {
+func externalHost(set *installation.Installation, h *installation.Webhook) string {
 	if h.ClientConfig.Service == nil {
 		return cmp.Or(h.ServerName(), "an unknown address")
 	}
@@ -158,7 +158,7 @@ func externalHost(set *manifests.Installation, h *manifests.Webhook) string {
 }
 
 // servers says how many pods serve a webhook, and what protects them from evictions.
-func servers(set *manifests.Installation, h *manifests.Webhook) (lines []string) {
+func servers(set *installation.Installation, h *installation.Webhook) (lines []string) {
 	if host := externalHost(set, h); host != "" {
 		return []string{"unknown: the server is at " + host}
 	}
@@ -168,7 +168,7 @@ func servers(set *manifests.Installation, h *manifests.Webhook) (lines []string)
 	return linesOr(lines, "unknown: the manifests have no workload for the Service "+h.ServerName())
 }
 
-func replicas(set *manifests.Installation, w manifests.Workload) string {
+func replicas(set *installation.Installation, w installation.Workload) string {
 	if w.Kind == "DaemonSet" {
 		return "a pod on each selected node"
 	}
@@ -186,7 +186,7 @@ func replicas(set *manifests.Installation, w manifests.Workload) string {
 	return reports.Count(int(count), "replica")
 }
 
-func budget(set *manifests.Installation, w manifests.Workload) string {
+func budget(set *installation.Installation, w installation.Workload) string {
 	for _, o := range set.Installed {
 		var b policyv1.PodDisruptionBudget
 		if o.GetKind() != "PodDisruptionBudget" || set.NamespaceOf(o) != w.Namespace ||
@@ -194,7 +194,7 @@ func budget(set *manifests.Installation, w manifests.Workload) string {
 			continue
 		}
 		switch {
-		case b.Spec.Selector == nil || !manifests.Selects(b.Spec.Selector, w.Template.Labels):
+		case b.Spec.Selector == nil || !installation.Selects(b.Spec.Selector, w.Template.Labels):
 		case b.Spec.MinAvailable != nil:
 			return "PodDisruptionBudget with minAvailable " + b.Spec.MinAvailable.String()
 		case b.Spec.MaxUnavailable != nil:

@@ -15,16 +15,16 @@ import (
 	"k8s.io/pod-security-admission/policy"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
 )
 
-func nameOf(w manifests.Workload) string { return w.Kind + " " + w.Namespace + "/" + w.Name }
+func nameOf(w installation.Workload) string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
 // hasRun reports whether w is the workload whose program Gatehouse tested, and that program became
 // ready.
-func (run Run) hasRun(w manifests.Workload) bool {
+func (run Run) hasRun(w installation.Workload) bool {
 	server := run.Manifests.ServerWorkload()
 	return run.HasStarted && server != nil && server.Object.ID() == w.Object.ID()
 }
@@ -66,7 +66,7 @@ func workloadTable(run Run) reports.Table {
 
 // exposures returns a line for each Service that makes a workload reachable from outside the
 // cluster.
-func exposures(set *manifests.Installation, w manifests.Workload) (lines []string) {
+func exposures(set *installation.Installation, w installation.Workload) (lines []string) {
 	for _, service := range set.ServicesOf(&w) {
 		if t := service.Spec.Type; t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer {
 			lines = append(lines, "exposed by the "+string(t)+" Service "+service.Name)
@@ -77,7 +77,7 @@ func exposures(set *manifests.Installation, w manifests.Workload) (lines []strin
 
 // podSecurity returns the strictest Pod Security Standard that the pods of a workload meet, and
 // their violations of the next stricter one.
-func podSecurity(w manifests.Workload) (_ podsecurity.Level, violations policy.AggregateCheckResult) {
+func podSecurity(w installation.Workload) (_ podsecurity.Level, violations policy.AggregateCheckResult) {
 	evaluator, _ := policy.NewEvaluator(policy.DefaultChecks(), nil) // the default checks are valid
 	for _, level := range []podsecurity.Level{podsecurity.LevelRestricted, podsecurity.LevelBaseline} {
 		standard := podsecurity.LevelVersion{Level: level, Version: podsecurity.LatestVersion()}

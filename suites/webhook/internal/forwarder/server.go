@@ -26,7 +26,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -58,7 +58,7 @@ type Server struct {
 	hasNotFound, hasOther atomic.Bool
 
 	mu     sync.Mutex
-	routes map[*manifests.Webhook]route
+	routes map[*installation.Webhook]route
 	result *check.Result // of the current step, or nil
 	user   check.User    // of the current step
 }
@@ -155,7 +155,7 @@ func (s *Server) update(step *check.Result, change func()) {
 
 // Forward returns a clientConfig for a new URL of the forwarder, which passes reviews on to the
 // webhook h.
-func (s *Server) Forward(h *manifests.Webhook) clientConfig {
+func (s *Server) Forward(h *installation.Webhook) clientConfig {
 	return s.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
 	) {
@@ -197,7 +197,7 @@ func (s *Server) Forward(h *manifests.Webhook) clientConfig {
 }
 
 // call sends a body to a webhook under test.
-func (s *Server) call(ctx context.Context, h *manifests.Webhook, body []byte) *check.Call {
+func (s *Server) call(ctx context.Context, h *installation.Webhook, body []byte) *check.Call {
 	if !h.IsConversion {
 		s.calls.Add(1)
 		defer s.calls.Add(-1)
@@ -250,21 +250,21 @@ func (s *Server) follow() func() string {
 // IsCalling reports whether an admission webhook is working on a review.
 func (s *Server) IsCalling() bool { return s.calls.Load() > 0 }
 
-func (s *Server) routeTo(h *manifests.Webhook) route {
+func (s *Server) routeTo(h *installation.Webhook) route {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.routes[h]
 }
 
 // Client returns the client that was passed to Connect for a webhook, or nil.
-func (s *Server) Client(h *manifests.Webhook) *deploy.Client { return s.routeTo(h).client }
+func (s *Server) Client(h *installation.Webhook) *deploy.Client { return s.routeTo(h).client }
 
 // HasOnlyNotFound reports whether the program has responded to some reviews, and to all with 404.
 func (s *Server) HasOnlyNotFound() bool { return s.hasNotFound.Load() && !s.hasOther.Load() }
 
 // Connect replaces the server of the program, and the clients of its webhooks.
-func (s *Server) Connect(endpoint *deploy.Endpoint, clients map[*manifests.Webhook]*deploy.Client) {
-	routes := map[*manifests.Webhook]route{}
+func (s *Server) Connect(endpoint *deploy.Endpoint, clients map[*installation.Webhook]*deploy.Client) {
+	routes := map[*installation.Webhook]route{}
 	for h, client := range clients {
 		routes[h] = route{
 			client: client, path: h.Path(), query: "?timeout=" + h.Timeout().String(),
@@ -287,7 +287,7 @@ func (s *Server) Disconnect() {
 
 // isAmong reports whether the webhook h belongs to the class s, such as check.MutatingWebhooks. For
 // check.OtherVersions, that depends on whether the request was converted to another version.
-func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
+func isAmong(s check.Webhooks, h *installation.Webhook, request *admissionv1.AdmissionRequest) bool {
 	isConverted := h.IsConversion || (request.RequestKind != nil && *request.RequestKind != request.Kind)
 	return s == check.AllWebhooks || (s == check.MutatingWebhooks && h.Mutating) ||
 		(s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion) || (s == check.OtherVersions && isConverted)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
@@ -66,7 +66,7 @@ func start(t *testing.T, manifestText string) fixture {
 	noError(t, err)
 	p := project.New()
 	p.Config, p.Waits.StackTrace = &config.File{}, 0
-	p.Manifests, err = manifests.New(objects)
+	p.Manifests, err = installation.New(objects)
 	noError(t, err)
 	authority, err := certs.NewAuthority("test")
 	noError(t, err)
@@ -75,7 +75,7 @@ func start(t *testing.T, manifestText string) fixture {
 	s, err := forwarder.Start(p, authority)
 	noError(t, err)
 	h, roots := p.Manifests.Webhooks[0], x509.NewCertPool()
-	s.Connect(endpoint, map[*manifests.Webhook]*deploy.Client{h: endpoint.NewClient(t.Context(), "localhost", nil)})
+	s.Connect(endpoint, map[*installation.Webhook]*deploy.Client{h: endpoint.NewClient(t.Context(), "localhost", nil)})
 	roots.AddCert(authority.Certificate)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 	t.Cleanup(func() {

@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -26,7 +26,7 @@ import (
 type Subject struct{ Kind, Namespace, Name string }
 
 // ServiceAccount returns the subject for a service account.
-func ServiceAccount(a manifests.ServiceAccount) Subject {
+func ServiceAccount(a installation.ServiceAccount) Subject {
 	return Subject{rbacv1.ServiceAccountKind, a.Namespace, a.Name}
 }
 
@@ -94,7 +94,7 @@ func (o *object) subjects() (all []Subject) {
 }
 
 // writtenObjects returns the roles and the bindings in some manifests.
-func writtenObjects(set *manifests.Installation) (all []*object, _ error) {
+func writtenObjects(set *installation.Installation) (all []*object, _ error) {
 	for _, m := range set.Installed {
 		if m.GroupVersionKind().Group != rbacv1.GroupName {
 			continue

@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/authentication/user"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -126,9 +126,9 @@ func (r *Reviewer) Review(ctx context.Context) ([]Access, error) {
 
 // serviceAccounts returns the service accounts whose tokens the manifests put into pods or Secrets.
 // borrowed holds those that the manifests use but do not create, other than "default".
-func serviceAccounts(set *manifests.Installation) (all []Subject, borrowed sets.Set[Subject]) {
+func serviceAccounts(set *installation.Installation) (all []Subject, borrowed sets.Set[Subject]) {
 	borrowed = sets.New[Subject]()
-	add := func(a manifests.ServiceAccount) {
+	add := func(a installation.ServiceAccount) {
 		all = append(all, ServiceAccount(a))
 		if a.Name != "default" && !slices.Contains(set.ServiceAccounts, a) {
 			borrowed.Insert(ServiceAccount(a))
@@ -140,7 +140,7 @@ func serviceAccounts(set *manifests.Installation) (all []Subject, borrowed sets.
 	for _, s := range set.Secrets {
 		if s.Type == corev1.SecretTypeServiceAccountToken {
 			name := s.Annotations[corev1.ServiceAccountNameKey]
-			add(manifests.ServiceAccount{Namespace: cmp.Or(s.Namespace, set.Namespace), Name: name})
+			add(installation.ServiceAccount{Namespace: cmp.Or(s.Namespace, set.Namespace), Name: name})
 		}
 	}
 	return all, borrowed

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
@@ -72,7 +72,7 @@ func (p *Program) OtherCRDCreators(ctx context.Context) (names []string) {
 	return names
 }
 
-func (p *Program) mayDefineKinds(ctx context.Context, serviceAccount manifests.ServiceAccount) bool {
+func (p *Program) mayDefineKinds(ctx context.Context, serviceAccount installation.ServiceAccount) bool {
 	isAllowed, err := p.api.Allows(ctx, serviceAccount, authorizationv1.ResourceAttributes{
 		Verb: "create", Group: apiextensionsv1.GroupName, Resource: "customresourcedefinitions",
 	})

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
@@ -93,13 +93,13 @@ func (p *Program) omit(difference string) {
 // readContainer resolves the settings of the webhook's container into p.info.Container. First it
 // creates a Pod object for the process, and puts a certificate into the mounted Secrets that
 // nothing else would fill.
-func (p *Program) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
+func (p *Program) readContainer(ctx context.Context, workload *installation.Workload, source pod.Source) error {
 	own := p.createPod(ctx, workload)
 	index, ports := p.project.Manifests.ServerContainer(workload)
 	container := &workload.Template.Spec.Containers[index]
 	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
 	isRequested := func(secret pod.MountedSecret) bool {
-		fills := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
+		fills := func(c installation.Certificate) bool { return c.SecretName == secret.Name }
 		return slices.ContainsFunc(p.project.Manifests.Certificates, fills)
 	}
 	read, secrets := pod.Read, pod.Secrets(own, container)
@@ -135,7 +135,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 // createPod stores a Pod of a workload with the phase Running, and a ReplicaSet for a Deployment,
 // because some operators read their own pod and its owners. It returns the pod even if the API
 // server rejects it; a check reports that.
-func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
+func (p *Program) createPod(ctx context.Context, workload *installation.Workload) *corev1.Pod {
 	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
 	own.Name, own.Namespace = workload.Name, workload.Namespace
 	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.project.Manifests.WebhookServiceAccount().Name

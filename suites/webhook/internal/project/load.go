@@ -12,7 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
@@ -63,7 +63,7 @@ func (p *Project) Load(stdin io.Reader) error {
 		}
 	}
 	p.omitFromTables(objects)
-	p.Manifests, err = manifests.New(objects)
+	p.Manifests, err = installation.New(objects)
 	if err != nil || p.Config.Run == nil {
 		return err
 	}

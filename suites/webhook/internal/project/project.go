@@ -15,7 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
@@ -32,7 +32,7 @@ type Project struct {
 	Config *config.File
 	// Sandbox reads the files that Config names. It may be nil.
 	Sandbox   *source.Sandbox
-	Manifests *manifests.Installation
+	Manifests *installation.Installation
 	// Written are the author's samples, as their files have them.
 	Written []*check.Sample
 	// Unreadable are the errors in the files of the samples.

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
@@ -24,7 +24,7 @@ import (
 type operation = admissionregistrationv1.OperationType
 
 // Selection wraps a webhook with methods that evaluate its webhook rules and selectors.
-type Selection struct{ *manifests.Webhook }
+type Selection struct{ *installation.Webhook }
 
 // Matches reports whether the webhook rules match a resource or a subresource, with one of the
 // operations.
@@ -74,13 +74,13 @@ func (s Selection) Selects(object, namespace Object) bool {
 	if object["apiVersion"] == "v1" && object["kind"] == "Namespace" {
 		namespace = object
 	}
-	return manifests.Selects(s.ObjectSelector, labelsOf(object)) && (namespace == nil || s.SelectsNamespace(namespace))
+	return installation.Selects(s.ObjectSelector, labelsOf(object)) && (namespace == nil || s.SelectsNamespace(namespace))
 }
 
 // SelectsNamespace reports whether namespaceSelector matches a Namespace.
 func (s Selection) SelectsNamespace(namespace Object) bool {
 	name := labels.Set{corev1.LabelMetadataName: edit.NameOf(namespace)}
-	return manifests.Selects(s.NamespaceSelector, labels.Merge(labelsOf(namespace), name))
+	return installation.Selects(s.NamespaceSelector, labels.Merge(labelsOf(namespace), name))
 }
 
 func labelsOf(object Object) labels.Set {
@@ -192,7 +192,7 @@ func (p *Project) NewNamespace(name string) Object {
 
 // NotServed returns a gap if the program under test does not serve a webhook, for example because
 // another container does. Otherwise it returns the zero Gap.
-func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
+func (p *Project) NotServed(h *installation.Webhook) reports.Gap {
 	if p.Config.Run == nil {
 		return reports.Gap{}
 	}
@@ -213,16 +213,16 @@ func (p *Project) NotServed(h *manifests.Webhook) reports.Gap {
 }
 
 // Serves reports whether the program under test serves a webhook.
-func (p *Project) Serves(h *manifests.Webhook) bool { return p.NotServed(h).Reason == "" }
+func (p *Project) Serves(h *installation.Webhook) bool { return p.NotServed(h).Reason == "" }
 
 // Served returns the webhooks that the program serves.
-func (p *Project) Served() []*manifests.Webhook {
-	return slices.DeleteFunc(p.Manifests.AllWebhooks(), func(h *manifests.Webhook) bool { return !p.Serves(h) })
+func (p *Project) Served() []*installation.Webhook {
+	return slices.DeleteFunc(p.Manifests.AllWebhooks(), func(h *installation.Webhook) bool { return !p.Serves(h) })
 }
 
 // OtherWebhookFor returns a webhook that matches or converts a resource but is not served by the
 // program under test, or nil.
-func (p *Project) OtherWebhookFor(r *check.Resource) *manifests.Webhook {
+func (p *Project) OtherWebhookFor(r *check.Resource) *installation.Webhook {
 	for _, h := range p.Manifests.AllWebhooks() {
 		if (Selection{h}.Names(r) || r.IsConvertedBy(h)) && !p.Serves(h) {
 			return h

@@ -5,13 +5,13 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 func TestIsIntended(t *testing.T) {
-	guard, other := &manifests.Webhook{}, &manifests.Webhook{}
-	response := func(h *manifests.Webhook, isAllowed bool) *check.Result {
+	guard, other := &installation.Webhook{}, &installation.Webhook{}
+	response := func(h *installation.Webhook, isAllowed bool) *check.Result {
 		response := admissionv1.AdmissionResponse{Allowed: isAllowed}
 		return &check.Result{Calls: []*check.Call{{Webhook: h, Response: response}}}
 	}

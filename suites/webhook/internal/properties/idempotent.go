@@ -8,7 +8,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -106,7 +106,7 @@ func changedAgain(p *check.Pass, first, second *check.Result) []edit.Change {
 }
 
 // getsOwnResult reports whether API servers call a webhook with an object that it has changed.
-func getsOwnResult(p *check.Pass, h *manifests.Webhook) bool {
+func getsOwnResult(p *check.Pass, h *installation.Webhook) bool {
 	isReinvoked := ptr.Deref(h.ReinvocationPolicy, "") == admissionregistrationv1.IfNeededReinvocationPolicy
 	return isReinvoked || h.MatchesResource(p.ResourceOf(p.Sample.Object).GroupVersionResource, "UPDATE")
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
@@ -82,7 +82,7 @@ func isFirstRemoval(in check.Input) bool {
 // returns a finding for the first error that a made-up value in v does not explain. One finding is
 // enough, because check.Run repeats a batch without the edit that triggered it.
 func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outcome {
-	failed := func(webhook *manifests.Webhook, problem, reason string) check.Outcome {
+	failed := func(webhook *installation.Webhook, problem, reason string) check.Outcome {
 		id := fmt.Sprint(r.Body["kind"], " ", problem)
 		return check.Failed(check.Finding{
 			Result: r, Webhook: webhook, KeyPart: id, CausePart: id,

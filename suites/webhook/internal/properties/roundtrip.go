@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -82,7 +82,7 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 }
 
 // converterOf returns the conversion webhook for the input, or nil.
-func converterOf(p *check.Pass) *manifests.Webhook {
+func converterOf(p *check.Pass) *installation.Webhook {
 	all := p.Environment().Webhooks
 	if i := slices.IndexFunc(all, p.ResourceOf(p.Sample.Object).IsConvertedBy); i >= 0 {
 		return all[i]

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -96,7 +96,7 @@ func admits(sources ...check.Source) check.Func {
 }
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.
-func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
+func failedCondition(p *check.Pass, r *check.Result) *installation.Webhook {
 	for _, h := range p.Environment().Webhooks {
 		for _, condition := range h.MatchConditions {
 			if r.Rejected() && strings.Contains(r.RawMessage, "'"+condition.Expression+"'") {
@@ -108,7 +108,7 @@ func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
 }
 
 func conditionsEvaluate(p *check.Pass) check.Outcome {
-	hasConditions := func(h *manifests.Webhook) bool { return len(h.MatchConditions) > 0 }
+	hasConditions := func(h *installation.Webhook) bool { return len(h.MatchConditions) > 0 }
 	if !slices.ContainsFunc(p.Environment().Webhooks, hasConditions) {
 		return check.NotApplicable("no webhook has match conditions")
 	}

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -216,7 +216,7 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 }
 
 // defaulterOf returns the first webhook that changes a variation in another way than its sample.
-func defaulterOf(sample, variation *check.Result) *manifests.Webhook {
+func defaulterOf(sample, variation *check.Result) *installation.Webhook {
 	for _, c := range variation.Calls {
 		for _, change := range c.Changes() {
 			if !reflect.DeepEqual(change.New, change.Path.Get(sample.Mutated)) {

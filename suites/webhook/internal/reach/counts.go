@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -27,8 +27,8 @@ type Object = edit.Object
 
 // Counts holds statistics about the calls of the webhooks under test.
 type Counts struct {
-	calls, responses map[*manifests.Webhook]int
-	decisions        map[*manifests.Webhook]reports.Decisions
+	calls, responses map[*installation.Webhook]int
+	decisions        map[*installation.Webhook]reports.Decisions
 	// reactions records what the webhooks denied and changed.
 	reactions Responses
 	// requests is the number of requests that checks and cases sent to the API server.
@@ -37,7 +37,7 @@ type Counts struct {
 	ofChecks int
 	// resources counts the calls of each webhook by resource. The name may include a subresource,
 	// as in pods/exec.
-	resources map[*manifests.Webhook]map[schema.GroupResource]int
+	resources map[*installation.Webhook]map[schema.GroupResource]int
 	// kinds counts the requests by the resource that they were sent to.
 	kinds map[schema.GroupVersionResource]reports.KindCounts
 	// samples counts, for each unedited sample, the requests that reached a webhook.
@@ -50,9 +50,9 @@ type Counts struct {
 // NewCounts returns an empty Counts.
 func NewCounts() *Counts {
 	return &Counts{
-		calls: map[*manifests.Webhook]int{}, responses: map[*manifests.Webhook]int{},
-		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
-		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
+		calls: map[*installation.Webhook]int{}, responses: map[*installation.Webhook]int{},
+		decisions: map[*installation.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
+		resources: map[*installation.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
 		reactions: Responses{}, kinds: map[schema.GroupVersionResource]reports.KindCounts{},
 	}
 }
@@ -134,7 +134,7 @@ func (n *Counts) addDecision(c *check.Call, r *check.Result) {
 }
 
 // HasAnswered reports whether a webhook gave at least one valid response.
-func (n *Counts) HasAnswered(h *manifests.Webhook) bool { return n.responses[h] > 0 }
+func (n *Counts) HasAnswered(h *installation.Webhook) bool { return n.responses[h] > 0 }
 
 // addedWithoutToken returns the names of the containers that the webhooks added to a new pod and
 // that do not mount the service account token.
@@ -185,14 +185,14 @@ func (n *Counts) RequestsFor(s *check.Sample) int { return n.samples[s] }
 func (n *Counts) HasCallsForInputs() bool { return n.ofChecks > 0 }
 
 // Calls returns the number of calls of a webhook.
-func (n *Counts) Calls(h *manifests.Webhook) int { return n.calls[h] }
+func (n *Counts) Calls(h *installation.Webhook) int { return n.calls[h] }
 
 // CallsFor returns the number of calls of a webhook for a resource in its webhook rules. The group
 // and the name may be patterns.
-func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum int) {
+func (n *Counts) CallsFor(h *installation.Webhook, named schema.GroupResource) (sum int) {
 	for called, count := range n.resources[h] {
 		isInGroup := named.Group == "*" || named.Group == called.Group
-		if isInGroup && manifests.MatchesPattern(named.Resource, called.Resource) {
+		if isInGroup && installation.MatchesPattern(named.Resource, called.Resource) {
 			sum += count
 		}
 	}
@@ -200,7 +200,7 @@ func (n *Counts) CallsFor(h *manifests.Webhook, named schema.GroupResource) (sum
 }
 
 // Decisions counts the valid responses of a webhook.
-func (n *Counts) Decisions(h *manifests.Webhook) reports.Decisions { return n.decisions[h] }
+func (n *Counts) Decisions(h *installation.Webhook) reports.Decisions { return n.decisions[h] }
 
 // Reactions returns what the webhooks denied and changed. The caller must not modify the result.
 func (n *Counts) Reactions() Responses { return n.reactions }

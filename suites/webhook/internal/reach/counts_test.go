@@ -8,13 +8,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 func TestCounts(t *testing.T) {
-	h, n := &manifests.Webhook{}, NewCounts()
+	h, n := &installation.Webhook{}, NewCounts()
 	call := func(resource, subresource string, code int, isAllowed bool) *check.Result {
 		c := &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{SubResource: subresource}}
 		c.Request.Resource.Resource, c.Code, c.Response.Allowed = resource, code, isAllowed

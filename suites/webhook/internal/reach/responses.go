@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -30,7 +30,7 @@ const (
 
 // Responses collects what each webhook denied and changed during a run. The values of Secrets are
 // redacted, and the number of entries is limited.
-type Responses map[*manifests.Webhook]*responses
+type Responses map[*installation.Webhook]*responses
 
 type responses struct {
 	// denials holds the first denial for each distinct reason (see addDenial), indexed by Origin
@@ -140,7 +140,7 @@ func (r *responses) addChange(kind string, field edit.Path) {
 }
 
 // of returns the records of those webhooks that have responded.
-func (all Responses) of(webhooks []*manifests.Webhook) (recorded []*responses) {
+func (all Responses) of(webhooks []*installation.Webhook) (recorded []*responses) {
 	for _, h := range webhooks {
 		if all[h] != nil {
 			recorded = append(recorded, all[h])
@@ -151,7 +151,7 @@ func (all Responses) of(webhooks []*manifests.Webhook) (recorded []*responses) {
 
 // Denied returns a report line for each distinct reason of a denial. The lines are sorted by
 // Origin, and then with the most frequent first.
-func (all Responses) Denied(webhooks []*manifests.Webhook) (lines []string) {
+func (all Responses) Denied(webhooks []*installation.Webhook) (lines []string) {
 	var denials []*denial
 	omitted := 0
 	for _, r := range all.of(webhooks) {
@@ -181,7 +181,7 @@ func (all Responses) Denied(webhooks []*manifests.Webhook) (lines []string) {
 }
 
 // Changed returns lines such as "Pod: spec.{containers, volumes}". Those for metadata come last.
-func (all Responses) Changed(webhooks []*manifests.Webhook) []string {
+func (all Responses) Changed(webhooks []*installation.Webhook) []string {
 	changes, omitted := map[parent]sets.Set[string]{}, 0
 	for _, r := range all.of(webhooks) {
 		for p, keys := range r.changes {

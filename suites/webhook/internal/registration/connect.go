@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 )
@@ -13,13 +13,13 @@ import (
 // Connect creates an HTTPS client for each webhook, and passes the clients to the forwarder. A
 // process that generates its own certificate gets some seconds to write its CA into the caBundles.
 func (m *Manager) Connect(ctx context.Context) (err error) {
-	var clients map[*manifests.Webhook]*deploy.Client
+	var clients map[*installation.Webhook]*deploy.Client
 	limit := m.project.Waits.Issuer
 	if m.program.Endpoint().HasExitedOnce { // it may have to wait for the lease of the first process
 		limit = max(limit, m.project.Config.Run.ReadyTimeout())
 	}
 	m.project.Waits.Until(ctx, limit, func() (isTrusted bool) {
-		var caBundles map[*manifests.Webhook][]byte
+		var caBundles map[*installation.Webhook][]byte
 		if caBundles, err = m.stored.caBundles(ctx); err != nil {
 			return true
 		}
@@ -40,9 +40,9 @@ func (m *Manager) Connect(ctx context.Context) (err error) {
 // newClients returns a client for each webhook, and whether all clients trust the CA of the
 // server's certificate.
 func (m *Manager) newClients(
-	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
-) (map[*manifests.Webhook]*deploy.Client, bool) {
-	clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
+	ctx context.Context, caBundles map[*installation.Webhook][]byte,
+) (map[*installation.Webhook]*deploy.Client, bool) {
+	clients, isTrusted := map[*installation.Webhook]*deploy.Client{}, true
 	type server struct{ address, name, caBundle string }
 	shared := map[server]*deploy.Client{} // so that webhooks share connections
 	for _, h := range m.project.Manifests.AllWebhooks() {

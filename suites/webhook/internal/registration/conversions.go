@@ -15,7 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
 )
 
@@ -37,7 +37,7 @@ type heldConversion struct {
 
 // hold pins the conversion webhook h to forwarded, a URL of the forwarder, which it rewrites as a
 // Service reference.
-func (c *heldConversions) hold(h *manifests.Webhook, forwarded clientConfig) {
+func (c *heldConversions) hold(h *installation.Webhook, forwarded clientConfig) {
 	address, _ := url.Parse(*forwarded.URL)             // the forwarder has made it
 	port, _ := strconv.ParseInt(address.Port(), 10, 32) // likewise
 	forwarded.URL, forwarded.Service = nil, &admissionregistrationv1.ServiceReference{
@@ -107,13 +107,13 @@ func meantBy(sent *clientConfig, held, earlier clientConfig) *clientConfig {
 
 // written returns the conversion webhooks as they would be stored if Gatehouse did not redirect
 // them.
-func (c *heldConversions) written() (all []*manifests.Webhook) {
+func (c *heldConversions) written() (all []*installation.Webhook) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for crd, conversion := range c.byCRD {
 		if conversion.meant != nil {
 			webhook := entry{Name: conversion.name, ClientConfig: *conversion.meant}
-			all = append(all, &manifests.Webhook{MutatingWebhook: webhook, Configuration: crd, IsConversion: true})
+			all = append(all, &installation.Webhook{MutatingWebhook: webhook, Configuration: crd, IsConversion: true})
 		}
 	}
 	return all

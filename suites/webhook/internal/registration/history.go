@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -19,24 +19,24 @@ import (
 type History struct {
 	// Rules lists, for each webhook in the project's Manifests and in Missed, all webhook rules
 	// that it had on the API server.
-	Rules map[*manifests.Webhook][]webhookRule
+	Rules map[*installation.Webhook][]webhookRule
 	// Missed are the admission webhooks that were never tested, because the program stored them
 	// only briefly, or too late. MissedConversions are the conversion webhooks that are in the
 	// stored CRDs but not in the manifests.
-	Missed, MissedConversions []*manifests.Webhook
+	Missed, MissedConversions []*installation.Webhook
 }
 
 // History returns the webhooks that were seen so far. If it also returns an error, the latest
 // changes may be missing.
 func (m *Manager) History(ctx context.Context) (History, error) {
 	registered, err := m.reader.history(ctx)
-	all := History{Rules: map[*manifests.Webhook][]webhookRule{}, MissedConversions: m.missedConversions(ctx)}
+	all := History{Rules: map[*installation.Webhook][]webhookRule{}, MissedConversions: m.missedConversions(ctx)}
 	for _, h := range m.project.Manifests.AllWebhooks() {
 		all.Rules[h] = registered[idOf(h)]
 		delete(registered, idOf(h))
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(registered), webhookID.compare) {
-		all.Missed = append(all.Missed, &manifests.Webhook{
+		all.Missed = append(all.Missed, &installation.Webhook{
 			MutatingWebhook: entry{Name: id.name}, Configuration: id.configuration, Mutating: id.isMutating,
 			Position: manifest.Position{File: m.project.Config.ManifestsFrom},
 		})
@@ -49,7 +49,7 @@ func (m *Manager) History(ctx context.Context) (History, error) {
 }
 
 // missedConversions returns the conversion webhooks that only the process has registered.
-func (m *Manager) missedConversions(ctx context.Context) (missed []*manifests.Webhook) {
+func (m *Manager) missedConversions(ctx context.Context) (missed []*installation.Webhook) {
 	if m.program.Endpoint() == nil {
 		return nil
 	}
@@ -57,10 +57,10 @@ func (m *Manager) missedConversions(ctx context.Context) (missed []*manifests.We
 	crds, _ := m.api.List(ctx, path) // History already reports if the API server fails
 	for _, crd := range crds {
 		versions, _ := edit.Get(crd, "spec", "versions").([]any)
-		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == edit.NameOf(crd) }
+		isKnown := func(h *installation.Webhook) bool { return h.Configuration == edit.NameOf(crd) }
 		isConverted := len(versions) > 1 && edit.Get(crd, "spec", "conversion", "strategy") == "Webhook"
 		if isConverted && !slices.ContainsFunc(m.project.Manifests.Conversions, isKnown) {
-			missed = append(missed, &manifests.Webhook{IsConversion: true, Configuration: edit.NameOf(crd)})
+			missed = append(missed, &installation.Webhook{IsConversion: true, Configuration: edit.NameOf(crd)})
 		}
 	}
 	return missed
@@ -74,7 +74,7 @@ type Appearance struct {
 }
 
 // AppearanceOf returns the Appearance that identifies a webhook as a whole.
-func AppearanceOf(h *manifests.Webhook) Appearance { return Appearance{webhook: idOf(h)} }
+func AppearanceOf(h *installation.Webhook) Appearance { return Appearance{webhook: idOf(h)} }
 
 // For returns the Appearance that identifies a resource in the webhook rules of a's webhook.
 func (a Appearance) For(resource schema.GroupResource) Appearance {
@@ -85,7 +85,7 @@ func (s snapshot) appearances() sets.Set[Appearance] {
 	all := sets.New[Appearance]()
 	for _, h := range s {
 		all.Insert(AppearanceOf(h))
-		for _, resource := range manifests.ResourcesIn(h.Rules...) {
+		for _, resource := range installation.ResourcesIn(h.Rules...) {
 			all.Insert(AppearanceOf(h).For(resource))
 		}
 	}

@@ -33,7 +33,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
@@ -143,7 +143,7 @@ func newConfiguration(name string, isMutating bool, entries ...entry) Object {
 
 // accepted returns a copy of a webhook with valid values for sideEffects, admissionReviewVersions
 // and matchPolicy, so that it can be registered and tested even if the manifests have errors there.
-func accepted(h *manifests.Webhook) entry {
+func accepted(h *installation.Webhook) entry {
 	e := *h.MutatingWebhook.DeepCopy()
 	e.SideEffects, e.AdmissionReviewVersions = new(admissionregistrationv1.SideEffectClassNone), h.ReviewVersions()
 	if !h.MatchesEquivalent() {
@@ -322,7 +322,7 @@ func (m *Manager) OnlyNotFound() reports.Gap {
 
 // WhySkipped returns why the API server has not called a webhook for the request with an audit id,
 // or "" if it does not record that.
-func (m *Manager) WhySkipped(h *manifests.Webhook, auditID string) string {
+func (m *Manager) WhySkipped(h *installation.Webhook, auditID string) string {
 	name := ownPrefix + forwardedName(slices.Index(m.project.Manifests.Webhooks, h))
 	for _, record := range m.api.Decisions(auditID) {
 		for _, step := range record.Steps {

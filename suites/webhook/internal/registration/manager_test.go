@@ -15,7 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
@@ -115,7 +115,7 @@ func TestDeletedWebhookIsNotCalled(t *testing.T) {
 			w := start(t, strings.Replace(checktest.ConfigMaps, "{name: test}", "{name: "+name+"}", 1))
 			w.delete(name)
 			checktest.NoError(t, w.Registration.Refresh(t.Context()))
-			if w.isReached() || w.Manifests.Webhooks[0].Origin != manifests.Deleted {
+			if w.isReached() || w.Manifests.Webhooks[0].Origin != installation.Deleted {
 				t.Error("the webhook does not count as deleted")
 			}
 		})

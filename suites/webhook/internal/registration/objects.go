@@ -15,7 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 )
@@ -63,7 +63,7 @@ func (c *checkObjects) create(ctx context.Context, object Object) error {
 // isStoredAs reports whether a configuration has these webhooks, with the defaults of API servers.
 func isStoredAs(configuration Object, sent []entry) bool {
 	stored, _ := webhooksIn(configuration, "") // none after an error
-	return slices.EqualFunc(stored, sent, func(h *manifests.Webhook, e entry) bool {
+	return slices.EqualFunc(stored, sent, func(h *installation.Webhook, e entry) bool {
 		e = withDefaults(e)
 		if !h.Mutating {
 			e.ReinvocationPolicy = nil

@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -31,7 +31,7 @@ type webhookID struct {
 
 func (a webhookID) compare(b webhookID) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) }
 
-func idOf(h *manifests.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
+func idOf(h *installation.Webhook) webhookID { return webhookID{h.Configuration, h.Name, h.Mutating} }
 
 // reader reads the program's webhook configurations, and remembers all that it has seen. It is safe
 // for concurrent use.
@@ -66,7 +66,7 @@ func newReader(api *apiclient.Client, objects *checkObjects, file string) *reade
 // configuration is a stored webhook configuration of the program.
 type configuration struct {
 	path     string
-	webhooks []*manifests.Webhook
+	webhooks []*installation.Webhook
 }
 
 // configurationKinds returns the kinds of webhook configurations by their resources.
@@ -132,7 +132,7 @@ func (r *reader) stop() {
 
 // decode returns the webhooks of a stored configuration, and remembers their webhook rules. It
 // returns none unless the configuration belongs to the program.
-func (r *reader) decode(object Object) ([]*manifests.Webhook, error) {
+func (r *reader) decode(object Object) ([]*installation.Webhook, error) {
 	if !r.objects.isOfProgram(object) {
 		return nil, nil
 	}
@@ -183,10 +183,10 @@ func (r *reader) history(ctx context.Context) (map[webhookID][]webhookRule, erro
 }
 
 // webhooksIn returns the webhooks of a stored configuration, with file as their source position.
-func webhooksIn(configuration Object, file string) ([]*manifests.Webhook, error) {
+func webhooksIn(configuration Object, file string) ([]*installation.Webhook, error) {
 	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: configuration}}
 	o.File = file
-	parsed, err := manifests.New([]manifest.Object{o})
+	parsed, err := installation.New([]manifest.Object{o})
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -52,7 +52,7 @@ func consistsOf(objects []Object) func(observedSetup) bool {
 // and remembers that for FollowSetup. store must replace the objects of the step on the API server.
 //
 // It returns copies of the webhooks, reduced to the webhook rules that exist only with the setup.
-func (m *Manager) ObserveSetup(ctx context.Context, setup []Object, store func([]Object)) []*manifests.Webhook {
+func (m *Manager) ObserveSetup(ctx context.Context, setup []Object, store func([]Object)) []*installation.Webhook {
 	if len(setup) == 0 || !m.program.ReadsObjects() || !m.program.MayWriteWebhooks(ctx) {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (m *Manager) webhooksFor(ctx context.Context, objects []Object) (snapshot, 
 	}
 	// A check edited the setup. Ignore new webhooks: they result from that edit, not from the
 	// user's objects.
-	isNew := func(h *manifests.Webhook) bool { return find(m.project.Manifests.AllWebhooks(), idOf(h)) == nil }
+	isNew := func(h *installation.Webhook) bool { return find(m.project.Manifests.AllWebhooks(), idOf(h)) == nil }
 	stored, err := m.stored.read(ctx)
 	return slices.DeleteFunc(stored, isNew), err
 }

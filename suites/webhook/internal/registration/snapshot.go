@@ -9,11 +9,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // snapshot is the list of the program's webhooks on the API server at one moment. It is immutable.
-type snapshot []*manifests.Webhook
+type snapshot []*installation.Webhook
 
 // Generation is a hash of the stored webhooks, without their caBundles. Unlike metadata.generation,
 // it returns to its earlier value when a change is reverted.
@@ -54,8 +54,8 @@ func (s snapshot) additionsTo(others snapshot) (added snapshot) {
 }
 
 // find returns the webhook with an id, or nil.
-func find(webhooks []*manifests.Webhook, id webhookID) *manifests.Webhook {
-	if i := slices.IndexFunc(webhooks, func(h *manifests.Webhook) bool { return idOf(h) == id }); i >= 0 {
+func find(webhooks []*installation.Webhook, id webhookID) *installation.Webhook {
+	if i := slices.IndexFunc(webhooks, func(h *installation.Webhook) bool { return idOf(h) == id }); i >= 0 {
 		return webhooks[i]
 	}
 	return nil

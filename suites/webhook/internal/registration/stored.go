@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -93,8 +93,8 @@ func (s *storedWebhooks) read(ctx context.Context) (all snapshot, _ error) {
 }
 
 // keepTurnedOff turns the webhooks of the configuration at a path off again if the API server would call them.
-func (s *storedWebhooks) keepTurnedOff(ctx context.Context, path string, webhooks []*manifests.Webhook) error {
-	isOn := func(h *manifests.Webhook) bool { return !slices.Contains(h.MatchConditions, never()) }
+func (s *storedWebhooks) keepTurnedOff(ctx context.Context, path string, webhooks []*installation.Webhook) error {
+	isOn := func(h *installation.Webhook) bool { return !slices.Contains(h.MatchConditions, never()) }
 	if s.api.IsIsolated() || !slices.ContainsFunc(webhooks, isOn) {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (s *storedWebhooks) refresh(ctx context.Context) (hasChanged bool, _ error)
 // or deleted. A new caBundle does not count as a change.
 func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
 	s.current = stored
-	unseen := map[webhookID]*manifests.Webhook{}
+	unseen := map[webhookID]*installation.Webhook{}
 	for _, h := range s.project.Manifests.AllWebhooks() {
 		unseen[idOf(h)] = h
 	}
@@ -133,7 +133,7 @@ func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
 			s.project.Manifests.AddWebhook(h)
 		}
 		if !isKnown || !h.IsStored() || (len(h.Rules) == 0 && len(now.Rules) > 0) {
-			h.Origin, hasChanged = manifests.FromProgram, true
+			h.Origin, hasChanged = installation.FromProgram, true
 		}
 		if fields := takeOver(&h.MutatingWebhook, s.last[id], now); len(fields) > 0 {
 			h.Rewritten, hasChanged = sets.List(sets.New(h.Rewritten...).Insert(fields...)), true
@@ -145,9 +145,9 @@ func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
 		if _, wasStored := s.last[id]; !wasStored || !h.IsStored() {
 			continue
 		}
-		h.Origin, hasChanged = manifests.Deleted, true
+		h.Origin, hasChanged = installation.Deleted, true
 		if s.ofSetups.Has(id) {
-			h.Origin = manifests.AwaitsSetup
+			h.Origin = installation.AwaitsSetup
 		}
 	}
 	return hasChanged
@@ -194,11 +194,11 @@ func takeOver(webhook *entry, last, now entry) (names []string) {
 
 // isIncomplete reports whether the program probably still has to fill in a webhook: it is deleted,
 // has no webhook rules, or is a conversion webhook without a path.
-func isIncomplete(h *manifests.Webhook) bool {
+func isIncomplete(h *installation.Webhook) bool {
 	if h.IsConversion {
 		return h.ClientConfig.Service != nil && h.ClientConfig.Service.Path == nil
 	}
-	return h.Origin == manifests.Deleted || len(h.Rules) == 0
+	return h.Origin == installation.Deleted || len(h.Rules) == 0
 }
 
 // waitUntilComplete waits until the program has finished writing its webhook configurations: there
@@ -231,13 +231,13 @@ func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (hasChanged bool
 const injectFromSecret = "cert-manager.io/inject-ca-from-secret"
 
 // caBundles returns the caBundle of each webhook, as it is stored now.
-func (s *storedWebhooks) caBundles(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
+func (s *storedWebhooks) caBundles(ctx context.Context) (map[*installation.Webhook][]byte, error) {
 	stored, err := s.read(ctx)
 	current := map[webhookID][]byte{}
 	for _, h := range stored {
 		current[idOf(h)] = h.ClientConfig.CABundle
 	}
-	bundles := map[*manifests.Webhook][]byte{}
+	bundles := map[*installation.Webhook][]byte{}
 	var all []byte // a process with its own certificate uses it for conversions too
 	for _, h := range s.project.Manifests.AllWebhooks() {
 		bundles[h] = current[idOf(h)]

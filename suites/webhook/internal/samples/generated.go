@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
@@ -20,7 +20,9 @@ import (
 // generatedSamples generates a sample for each resource that a webhook matches and that has no
 // sample yet. lasting are the webhooks that are registered while no setup objects exist. groups[0]
 // holds the author's samples.
-func (s *Sampler) generatedSamples(ctx context.Context, lasting []*manifests.Webhook, groups []group) []*check.Sample {
+func (s *Sampler) generatedSamples(
+	ctx context.Context, lasting []*installation.Webhook, groups []group,
+) []*check.Sample {
 	plain := plainSamples(s.project)
 	generated := s.missingSamples(ctx, s.needsOf(lasting, plain), groups[0].setup, s.usable)
 	met := sets.New[string]()
@@ -50,7 +52,7 @@ type need struct {
 
 // needsOf pairs each webhook that the program serves with each of the plain samples whose resource
 // it matches or converts.
-func (s *Sampler) needsOf(webhooks []*manifests.Webhook, plain []*check.Sample) (needs []need) {
+func (s *Sampler) needsOf(webhooks []*installation.Webhook, plain []*check.Sample) (needs []need) {
 	for _, sample := range plain {
 		for _, h := range webhooks {
 			n := need{project.Selection{Webhook: h}, s.api.ResourceOf(sample.Object), sample}

@@ -18,7 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -80,7 +80,7 @@ type group struct {
 	samples []*check.Sample
 	// added holds the webhooks and the webhook rules that the program stores only while the setup
 	// exists.
-	added []*manifests.Webhook
+	added []*installation.Webhook
 }
 
 func (s *Sampler) collect(ctx context.Context) error {
@@ -123,7 +123,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 }
 
 // storedWebhooks returns copies of the webhooks that are stored now.
-func (s *Sampler) storedWebhooks() (copies []*manifests.Webhook) {
+func (s *Sampler) storedWebhooks() (copies []*installation.Webhook) {
 	for _, h := range s.project.Manifests.AllWebhooks() {
 		if h.IsStored() {
 			copies = append(copies, new(*h))

@@ -27,7 +27,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
@@ -198,7 +198,7 @@ func (s *Sender) Store(ctx context.Context, step check.Step) {
 
 // ObserveSetup finds out which webhooks the program adds while the objects in setup exist, so that
 // later steps with this setup reach them. See [registration.Manager.ObserveSetup] for the result.
-func (s *Sender) ObserveSetup(ctx context.Context, setup []Object) []*manifests.Webhook {
+func (s *Sender) ObserveSetup(ctx context.Context, setup []Object) []*installation.Webhook {
 	store := func(objects []Object) { s.storage.arrange(ctx, check.Step{Setup: objects}) }
 	return s.registration.ObserveSetup(ctx, setup, store)
 }
@@ -405,7 +405,7 @@ func (s *Sender) canSend(step check.Step) bool {
 // ChooseWrites decides whether steps are dry runs or real writes by default. They are dry runs only
 // if no webhook declares side effects, and the samples get the same result both ways.
 func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
-	hasSideEffects := slices.ContainsFunc(s.project.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects)
+	hasSideEffects := slices.ContainsFunc(s.project.Manifests.Webhooks, (*installation.Webhook).HasSideEffects)
 	s.storage.needsRealWrites = hasSideEffects ||
 		slices.ContainsFunc(samples, func(sample *check.Sample) bool {
 			dry := s.Send(ctx, sample.Creation().InMode(check.DryRun))

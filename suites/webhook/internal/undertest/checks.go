@@ -10,8 +10,8 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -59,7 +59,7 @@ func (w *Webhook) whyNoRequests() reports.Gap {
 }
 
 // hasDeadRule reports whether a finding says that a webhook rule of h never matches.
-func (w *Webhook) hasDeadRule(h *manifests.Webhook) bool {
+func (w *Webhook) hasDeadRule(h *installation.Webhook) bool {
 	return slices.ContainsFunc(w.Lint(), func(f lint.Finding) bool { return f.Webhook == h && f.Rule == lint.RulesMatch })
 }
 

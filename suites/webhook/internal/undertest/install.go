@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
 )
@@ -32,7 +32,7 @@ func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Ob
 	}
 	var rejected []error
 	objects := w.Manifests.Installed
-	for ; len(objects) > 0 && manifests.IsBasic(objects[0]); objects = objects[1:] {
+	for ; len(objects) > 0 && installation.IsBasic(objects[0]); objects = objects[1:] {
 		if err := w.installManifest(ctx, objects[0]); err != nil {
 			rejected = append(rejected, w.API.Rejection(w.Redactor(), objects[0].Object, objects[0].Position, err))
 		}

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
@@ -53,11 +53,11 @@ func (w *Webhook) ListKinds(list *reports.Checklist) {
 
 // gapsOfKinds returns the gaps of the kinds that a webhook gets for some entries of its webhook
 // rules, if none of these kinds has an allowed sample. Otherwise it returns nil.
-func (w *Webhook) gapsOfKinds(h *manifests.Webhook, entries ...schema.GroupResource) (gaps []reports.Gap) {
+func (w *Webhook) gapsOfKinds(h *installation.Webhook, entries ...schema.GroupResource) (gaps []reports.Gap) {
 	for _, r := range w.API.Resources() {
 		isEntry := func(entry schema.GroupResource) bool {
 			parent, _, _ := strings.Cut(entry.Resource, "/")
-			return (entry.Group == "*" || entry.Group == r.Group) && manifests.MatchesPattern(parent, r.Resource)
+			return (entry.Group == "*" || entry.Group == r.Group) && installation.MatchesPattern(parent, r.Resource)
 		}
 		switch kind := w.unusable[r.GroupVersionResource]; {
 		case !slices.ContainsFunc(entries, isEntry) || !(project.Selection{Webhook: h}).Names(r):

@@ -14,8 +14,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
@@ -52,7 +52,7 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 }
 
 // Reached reports whether a request of a check has reached a webhook.
-func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.Counts.Calls(h) > 0 }
+func (w *Webhook) Reached(h *installation.Webhook) bool { return w.Counts.Calls(h) > 0 }
 
 // ListSamples puts the author's samples on the checklist, and marks those that reached a webhook as
 // checked.
@@ -151,7 +151,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 			list.Skip(item, gap)
 			continue
 		}
-		if gaps := w.gapsOfKinds(h, manifests.ResourcesIn(h.AllRules()...)...); len(gaps) > 0 && w.Serves(h) {
+		if gaps := w.gapsOfKinds(h, installation.ResourcesIn(h.AllRules()...)...); len(gaps) > 0 && w.Serves(h) {
 			list.Skip(item, gaps...)
 		}
 		if item.Requests == 0 {
@@ -174,7 +174,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 }
 
 // whyUnreached returns the gap that a webhook has if no request reaches it.
-func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
+func (w *Webhook) whyUnreached(h *installation.Webhook) reports.Gap {
 	const maxNames = 5
 	resources, groups := w.matchableResources(h, h.AllRules()), sets.New[string]()
 	for _, named := range resources {
@@ -182,7 +182,7 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 			groups.Insert(named.Group)
 		}
 	}
-	stopsRequests := func(earlier *manifests.Webhook) bool {
+	stopsRequests := func(earlier *installation.Webhook) bool {
 		isCalled := func(named schema.GroupResource) bool { return w.Counts.CallsFor(earlier, named) > 0 }
 		return earlier.Mutating && !w.Counts.HasAnswered(earlier) && slices.ContainsFunc(resources, isCalled)
 	}
@@ -218,7 +218,7 @@ func (w *Webhook) whyUnreached(h *manifests.Webhook) reports.Gap {
 }
 
 // matchableResources returns the resources in the given webhook rules that a request can match.
-func (w *Webhook) matchableResources(h *manifests.Webhook, rules []webhookRule) (resources []schema.GroupResource) {
+func (w *Webhook) matchableResources(h *installation.Webhook, rules []webhookRule) (resources []schema.GroupResource) {
 	for _, rule := range rules {
 		resources = append(resources, lint.MatchableResources(w.Manifests, h, rule)...)
 	}
@@ -257,18 +257,18 @@ const addToSetup = "If the program registers the webhook for an object, such as 
 
 // whyUnreliable returns a gap if the calls of a webhook do not show what it does in a cluster, or
 // the zero value.
-func (w *Webhook) whyUnreliable(h *manifests.Webhook) reports.Gap {
+func (w *Webhook) whyUnreliable(h *installation.Webhook) reports.Gap {
 	key := "stored " + check.WebhookItem(h).String()
 	switch {
 	case !w.Serves(h):
 		return reports.Gap{}
-	case h.Origin == manifests.Deleted:
+	case h.Origin == installation.Deleted:
 		return reports.Gap{
 			Key: key, Reason: "the program deleted the webhook's registration from the API server",
 			Fix: "If it registers the webhook only while some object exists, such as a policy, add that object to " +
 				"the manifests.",
 		}
-	case h.Origin == manifests.AwaitsSetup && w.hasVaried &&
+	case h.Origin == installation.AwaitsSetup && w.hasVaried &&
 		!w.Registration.IsRegisteredForSamples(registration.AppearanceOf(h)):
 		return reports.Gap{
 			Key:    key,
@@ -291,13 +291,13 @@ const kindResource reports.ItemKind = "resource"
 // and marks those for which h received a request as checked. It returns the resources that need no
 // check.
 func (w *Webhook) listResources(
-	list *reports.Checklist, h *manifests.Webhook, earlier []webhookRule, causeOf causeFunc,
+	list *reports.Checklist, h *installation.Webhook, earlier []webhookRule, causeOf causeFunc,
 ) (omitted []Omission) {
 	rules := slices.Concat(h.AllRules(), earlier)
 	matchable := w.matchableResources(h, rules)
-	current, ofSetups := manifests.ResourcesIn(h.Rules...), manifests.ResourcesIn(h.SetupRules...)
+	current, ofSetups := installation.ResourcesIn(h.Rules...), installation.ResourcesIn(h.SetupRules...)
 	shortLived := reports.Gap{Reason: "the program registered the webhook rule only temporarily", Fix: addToSetup}
-	for _, named := range manifests.ResourcesIn(rules...) {
+	for _, named := range installation.ResourcesIn(rules...) {
 		item := reports.Item{Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position}
 		item.Requests = w.Counts.CallsFor(h, named)
 		appearance := registration.AppearanceOf(h).For(named)

@@ -16,7 +16,7 @@ import (
 	"k8s.io/kubernetes/pkg/fieldpath"
 	"k8s.io/kubernetes/third_party/forked/golang/expansion"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
 
 // Container is a container of a pod, with all references resolved.
@@ -229,7 +229,7 @@ func (r *reader) readProbes() {
 			r.omit("Gatehouse does not run the container's exec probe")
 			continue
 		}
-		*port = intstr.FromInt(manifests.PortNumber(r.container, *port))
+		*port = intstr.FromInt(installation.PortNumber(r.container, *port))
 		r.out.Ports, r.out.Probes = append(r.out.Ports, port.IntValue()), append(r.out.Probes, *probe)
 	}
 }

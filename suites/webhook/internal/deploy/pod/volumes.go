@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -50,7 +50,7 @@ func (r *reader) readMounts() {
 			Volume: volume.Name, Path: path.Clean("/" + mount.MountPath), IsExecutable: hasPrograms(volume),
 			SubPath: cmp.Or(mount.SubPath, r.expandEach([]string{mount.SubPathExpr})[0]),
 		}
-		if sources := manifests.Projections(volume); sources != nil {
+		if sources := installation.Projections(volume); sources != nil {
 			added.Files = func(ctx context.Context) Files { return r.project(ctx, sources) }
 		} else if volume.EmptyDir == nil {
 			r.omit("Gatehouse replaces the volume %s with an empty directory", volume.Name)
@@ -159,7 +159,7 @@ func Secrets(p *corev1.Pod, container *corev1.Container) (all []MountedSecret) {
 	}
 	for _, mount := range container.VolumeMounts {
 		for _, volume := range p.Spec.Volumes {
-			for _, source := range manifests.Projections(volume) {
+			for _, source := range installation.Projections(volume) {
 				if volume.Name == mount.Name && source.Secret != nil {
 					all = append(all, mountedSecret(source.Secret, mount, words))
 				}

@@ -1,11 +1,11 @@
-// Package manifests reads the manifests with which a webhook is deployed. An [Installation] groups
-// them by their purpose: the webhooks themselves, custom resources, and the objects that the
+// Package installation describes what the manifests of a webhook install. An [Installation] groups
+// the objects by their purpose: the webhooks themselves, custom resources, and the objects that the
 // webhook's server needs.
 //
 // The "server" is the workload and the container that serve the webhooks under test. The "program"
 // is the process that Gatehouse runs for that container. A "setup" is the objects that are created
 // before a case or a sample is sent.
-package manifests
+package installation
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package manifests_test
+package installation_test
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -58,13 +58,13 @@ webhooks:
   admissionReviewVersions: [v1]
 `
 
-func read(t *testing.T, text string) (*manifests.Installation, error) {
+func read(t *testing.T, text string) (*installation.Installation, error) {
 	t.Helper()
 	objects, err := manifest.Parse("stdin", []byte(text))
 	if err != nil {
 		return nil, err
 	}
-	return manifests.New(objects)
+	return installation.New(objects)
 }
 
 func TestRead(t *testing.T) {
@@ -72,7 +72,7 @@ func TestRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := (manifests.ServiceAccount{Namespace: "system", Name: "manager"}); set.WebhookServiceAccount() != want {
+	if want := (installation.ServiceAccount{Namespace: "system", Name: "manager"}); set.WebhookServiceAccount() != want {
 		t.Errorf("service account %v, want %v", set.WebhookServiceAccount(), want)
 	}
 	if diff := cmp.Diff([]string{"hooks.example.com", "webhook.system.svc"}, set.ServerNames()); diff != "" {
@@ -130,7 +130,7 @@ func TestReadFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set, err := manifests.New(objects)
+	set, err := installation.New(objects)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestMatchesPattern(t *testing.T) {
 		{"*/scale", "deployments/scale", true},
 		{"*/scale", "deployments", false},
 	} {
-		if got := manifests.MatchesPattern(test.pattern, test.resource); got != test.want {
+		if got := installation.MatchesPattern(test.pattern, test.resource); got != test.want {
 			t.Errorf("%s matches %s: %t, want %t", test.pattern, test.resource, got, test.want)
 		}
 	}
