@@ -132,6 +132,9 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 	}
 	for _, left := range leftovers {
 		fmt.Fprintf(out, "run %s: %s\n", left.Run, left.Path)
+		if left.DeletionFailure != "" {
+			fmt.Fprintln(out, "  the cluster cannot delete it:", output.Escape(left.DeletionFailure))
+		}
 	}
 	if err := confirm("A run that is still in progress will fail. Delete these objects?"); err != nil {
 		return err

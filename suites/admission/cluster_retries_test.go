@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -166,5 +167,28 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 		list, err := core.ConfigMaps("").List(t.Context(), metav1.ListOptions{FieldSelector: "metadata.name=a"})
 		check(t, err)
 		g.Expect(list.Items).To(gomega.ConsistOf(gomega.HaveField("Namespace", "theirs")))
+	})
+}
+
+func TestCleanupListsANamespaceOnce(t *testing.T) {
+	const namespaces = `{"apiVersion": "v1", "kind": "NamespaceList", "items": [{
+		"metadata": {"name": "stuck", "labels": {"gatehouse.dev/run": "a"}, "deletionTimestamp": "2000-01-01T00:00:00Z"},
+		"status": {"conditions": [
+			{"type": "NamespaceFinalizersRemaining", "status": "True"},
+			{"type": "NamespaceDeletionContentFailure", "status": "True", "message": "a conversion fails"}]}}]}`
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Path != "/api/v1/namespaces" {
+				next.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprint(w, namespaces)
+		})
+		var out strings.Builder
+		check(t, Cleanup(t.Context(), target.Options{Config: cluster.config}, &out, func(string) error { return nil }))
+		if got := out.String(); strings.Count(got, "stuck") != 1 || !strings.Contains(got, "a conversion fails") {
+			t.Errorf("want the namespace once, with the reason:\n%s", got)
+		}
 	})
 }

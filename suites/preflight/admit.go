@@ -202,7 +202,7 @@ func (ap *applier) followAdmitted(ctx context.Context, s *submission, result man
 	}
 	controllers := controllers{api: ap.api, missing: ap.missing, interpreter: ap.interpreter, keepsPods: isWritten}
 	if s.IsReplaced && s.GetKind() == "Job" {
-		return controllers.admitHookPods(ctx, s)
+		return controllers.admitHookPods(ctx, s, ap.plan.release)
 	}
 	return controllers.admitChildren(ctx, s, stored.typed, 1)
 }

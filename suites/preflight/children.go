@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -26,11 +25,10 @@ type controllers struct {
 }
 
 // admitHookPods sends the pods of a Job that is a Helm hook. They finish before Helm continues, so
-// their quota usage is released afterwards. Only the pods of a post- hook must fit into the quotas
-// together with the other pods.
-func (c controllers) admitHookPods(ctx context.Context, s *submission) error {
+// their quota usage is released afterwards.
+func (c controllers) admitHookPods(ctx context.Context, s *submission, r release) error {
 	defer s.stored.releaseChildren()
-	if strings.Contains(s.GetAnnotations()["helm.sh/hook"], "post-") {
+	if r.sharesQuotas(s.Object) {
 		return c.admitChildren(ctx, s, s.stored.typed, 1)
 	}
 	return c.admitChildren(ctx, s, s.stored.typed, 0)

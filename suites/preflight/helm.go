@@ -73,11 +73,7 @@ func (r release) phaseOf(o manifest.Object) phase {
 	if !isFromHelm(o) || o.GetAnnotations()["helm.sh/hook"] == "" {
 		return phaseMain
 	}
-	events := strings.Split(strings.ToLower(strings.ReplaceAll(o.GetAnnotations()["helm.sh/hook"], " ", "")), ",")
-	command := "install"
-	if r.isUpgrade {
-		command = "upgrade"
-	}
+	events, command := hookEvents(o), r.command()
 	switch {
 	case slices.Contains(events, "pre-"+command):
 		return phaseBefore
@@ -87,6 +83,25 @@ func (r release) phaseOf(o manifest.Object) phase {
 		return phaseFirst
 	}
 	return phaseLast
+}
+
+// command returns the Helm command that applies the manifests.
+func (r release) command() string {
+	if r.isUpgrade {
+		return "upgrade"
+	}
+	return "install"
+}
+
+// hookEvents returns the events at which Helm creates a hook, such as pre-install.
+func hookEvents(o manifest.Object) []string {
+	return strings.Split(strings.ToLower(strings.ReplaceAll(o.GetAnnotations()["helm.sh/hook"], " ", "")), ",")
+}
+
+// sharesQuotas reports whether the command runs a hook beside the pods that were counted
+// before it. For a pre- hook, that is known only if inOrder has put it before the workloads.
+func (r release) sharesQuotas(hook manifest.Object) bool {
+	return r.phaseOf(hook) == phaseBefore || slices.Contains(hookEvents(hook), "post-"+r.command())
 }
 
 // compare orders objects by their phases, and hooks by their weights and then by their names.

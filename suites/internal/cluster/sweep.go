@@ -30,6 +30,9 @@ type Leftover struct {
 	Run string
 	// Path is the object's path in the API, such as /api/v1/namespaces/demo.
 	Path string
+	// DeletionFailure is set for a terminating namespace that has another problem besides the
+	// finalizers of its objects. It is the message of the namespace's condition.
+	DeletionFailure string
 
 	name  string
 	isCRD bool
@@ -64,8 +67,14 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			if left.isCRD {
 				crds.Insert(left.name)
 			}
-			isGoing := o.GetDeletionTimestamp() != nil && IsNamespace(left.Path) && !blocked.Has(left.name)
-			if (id == "" || left.Run == id) && !isGoing {
+			if o.GetDeletionTimestamp() != nil && IsNamespace(left.Path) {
+				namespace, isBlocked := blocked[left.name]
+				if !isBlocked {
+					continue
+				}
+				left.DeletionFailure = deletionFailure(namespace)
+			}
+			if id == "" || left.Run == id {
 				found = append(found, left)
 			}
 		}
@@ -151,15 +160,15 @@ func isBuiltIn(r client.Resource) bool {
 }
 
 // blockedNamespaces returns the namespaces of runs whose deletion waits for finalizers of objects.
-func (l *lister) blockedNamespaces(ctx context.Context) (sets.Set[string], error) {
+func (l *lister) blockedNamespaces(ctx context.Context) (map[string]corev1.Namespace, error) {
 	list, err := l.core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: RunLabel})
 	if err != nil {
 		return nil, fmt.Errorf("list namespaces: %w", err)
 	}
-	blocked := sets.New[string]()
+	blocked := map[string]corev1.Namespace{}
 	for _, namespace := range list.Items {
 		if conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != "" {
-			blocked.Insert(namespace.Name)
+			blocked[namespace.Name] = namespace
 		}
 	}
 	return blocked, nil
@@ -167,7 +176,7 @@ func (l *lister) blockedNamespaces(ctx context.Context) (sets.Set[string], error
 
 // TerminatingNamespaces returns the terminating namespaces of all runs, grouped by the reason why
 // their deletion fails. The reason is "" if no controller has reported one. It omits the namespaces
-// that only wait for the finalizers of objects, because FindLeftovers returns those.
+// that wait for the finalizers of objects, because FindLeftovers returns those.
 func TerminatingNamespaces(ctx context.Context, config *rest.Config) (map[string][]string, error) {
 	core, err := corev1client.NewForConfig(config)
 	if err != nil {
@@ -179,14 +188,19 @@ func TerminatingNamespaces(ctx context.Context, config *rest.Config) (map[string
 	}
 	byReason := map[string][]string{}
 	for _, namespace := range list.Items {
-		reason := conditionOf(namespace, corev1.NamespaceDeletionDiscoveryFailure,
-			corev1.NamespaceDeletionContentFailure, corev1.NamespaceDeletionGVParsingFailure)
 		isBlocked := conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != ""
-		if namespace.DeletionTimestamp != nil && (reason != "" || !isBlocked) {
+		if namespace.DeletionTimestamp != nil && !isBlocked {
+			reason := deletionFailure(namespace)
 			byReason[reason] = append(byReason[reason], namespace.Name)
 		}
 	}
 	return byReason, nil
+}
+
+// deletionFailure returns why the namespace controller cannot empty a namespace, or "".
+func deletionFailure(namespace corev1.Namespace) string {
+	return conditionOf(namespace, corev1.NamespaceDeletionDiscoveryFailure,
+		corev1.NamespaceDeletionContentFailure, corev1.NamespaceDeletionGVParsingFailure)
 }
 
 // conditionOf describes the first true condition with one of the types, or returns "".

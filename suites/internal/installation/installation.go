@@ -76,7 +76,7 @@ type Installation struct {
 	chosenContainer string
 }
 
-// Secret is a Secret with the position of its manifest.
+// Secret is a Secret with the position of its manifest. Its namespace is never empty.
 type Secret struct {
 	*corev1.Secret
 	Position tree.Position
@@ -280,6 +280,7 @@ func (s *Installation) add(o manifest.Object) error {
 		if err := convert(o, secret); err != nil {
 			return err
 		}
+		secret.Namespace = s.namespaceOr(secret.Namespace)
 		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
 	case "ServiceAccount":
 		s.ServiceAccounts = append(s.ServiceAccounts, ServiceAccount{s.NamespaceOf(o), o.GetName()})

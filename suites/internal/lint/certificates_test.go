@@ -40,6 +40,8 @@ spec: {secretName: certs, dnsNames: [%s], %s}`
 	}{
 		"unchanged":               {"", "", true},
 		"of another type":         {"kubernetes.io/tls", "Opaque", true},
+		"without a namespace":     {"name: certs, namespace: ns", "name: certs", true},
+		"in another namespace":    {"name: certs, namespace: ns", "name: certs, namespace: other", false},
 		"in no volume":            {"secretName: certs", "secretName: others", false},
 		"not mounted":             {"[{name: certs}]", "[]", false},
 		"empty":                   {"none", `""`, false},

@@ -18,7 +18,8 @@ import (
 )
 
 // Change is a difference between two objects. Old is nil if a field or a list item was added, and
-// New is nil if it was removed. Indexes in Path are those of the old object.
+// New is nil if it was removed. Indexes in Path are those of the old object. Added items are
+// numbered after the old ones, wherever they are in the new list.
 type Change struct {
 	Path     Path
 	Old, New any
@@ -34,7 +35,9 @@ func (c Change) String() string {
 	if c.Redact != nil {
 		c = c.Redact(c)
 	}
-	switch {
+	switch last := len(c.Path) - 1; {
+	case c.Old == nil && last > 0 && IsIndex(c.Path[last]): // the index is not the item's position
+		return fmt.Sprintf("%s gets an item: %s", c.Path[:last], Brief(c.New))
 	case c.Old == nil:
 		return fmt.Sprintf("%s is added: %s", c.Path, Brief(c.New))
 	case c.New == nil:

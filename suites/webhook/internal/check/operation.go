@@ -3,6 +3,7 @@ package check
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"sort"
@@ -181,6 +182,22 @@ func (o Operation) changes(field edit.Path) bool {
 	return slices.ContainsFunc(o.Changes, overlaps)
 }
 
+// makes reports whether the operation removed or replaced the old value of a change, or added its
+// new value if there is no old one. It ignores list indexes, because earlier operations can shift
+// them.
+func (o Operation) makes(change edit.Change) bool {
+	return slices.ContainsFunc(o.Changes, func(c edit.Change) bool {
+		if len(c.Path) > len(change.Path) || !slices.Equal(c.Path.Field(), change.Path[:len(c.Path)].Field()) {
+			return false
+		}
+		inside := change.Path[len(c.Path):]
+		if change.Old == nil {
+			return reflect.DeepEqual(inside.Get(c.New), change.New)
+		}
+		return reflect.DeepEqual(inside.Get(c.Old), change.Old)
+	})
+}
+
 // Without returns the call as if its patch did not contain certain operations. Each of the targets
 // names a webhook and a path, in the form that Operation.target returns.
 func (c *Call) Without(targets []string) *Call {
@@ -203,12 +220,18 @@ func (c *Call) Without(targets []string) *Call {
 	return &shorter
 }
 
-// Blame returns f with Operation and Webhook set to the patch operation that changed the field. It
+// Blame returns f with Operation and Webhook set to the patch operation that made a change. It
 // returns f unchanged if it finds no such operation.
-func (f Finding) Blame(field edit.Path) Finding {
-	f = f.blaming(func(o Operation) bool { return o.changes(field) })
-	if f.Operation != nil {
-		return f
+func (f Finding) Blame(change edit.Change) Finding {
+	field := change.Path
+	for _, isToBlame := range []func(Operation) bool{ // the best evidence first
+		func(o Operation) bool { return o.makes(change) && o.changes(field) },
+		func(o Operation) bool { return o.makes(change) },
+		func(o Operation) bool { return o.changes(field) },
+	} {
+		if slices.ContainsFunc(f.Result.Operations(), isToBlame) {
+			return f.blaming(isToBlame)
+		}
 	}
 	return f.blaming(func(o Operation) bool { // an operation that adds null has no Changes
 		return len(f.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))

@@ -23,6 +23,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -179,4 +180,27 @@ func TestOperationsAgreeWithTheWholePatch(t *testing.T) {
 	if applied < 500 {
 		t.Errorf("the patches have made only %d changes", applied)
 	}
+}
+
+// The first operation inserts an item, so the later ones have other indexes than the sent object.
+func TestBlameAfterAnInsertion(t *testing.T) {
+	call := &Call{
+		Webhook: &installation.Webhook{Mutating: true},
+		Request: &admissionv1.AdmissionRequest{Object: runtime.RawExtension{
+			Raw: []byte(`{"containers": [{"name": "app", "env": [{"name": "A"}]}]}`),
+		}},
+		Response: admissionv1.AdmissionResponse{Allowed: true, Patch: []byte(`[
+			{"op": "add", "path": "/containers/0", "value": {"name": "sidecar"}},
+			{"op": "add", "path": "/containers/0/env", "value": [{"name": "B"}]},
+			{"op": "add", "path": "/containers/1/env", "value": [{"name": "C"}]}]`)},
+	}
+	blamed := map[string]int{}
+	for _, change := range call.Changes() {
+		blamed[change.String()] = Finding{Result: &Result{Calls: []*Call{call}}}.Blame(change).Operation.Index
+	}
+	gomega.NewWithT(t).Expect(blamed).To(gomega.Equal(map[string]int{
+		`containers gets an item: {"env":[{"name":"B"}],"name":"sidecar"}`: 0,
+		`containers[0].env[0] is removed: {"name":"A"}`:                    2,
+		`containers[0].env gets an item: {"name":"C"}`:                     2,
+	}))
 }

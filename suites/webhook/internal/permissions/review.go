@@ -4,7 +4,6 @@
 package permissions
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -140,7 +139,7 @@ func serviceAccounts(set *installation.Installation) (all []Subject, borrowed se
 	for _, s := range set.Secrets {
 		if s.Type == corev1.SecretTypeServiceAccountToken {
 			name := s.Annotations[corev1.ServiceAccountNameKey]
-			add(installation.ServiceAccount{Namespace: cmp.Or(s.Namespace, set.Namespace), Name: name})
+			add(installation.ServiceAccount{Namespace: s.Namespace, Name: name})
 		}
 	}
 	return all, borrowed

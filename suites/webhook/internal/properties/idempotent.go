@@ -61,7 +61,7 @@ func idempotent(p *check.Pass) check.Outcome {
 	case second.Allowed():
 		changes := changedAgain(p, first, second)
 		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {
-			f := finding(changesAgain + ": " + c.String()).Blame(c.Path)
+			f := finding(changesAgain + ": " + c.String()).Blame(c)
 			f.Field = fieldOf(c)
 			f.KeyPart = ownResult + " " + f.Field
 			return check.Failed(f)

@@ -14,7 +14,7 @@ import (
 func idempotentBugs() []Bug {
 	return []Bug{
 		{Rule: "idempotent", Name: "adds a port each time",
-			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", Want: `is added: {"name":"admin"}`,
+			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", Want: `an item: {"name":"admin"}`,
 			Mutate: func(r *Review) {
 				if ports, _ := r.Get("spec", "ports").([]any); len(ports) == 0 || !r.IsFixed {
 					r.Set(append(ports, object{"name": "admin"}), "spec", "ports")
@@ -56,7 +56,7 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "uses a name that is set later",
 			Key:      "mutate.example.com create-result spec.ports example.com/v1 Widget small-*",
-			Want:     "spec.ports[1] is added",
+			Want:     "spec.ports gets an item",
 			Admitted: strings.Replace(Widget, "name: small", "generateName: small-", 1),
 			Mutate: func(r *Review) {
 				port := object{"name": fmt.Sprint("for-", r.Get("metadata", "name") != nil && !r.IsFixed)}

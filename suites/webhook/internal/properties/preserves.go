@@ -260,7 +260,7 @@ func isDroppedAnyway(p *check.Pass, r *check.Result, field edit.Path) bool {
 
 func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Finding {
 	f := fieldFinding(e.Result, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
-	f = f.Blame(change.Path)
+	f = f.Blame(change)
 	if !change.IsRemoval() {
 		f.Message += ", so that " + change.String()
 	}
