@@ -186,9 +186,19 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
 	addGroup(root, "Main Commands:", conformanceCommand(), webhookCommand(), serveCommand())
-	addGroup(root, "Commands for Policies and Manifests:", policyCommand(), crdCommand(), preflightCommand())
+	experimental := []*cobra.Command{policyCommand(), crdCommand(), preflightCommand()}
+	markExperimental(experimental)
+	addGroup(root, "Experimental Commands:", experimental...)
 	root.AddCommand(behaviorsCommand(), reportCommand(), assetsCommand(), versionCommand())
 	return root
+}
+
+// markExperimental adds a notice to the help of commands and of their subcommands.
+func markExperimental(commands []*cobra.Command) {
+	for _, command := range commands {
+		command.Long += "\n\nThis command is experimental: it can change or be removed in any release."
+		markExperimental(command.Commands())
+	}
 }
 
 // addGroup adds commands that the help lists under a title.

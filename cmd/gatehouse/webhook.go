@@ -49,6 +49,9 @@ For a webhook that is already running, give --url and --ca in place of a program
 gatehouse.yaml can hold these settings; the command line wins.
 gatehouse webhook init writes that file, and a first table.
 
+The result also says what the installation does to a cluster. That summary is experimental: it can change
+in any release.
+
 To list the rules, run "gatehouse behaviors contract." (with the dot).
 
 ` + exitStatuses,
@@ -168,7 +171,7 @@ func runWebhook(cmd *cobra.Command, flags webhookFlags) error {
 		return usageError("--inputs: got %d, want 0 or more", flags.Inputs)
 	}
 	defer collectLessOften()()
-	flags.Inputs = cmp.Or(flags.Inputs, -1)
+	flags.Inputs = cmp.Or(flags.Inputs, webhook.NoInputs)
 	flags.Stdin, flags.Focus = cmd.InOrStdin(), flags.shared.Focus
 	flags.Reporting = flags.reporting(cmd, nil, "explain")
 	if len(flags.Program) > 0 {

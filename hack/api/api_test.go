@@ -1,4 +1,4 @@
-// Package api_test records the Go API that other modules can use, in api.txt. After a change that you
+// Package api_test records the Go API of the stable packages in api.txt. After a change that you
 // intend, run hack/go test ./hack/api -update, and describe incompatible changes in the changelog.
 package api_test
 
@@ -26,6 +26,11 @@ const module = "github.com/gatehouse-dev/gatehouse/"
 
 var update = flag.Bool("update", false, "write api.txt")
 
+// stable lists the packages that the changelog calls stable.
+var stable = []string{"fakeapi", "suites/admission", "suites/matchers", "suites/webhook"}
+
+var mayChange = regexp.MustCompile(`The API of this package may change`)
+
 // listed is a package, as go list describes it.
 type listed struct {
 	ImportPath, Name, Dir, Doc, Export string
@@ -47,8 +52,13 @@ func TestAPI(t *testing.T) {
 		if !p.isImportable() {
 			continue
 		}
-		if p.Doc == "" || !hasExample(t, p) {
+		if p.Doc == "" || !anyMatches(t, p.Dir, p.XTestGoFiles, runningExample) {
 			t.Errorf("%s needs a package comment, and an Example with an Output comment", p.ImportPath)
+		}
+		path := strings.TrimPrefix(p.ImportPath, module)
+		isStable := slices.Contains(stable, path)
+		if isStable == anyMatches(t, p.Dir, p.GoFiles, mayChange) {
+			t.Errorf("%s must either be stable, or say %q", path, mayChange)
 		}
 		checked, err := compiled.Import(p.ImportPath)
 		if err != nil {
@@ -58,7 +68,9 @@ func TestAPI(t *testing.T) {
 			if strings.Contains(declaration, "/internal/") {
 				t.Errorf("%s names an internal type: %s", p.ImportPath, declaration)
 			}
-			lines = append(lines, strings.TrimPrefix(p.ImportPath, module)+": "+declaration+"\n")
+			if isStable {
+				lines = append(lines, path+": "+declaration+"\n")
+			}
 		}
 	}
 	slices.Sort(lines)
@@ -100,13 +112,14 @@ func list(t *testing.T) []listed {
 
 var runningExample = regexp.MustCompile(`(?s)\nfunc Example.*// Output:`)
 
-func hasExample(t *testing.T, p listed) bool {
-	return slices.ContainsFunc(p.XTestGoFiles, func(name string) bool {
-		source, err := os.ReadFile(filepath.Join(p.Dir, name))
+// anyMatches reports whether the content of one of some files matches a pattern.
+func anyMatches(t *testing.T, dir string, files []string, pattern *regexp.Regexp) bool {
+	return slices.ContainsFunc(files, func(name string) bool {
+		source, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return runningExample.Match(source)
+		return pattern.Match(source)
 	})
 }
 

@@ -89,7 +89,7 @@ func TestReviewsOfPods(t *testing.T) {
 	_, err := webhook.Check(t.Context(), webhook.Options{
 		Manifests: []string{"-"}, Stdin: strings.NewReader(recorderConfiguration), Samples: []string{workloads},
 		Handler: func(*rest.Config) (http.Handler, error) { return &admission.Webhook{Handler: &inCheck}, nil },
-		Inputs:  -1,
+		Inputs:  webhook.NoInputs,
 	})
 	if err != nil {
 		t.Fatal(err)

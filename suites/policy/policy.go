@@ -3,6 +3,8 @@
 // [Test] runs tables of cases, reports which expression decided each case and which expressions no
 // case covers, and looks for bugs in the manifests. [Specs] does the same in a Ginkgo suite.
 // README.md explains the format of tables.
+//
+// The API of this package may change.
 package policy
 
 import (

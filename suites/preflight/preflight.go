@@ -15,6 +15,8 @@
 //
 // Start reading at checker.check in checker.go. It runs the steps for one API server. The comment
 // of checker introduces the other types.
+//
+// The API of this package may change.
 package preflight
 
 import (

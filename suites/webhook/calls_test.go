@@ -108,7 +108,7 @@ func TestCrashWithAnotherSampleIsAFailure(t *testing.T) {
 		}
 		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 	}
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	if report := check(t, o); len(keys(report, reports.LevelFailure)) != 1 {
 		t.Errorf("want a failure for the sample:\n%s", text(report))
 	}

@@ -212,7 +212,7 @@ func TestCases(t *testing.T) {
 		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}", "test.yaml": table,
 		"pod.yaml": pod, "gold.yaml": colored("gold"), "settings.yaml": settings("strict"),
 	})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	report := check(t, o)
 	for i, c := range cases {
 		if id := report.Cases[i].ID; filepath.IsAbs(id) {
@@ -242,7 +242,7 @@ func TestLateDenialFails(t *testing.T) {
 		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
 		"colors.yaml":    colors + "  timeoutSeconds: 1\n  failurePolicy: Ignore\n",
 	})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	if report := check(t, o); !strings.Contains(report.Cases[0].Finding().Message, "within its timeout of 1s") {
 		t.Errorf("want a case that fails for the timeout:\n%s", text(report))
 	}
@@ -259,7 +259,7 @@ func TestCaseRunsOnce(t *testing.T) {
 			"shelf.yaml":     configMap("top", ""), "order.yaml": configMap("order", "shelf: top"),
 			"test.yaml": "{setup: [shelf.yaml], steps: [{create: order.yaml}], cases: [{name: a, expect: denied}, {name: b}]}",
 		})
-		o.Inputs = -1
+		o.Inputs = webhook.NoInputs
 		report := checkWithClock(t, o, fake)
 		if report.Cases[0].Outcome != reports.Fail || report.Cases[1].Outcome != reports.Pass {
 			t.Errorf("%q: want only the first case to fail:\n%s", setting, text(report))
@@ -279,7 +279,7 @@ func TestSetupReplacesLeftovers(t *testing.T) {
 - {name: b, create: order.yaml, merge: {data: {leaves: key}}}
 - {name: c, setup: [key.yaml], create: order.yaml}`,
 	})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	if report := check(t, o); report.Cases[2].Outcome != reports.Pass {
 		t.Errorf("want the last case to pass:\n%s", text(report))
 	}
@@ -374,7 +374,7 @@ func TestReferences(t *testing.T) {
 func TestWebhookWithoutADecision(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}"})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	report := check(t, o)
 	want := []string{"gap undecided webhook colors.example.com (validating)"}
 	if report.Verdict != reports.VerdictPartial || !slices.Equal(gapKeys(report), want) {
@@ -405,7 +405,7 @@ func TestInit(t *testing.T) {
 			t.Errorf("%q: want %t in\n%s", part, isWanted, table)
 		}
 	}
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	if report := check(t, o); report.Verdict != reports.VerdictPassed {
 		t.Errorf("the cases do not pass:\n%s\n%s", table, text(report))
 	}

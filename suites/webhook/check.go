@@ -37,7 +37,7 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 	err := j.load()
 	options := driver.Options{
 		Name: Command, Subject: cmp.Or(j.ConfigFile, "webhooks"), Unit: j.unit(),
-		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs < 0}, Reporting: j.Reporting,
+		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs == NoInputs}, Reporting: j.Reporting,
 		Target: cmp.Or(j.Target.Name, target.FakeAPI), Reports: j.Reports,
 	}
 	read := func(baseline *driver.Baseline) error {
@@ -54,7 +54,7 @@ const Command = "webhook"
 // unit returns the kind of item that the summary line counts, as in "checked 2 of 2 cases".
 func (j *job) unit() reports.ItemKind {
 	switch {
-	case len(j.cases) > 0 && (j.isSelection() || j.Inputs < 0):
+	case len(j.cases) > 0 && (j.isSelection() || j.Inputs == NoInputs):
 		return reports.KindCase
 	case j.isSelection():
 		return reports.KindRule
@@ -434,7 +434,7 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	id, _, _ := strings.Cut(key, " ")
 	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 	if i < 0 {
-		return !j.isSelection() && j.Inputs >= 0
+		return !j.isSelection() && j.Inputs != NoInputs
 	}
 	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, check.RuleItem(id)) }
 	isSelected := slices.ContainsFunc(j.run.Checks, func(c *check.Check) bool { return c.ID == id })

@@ -74,7 +74,7 @@ func TestUserOfRequests(t *testing.T) {
 			"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: [blue.yaml]\ntests: [test.yaml]\n" + setting,
 			"test.yaml":      "cases:\n- {create: red.yaml, expect: allowed}" + limited,
 		})
-		o.Inputs = -1
+		o.Inputs = webhook.NoInputs
 		wantPassed(t, o)
 	}
 }
@@ -186,7 +186,7 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 
 		"samples/kustomization.yaml": "resources: [absent.yaml]",
 	})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	report := check(t, o)
 	var got []string
 	for _, f := range report.Findings {

@@ -34,7 +34,7 @@ func TestGapOfAnUnreachedWebhook(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := project(t, nil, map[string]string{"colors.yaml": strings.Replace(colors, test.old, test.new, 1)})
-			o.Inputs, o.Samples = -1, []string{}
+			o.Inputs, o.Samples = webhook.NoInputs, []string{}
 			report := checkWithClock(t, o, newFakeClock())
 			if len(report.Gaps) != 1 || !strings.Contains(report.Gaps[0].Reason, test.want) {
 				t.Errorf("want one gap with %q:\n%s", test.want, text(report))

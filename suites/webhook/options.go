@@ -39,6 +39,9 @@ const (
 	DefaultRotationWait = project.DefaultRotation
 )
 
+// NoInputs is the value of Options.Inputs for a run without variations, like --inputs 0.
+const NoInputs = -1
+
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and one of Image,
 // Program, URL and Handler.
 type Options struct {
@@ -72,8 +75,8 @@ type Options struct {
 
 	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
-	// Inputs is the approximate number of variations of each sample. The default is DefaultInputs.
-	// If it is negative, only the cases and the samples themselves are sent.
+	// Inputs is the approximate number of variations of each sample. Zero means DefaultInputs.
+	// With NoInputs, only the cases and the samples themselves are sent.
 	Inputs int
 	// Explain adds the responses of the webhooks to the result, also for the cases that pass.
 	Explain bool
@@ -139,6 +142,9 @@ func newJob(o Options) *job {
 
 // read reads the files that the options name.
 func (j *job) read() error {
+	if j.Inputs < NoInputs {
+		return fmt.Errorf("inputs: got %d, want a positive number, 0 for the default, or NoInputs", j.Inputs)
+	}
 	j.run.Inputs = max(cmp.Or(j.Inputs, DefaultInputs), 0)
 	if j.RotationWait < 0 {
 		return fmt.Errorf("rotation-wait: got %s, want a positive duration", j.RotationWait)
@@ -213,14 +219,14 @@ func (j *job) selectInFocus() error {
 	}
 	for _, c := range contract.Checks(j.webhook) {
 		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
-		if focus.MatchString(c.ID) && (j.Inputs >= 0 || createsSamples) {
+		if focus.MatchString(c.ID) && (j.Inputs != NoInputs || createsSamples) {
 			j.run.Checks = append(j.run.Checks, c)
 		}
 	}
 	switch {
 	case len(j.cases)+len(j.run.Checks) > 0:
 		return nil
-	case j.Inputs < 0:
+	case j.Inputs == NoInputs:
 		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests, " +
 			"and do not use --focus to select a rule")
 	}

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 // This file tests what a terminal shows.
@@ -98,7 +99,7 @@ func TestKindWithoutAnAllowedSample(t *testing.T) {
 func TestTableShowsAKindThatIsNeverChanged(t *testing.T) {
 	t.Parallel()
 	o := agentProject(t, namedStruct, "agents, pods", "{name: a}")
-	o.Inputs, o.Handler = -1, reviewing(func(_ context.Context, r admission.Request) admission.Response {
+	o.Inputs, o.Handler = webhook.NoInputs, reviewing(func(_ context.Context, r admission.Request) admission.Response {
 		if r.Kind.Kind == "Pod" {
 			return admission.Allowed("")
 		}
@@ -180,7 +181,7 @@ func TestHeadlineHasNoMarkup(t *testing.T) {
 		"TypeError: no b\n    at f (/app/hook.js:3:1)": `not 200: "TypeError: no b"$`,
 	} {
 		o := project(t, nil, map[string]string{"gatehouse.yaml": onlySamples, "colors.yaml": colors + paletteSecret})
-		o.Inputs, o.Handler = -1, serving(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		o.Inputs, o.Handler = webhook.NoInputs, serving(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, body, http.StatusInternalServerError)
 		}))
 		report := checkWithClock(t, o, newFakeClock())
@@ -247,7 +248,7 @@ func TestRerunShowsThatItNeedsInput(t *testing.T) {
 	o := project(t, func(corev1.ConfigMap) { panic("always") }, map[string]string{
 		"gatehouse.yaml": `{manifests: ["-"], samples: [blue.yaml]}`,
 	})
-	o.Inputs, o.Stdin, o.Command = -1, strings.NewReader(colors), []string{"gatehouse", "webhook"}
+	o.Inputs, o.Stdin, o.Command = webhook.NoInputs, strings.NewReader(colors), []string{"gatehouse", "webhook"}
 	got := text(checkWithClock(t, o, newFakeClock()))
 	wantMatches(t, got, map[string]int{`run it again: \.\.\. \| gatehouse webhook --manifests=- --focus`: 1})
 }
@@ -266,7 +267,7 @@ func TestHighlightsOfTheInstallation(t *testing.T) {
 `
 	exposed := strings.Replace(chart, "ports:", "type: NodePort, ports:", 1)
 	o := project(t, nil, map[string]string{"colors.yaml": colors + exposed + bindings})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	report := check(t, o)
 	report.Section.Prominent = true
 	wantMatches(t, text(report), map[string]int{

@@ -351,7 +351,7 @@ func TestFirstStart(t *testing.T) {
 		}},
 	} {
 		o := operatorProject(t, test.replacements...)
-		o.Focus, o.Inputs = "", -1
+		o.Focus, o.Inputs = "", webhook.NoInputs
 		report, err := webhook.Check(t.Context(), o)
 		if got := fmt.Sprint(allText(report), err); !strings.Contains(got, test.want) || report.ExitStatus == 1 {
 			t.Errorf("%s: want %q and no failure:\n%s", name, test.want, got)
@@ -523,7 +523,7 @@ func TestRunSkipsACaseWithOnlyNotFound(t *testing.T) {
 	if err := os.WriteFile(o.Tests[0], []byte(table), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	if report := webhook.Run(t, o); report.Verdict != reports.VerdictPartial {
 		t.Errorf("got\n%s", text(report))
 	}

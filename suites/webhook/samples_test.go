@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 func TestManySamplesAreStoredAFewTimes(t *testing.T) {
@@ -50,7 +51,7 @@ func TestManySamplesAreStoredAFewTimes(t *testing.T) {
 		"gatehouse.yaml": onlySamples, "blue.yaml": strings.Join(samples, "\n---\n"),
 	})
 	var progress strings.Builder
-	o.Inputs, o.Progress = -1, &progress
+	o.Inputs, o.Progress = webhook.NoInputs, &progress
 	report := checkWithClock(t, o, newFakeClock())
 	if report.Verdict != reports.VerdictPassed || len(stored) > 4*count {
 		t.Errorf("%d samples were stored %d times:\n%s", count, len(stored), text(report))
@@ -72,7 +73,7 @@ func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {
 		"blue.yaml":   strings.Join(samples, "\n---\n"),
 		"colors.yaml": strings.Replace(colors, `[""]`, `["", named.example.org]`, 1),
 	})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	wantMatches(t, text(check(t, o)), map[string]int{
 		"^FAIL input.valid .* (Typo|Deployment|Named) a$": 4, "^failed: 4 failures, 1 gap;": 1,
 		"Dashboard.a.example.org, Gateway.gateway.networking.k8s.io$": 1,
@@ -87,7 +88,7 @@ func TestSecretDoesNotGarbleAnAPIGroup(t *testing.T) {
 		"red.yaml":    "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {user: example}}",
 		"test.yaml":   "cases: [{setup: [red.yaml], create: blue.yaml, expect: allowed}]",
 	})
-	o.Inputs, o.Handler = -1, reviewing(func(context.Context, admission.Request) admission.Response {
+	o.Inputs, o.Handler = webhook.NoInputs, reviewing(func(context.Context, admission.Request) admission.Response {
 		return admission.Denied("example.com does not know example")
 	})
 	got := text(checkWithClock(t, o, newFakeClock()))

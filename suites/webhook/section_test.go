@@ -66,7 +66,7 @@ func TestSection(t *testing.T) {
   {name: other, create: red.yaml, merge: {metadata: {name: ember}}, expect: denied}]`,
 	}, `{url: "https://colors.example.com/"}`, "{service: {name: colors, namespace: paint}}",
 		"v1beta1]", "v1beta1]"+chart)
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	report := check(t, o)
 	var got strings.Builder
 	for _, fact := range report.Section.Facts {
@@ -128,7 +128,7 @@ func TestBrokenFileBesideATable(t *testing.T) {
 	t.Parallel()
 	const draft = "cases:\n- {create: red.yaml, expect: {denied: a: b}}"
 	o := project(t, nil, map[string]string{"draft.yaml": draft})
-	o.Inputs = -1
+	o.Inputs = webhook.NoInputs
 	if report := check(t, o); report.ExitStatus != 0 || !strings.Contains(text(report), "draft.yaml:2") {
 		t.Errorf("want a run that names the file:\n%s", text(report))
 	}

@@ -67,7 +67,7 @@ func TestHiddenWebhookGetsNoAdviceOnSelectors(t *testing.T) {
 	o := project(t, func(corev1.ConfigMap) { panic("always") }, map[string]string{
 		"colors.yaml": first + "---\n" + colors,
 	})
-	o.Inputs, o.Samples = -1, []string{}
+	o.Inputs, o.Samples = webhook.NoInputs, []string{}
 	got := allText(checkWithClock(t, o, newFakeClock()))
 	wantMatches(t, got, map[string]int{"an earlier webhook gives no valid response": 1, "Add a case": 0})
 }
@@ -80,4 +80,11 @@ func TestTypedProgramWinsOverTheFile(t *testing.T) {
 	o.Handler, o.Program = nil, []string{"sh", "-c", "ls start_test.go && exit 7", "--a=typed"}
 	_, err := webhook.Start(t.Context(), o)
 	wantMatches(t, fmt.Sprint(err), map[string]int{"exit status 7": 1, `--a=typed --port=\d+$`: 1})
+}
+
+func TestNoInputsIsTheOnlyNegativeNumber(t *testing.T) {
+	_, err := webhook.Check(t.Context(), webhook.Options{Inputs: -2})
+	if err == nil || !strings.Contains(err.Error(), "inputs: got -2") {
+		t.Errorf("got the error %v, want one about the inputs", err)
+	}
 }

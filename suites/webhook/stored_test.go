@@ -283,7 +283,7 @@ func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
 		"colors.yaml": colors + "  " + onlyLabeled + administrator, "test.yaml": "cases: [" + redIsDenied + "]",
 	})
 	newHandler := o.Handler
-	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Handler = webhook.NoInputs, func(config *rest.Config) (http.Handler, error) {
 		p.client = kubernetes.NewForConfigOrDie(config)
 		return newHandler(config)
 	}
@@ -309,7 +309,7 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 	})
 	clock := newFakeClock()
 	newHandler := o.Handler
-	o.Inputs, o.Handler = -1, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Handler = webhook.NoInputs, func(config *rest.Config) (http.Handler, error) {
 		p := program{t: t, client: kubernetes.NewForConfigOrDie(config)}
 		hadSecret := false
 		clock.onWait = func() {
