@@ -18,7 +18,7 @@ import (
 
 // paramCases selects a case whose params are Services, which runs on a cluster, and one whose
 // params are ConfigMaps, which must not.
-const paramCases = "^vap-params/built-in-kinds/selected-"
+const paramCases = "^vap-params/built-in-params/selected-"
 
 // TestClusterParamsOnEnvtest checks that a run does not cause the known fault frozen-params: the
 // policies of the cluster still see changes of their params afterwards.

@@ -1,10 +1,12 @@
 package admission
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -19,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -258,11 +261,32 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 func TestOnlyServicesAreBuiltInParamsOnClusters(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, nil)
-		got := cluster.run(t, "--focus ^vap-params/built-in-kinds/selected-")
+		got := cluster.run(t, "--focus ^vap-params/built-in-params/selected-")
 		if counts := got.report.Conformance.Total.CaseCounts; got.report.ExitStatus != 0 || counts.Pass != 1 {
 			t.Errorf("exit status %d and %+v, want 0 and one case that passes", got.report.ExitStatus, counts)
 		}
 		expectTexts(t, "the output", got.stdout, "disposable: the target cannot run a case that may harm it")
 		cluster.expectNoLeftovers(t)
+	})
+}
+
+// To wait for params, the suite writes one of its own. For other kinds, it copies any existing object.
+func TestServicesOfTheClusterAreNotCopied(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			body, _ := io.ReadAll(r.Body) // the server rejects an incomplete body
+			if bytes.Contains(body, []byte("shop.example.com")) {
+				t.Errorf("%s %s copies a Service of the cluster", r.Method, r.URL)
+			}
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			next.ServeHTTP(w, r)
+		})
+		services := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).CoreV1().Services("default")
+		_, err := services.Create(t.Context(), &corev1.Service{
+			ObjectMeta: metav1.ObjectMeta{Name: "a"},
+			Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: "shop.example.com"},
+		}, metav1.CreateOptions{})
+		check(t, err)
+		cluster.expect(t, "--focus ^vap-params/built-in-params/selected-services", reports.VerdictPassed)
 	})
 }

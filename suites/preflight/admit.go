@@ -200,9 +200,11 @@ func (ap *applier) followAdmitted(ctx context.Context, s *submission, result man
 	if q, isQuota := stored.typed.(*corev1.ResourceQuota); isQuota {
 		ap.inventory.budgetOf(q.Namespace).setQuota(q, nil)
 	}
-	controllers := controllers{api: ap.api, missing: ap.missing, interpreter: ap.interpreter, keepsPods: isWritten}
+	controllers := controllers{
+		api: ap.api, missing: ap.missing, interpreter: ap.interpreter, keepsPods: isWritten, baseUsage: noUsage,
+	}
 	if s.IsReplaced && s.GetKind() == "Job" {
-		return controllers.admitHookPods(ctx, s, ap.plan.release)
+		return controllers.admitHookPods(ctx, s, ap.plan.release.command())
 	}
 	return controllers.admitChildren(ctx, s, stored.typed, 1)
 }

@@ -22,28 +22,34 @@ type controllers struct {
 	interpreter *interpreter
 	// keepsPods means that a submission keeps its admitted pod, for Options.WriteDir.
 	keepsPods bool
+	// baseUsage is the usage of the quotas for a child that does not run beside the other manifests.
+	baseUsage usage
 }
 
 // admitHookPods sends the pods of a Job that is a Helm hook. They finish before Helm continues, so
-// their quota usage is released afterwards.
-func (c controllers) admitHookPods(ctx context.Context, s *submission, r release) error {
+// their quota usage is released afterwards. command is install or upgrade.
+func (c controllers) admitHookPods(ctx context.Context, s *submission, command string) error {
 	defer s.stored.releaseChildren()
-	if r.sharesQuotas(s.Object) {
+	events := hookEvents(s.Object)
+	if slices.Contains(events, "post-"+command) {
 		return c.admitChildren(ctx, s, s.stored.typed, 1)
+	}
+	if slices.Contains(events, "pre-"+command) {
+		c.baseUsage = unknownUsage
 	}
 	return c.admitChildren(ctx, s, s.stored.typed, 0)
 }
 
 // admitChildren sends one sample of each object that a controller would create for parent, and
 // counts all replicas against the quotas. parents is the number of copies of parent. If it is 0, a
-// child only has to fit into the empty quotas.
+// child only has to fit beside baseUsage.
 func (c controllers) admitChildren(ctx context.Context, s *submission, parent runtime.Object, parents int) error {
 	budget := s.stored.budget
 	for _, child := range workloads.Children(ctx, parent) {
 		count, what := parents*child.Count, "its "+child.Noun
 		used := currentUsage
 		if count == 0 {
-			used = noUsage
+			used = c.baseUsage
 		}
 		if err := budget.store(ctx, c.api, used); err != nil {
 			return err

@@ -98,12 +98,6 @@ func hookEvents(o manifest.Object) []string {
 	return strings.Split(strings.ToLower(strings.ReplaceAll(o.GetAnnotations()["helm.sh/hook"], " ", "")), ",")
 }
 
-// sharesQuotas reports whether the command runs a hook beside the pods that were counted
-// before it. For a pre- hook, that is known only if inOrder has put it before the workloads.
-func (r release) sharesQuotas(hook manifest.Object) bool {
-	return r.phaseOf(hook) == phaseBefore || slices.Contains(hookEvents(hook), "post-"+r.command())
-}
-
 // compare orders objects by their phases, and hooks by their weights and then by their names.
 func (r release) compare(a, b manifest.Object) int {
 	weight := func(o manifest.Object) int {

@@ -157,6 +157,8 @@ const (
 	// noUsage writes zeros, so that an object only has to fit into the empty quota. It is for
 	// objects that do not run together with the others, such as the pod of a suspended Job.
 	noUsage
+	// unknownUsage writes only budget.unknown. It is for a hook that runs before the other manifests.
+	unknownUsage
 )
 
 // store writes the status of the quotas.
@@ -167,8 +169,11 @@ func (b *budget) store(ctx context.Context, api *api, used usage) error {
 	for _, q := range b.quotas {
 		status := *q
 		status.ResourceVersion = ""
-		if used == noUsage {
+		switch used {
+		case noUsage:
 			status.Status.Used = zeros(q.Spec.Hard)
+		case unknownUsage:
+			status.Status.Used = quota.Add(zeros(q.Spec.Hard), b.unknown[q.Name])
 		}
 		if err := api.store(ctx, status); err != nil {
 			return fmt.Errorf("write the status of the quota %s: %w", q.Name, err)

@@ -182,9 +182,8 @@ func (o Operation) changes(field edit.Path) bool {
 	return slices.ContainsFunc(o.Changes, overlaps)
 }
 
-// makes reports whether the operation removed or replaced the old value of a change, or added its
-// new value if there is no old one. It ignores list indexes, because earlier operations can shift
-// them.
+// makes reports whether the operation made a change to the same field and value. It ignores list
+// indexes, because earlier operations can shift them.
 func (o Operation) makes(change edit.Change) bool {
 	return slices.ContainsFunc(o.Changes, func(c edit.Change) bool {
 		if len(c.Path) > len(change.Path) || !slices.Equal(c.Path.Field(), change.Path[:len(c.Path)].Field()) {
