@@ -224,7 +224,7 @@ func (c *Call) Without(targets []string) *Call {
 func (f Finding) Blame(change edit.Change) Finding {
 	field := change.Path
 	for _, isToBlame := range []func(Operation) bool{ // the best evidence first
-		func(o Operation) bool { return o.makes(change) && o.changes(field) },
+		func(o Operation) bool { return o.changes(field) && o.makes(change) },
 		func(o Operation) bool { return o.makes(change) },
 		func(o Operation) bool { return o.changes(field) },
 	} {
