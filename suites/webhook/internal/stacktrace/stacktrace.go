@@ -14,14 +14,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
-// frame matches a frame in a stack trace of Go, Python, Node.js or Java.
-var frame = regexp.MustCompile(`(?m)^[^\t\n][^\n]*\n\t\S+\.(go|s):\d+[^\n]*\n?|` +
-	`^ +File "[^\n]*\n(    [^\n]*\n?)*|^\s+at [^\n]*\n?`)
-
-// libraryFrame matches a frame in the runtime of a language or in a dependency.
-var libraryFrame = regexp.MustCompile(`@v\d|/vendor/|(\t|/src/)(runtime|net/http|reflect|sync|internal)/|` +
-	`/(site|dist)-packages/|/lib/python\d|node:|/node_modules/|at (java|jdk|sun|org\.(apache|springframework))\.`)
-
 // WithOwnFrames shortens the stack traces in a webhook's output: it replaces the frames of
 // libraries and of the runtime with their number. It returns the output unchanged if no frame is in
 // the webhook's own code.
@@ -43,7 +35,7 @@ func WithOwnFrames(output string) string {
 	for _, at := range frame.FindAllStringIndex(text, -1) {
 		write(text[end:at[0]])
 		end = at[1]
-		if found := text[at[0]:at[1]]; libraryFrame.MatchString(found) {
+		if found := text[at[0]:at[1]]; isInLibrary(found) {
 			omitted++
 		} else {
 			write(found)
@@ -56,9 +48,6 @@ func WithOwnFrames(output string) string {
 	}
 	return kept.String()
 }
-
-// lineInFrame matches the file and the line in a frame.
-var lineInFrame = regexp.MustCompile(`[^\s"(]*\w\.\w+(:|", line )\d+`)
 
 // panicFrame matches the frame of Go's panic function. The frames printed above it belong to the
 // code that recovers, not to the code that panicked.
@@ -86,7 +75,7 @@ func HasCrash(output string) bool {
 	if !slices.ContainsFunc(crashWords, hasWord) {
 		return false
 	}
-	inLines := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `"`, "\n").Replace // structured logs have it in a string
+	inLines := func(text string) string { return unescape(text, `"`, "\n") }
 	return goPanic.MatchString(inLines(output)) || exception.MatchString(inLines(loggedStack.ReplaceAllString(output, "")))
 }
 
@@ -105,15 +94,15 @@ type Trace struct {
 
 // newTrace returns a stack trace with some frames, of which the innermost is the last.
 func newTrace(text string, frames []string) Trace {
-	lines := lineInFrame.FindAllString(strings.Join(frames, "\n"), -1)
+	lines := placesIn(strings.Join(frames, "\n"))
 	t := Trace{text: strings.Clone(process.End(text)), lines: strings.Join(lines, " ") + " "}
 	if i := slices.IndexFunc(frames, panicFrame.MatchString); i >= 0 {
 		frames = frames[:i]
 	}
 	t.place = strings.TrimSpace(t.lines)
 	for _, found := range frames {
-		if line := lineInFrame.FindString(found); line != "" && !libraryFrame.MatchString(found) {
-			t.place = strings.Clone(strings.Replace(line, `", line `, ":", 1))
+		if places := placesIn(found); len(places) > 0 && !isInLibrary(found) {
+			t.place = places[0]
 		}
 	}
 	return t
@@ -131,7 +120,7 @@ func Find(output string) (found List) {
 	if !HasCrash(output) {
 		return nil
 	}
-	text := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\"`, `"`).Replace(output)
+	text := unescape(output, `\"`, `"`)
 	for _, part := range strings.Split(text, pythonHeader)[1:] {
 		found = found.With(pythonTrace(part))
 	}

@@ -1,6 +1,7 @@
 package stacktrace
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -87,6 +88,55 @@ func TestExceptionAndPlace(t *testing.T) {
 	} {
 		if traces := Find(output); traces.Exception()+" at "+traces.Place() != want {
 			t.Errorf("got %s at %s, want %s", traces.Exception(), traces.Place(), want)
+		}
+	}
+}
+
+// TestPlaceInAnyDirectory has a crash in DIR/internal/hook.EXTENSION:42 for each language.
+func TestPlaceInAnyDirectory(t *testing.T) {
+	const (
+		goRoot  = "/opt/My Tools/go/src/"
+		goPanic = "panic: a\n\ngoroutine 7 [running]:\npanic({0x6b})\n\t" + goRoot + "runtime/panic.go:792 +0x1\n" +
+			"internal/runtime/maps.(*Map).Put(0x1, {0x2, 0x3})\n\t" + goRoot + "internal/runtime/maps/map.go:1\n" +
+			"strings.Repeat(...)\n\t" + goRoot + "strings/strings.go:2\n"
+		goServer = "created by net/http.(*Server).Serve in goroutine 1\n\t" + goRoot + "net/http/server.go:3 +0x4\n"
+	)
+	for trace, extension := range map[string]string{
+		goPanic + "example.com/shop/internal.f(...)\n\tFILE:42 +0x1d\n" + goServer: "go",
+		goPanic + "shop/internal.(*Hook).f(0x1)\n\tFILE:42\n" + goServer:           "go",
+		goPanic + "sync.example.com/internal.f()\n\tFILE:42\n" + goServer:          "go",
+
+		pythonHeader + "\n  File \"FILE\", line 42\n  File \"<string>\", line 1\nKeyError\n":    "py",
+		"TypeError: a\n    at Hook.f [as g] (FILE:42:7)\n    at run (node:internal/main:1:1)\n": "js",
+		"TypeError: a\n    at async FILE:42:7\n    at run (/app/node_modules/a/a.js:1:1)\n":     "js",
+		"System.NullReferenceException\n   at Shop.Hook.F(String a) in FILE:line 42\n":          "cs",
+		"FILE:42:in `f': undefined method\n":                                                    "rb",
+		"thread 'main' panicked at FILE:42:7:\nno size\n":                                       "rs",
+		"PHP Fatal error:  Uncaught Error: a in FILE:42\nStack trace:\n#0 {main}\n":             "php",
+	} {
+		for _, dir := range []string{"/workspace", "/src", "/home/dev/My Projects/shop", "/Users/jörg/shop (old) v1.2"} {
+			file := dir + "/internal/hook." + extension
+			plain := strings.ReplaceAll(trace, "FILE", file)
+			for _, output := range []string{plain, `{"stack":` + strconv.Quote(plain) + "}\n"} {
+				if got := Find(output).Place(); got != file+":42" {
+					t.Errorf("got the place %q for\n%s", got, output)
+				}
+			}
+		}
+	}
+}
+
+func TestOtherPaths(t *testing.T) {
+	for output, want := range map[string]string{
+		"panic: a\n\nsync.(*Once).Do()\n\tsync/once.go:1\nmain.f()\n\texample.com/shop/a.go:2\n": "example.com/shop/a.go:2",
+		"panic: a\n\nmain.f()\n\tC:/My Projects/a.go:2 +0x1\n":                                   "C:/My Projects/a.go:2",
+		"java.lang.Error\n\tat java.util.A.f(A.java:1)\n\tat shop.Hook.f(My Hook.kt:2)\n":        "My Hook.kt:2",
+		pythonHeader + "\n  File \"/usr/bin/hook\", line 2, in f\nKeyError: 'a'\n":               "/usr/bin/hook:2",
+		pythonHeader + "\n" + `  File "C:\new tests\a.py", line 2` + "\nKeyError: 'a'\n":         `C:\new tests\a.py:2`,
+		"TypeError: a\n" + `    at f (C:\node_modules\a.js:1:1)` + "\n" + `    at C:\t\b.js:2:1`: `C:\t\b.js:2`,
+	} {
+		if got := Find(output).Place(); got != want {
+			t.Errorf("got the place %q, want %q", got, want)
 		}
 	}
 }

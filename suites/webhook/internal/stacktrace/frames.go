@@ -1,0 +1,75 @@
+package stacktrace
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file reads single frames. Their paths can contain spaces and parentheses, so each pattern
+// relies on what a language prints around a path.
+
+// goFile matches the path in a frame of Go. With -trimpath, it is relative and has no spaces.
+const goFile = `(?:\S+?|(?:\w:)?/[^\t\n]+?)\.(?:go|s)`
+
+// frame matches a frame in a stack trace of Go, Python, Node.js or Java.
+var frame = regexp.MustCompile(`(?m)^[^\t\n][^\n]*\n\t` + goFile + `:\d+[^\n]*\n?|` +
+	`^ +File "[^\n]*\n(    [^\n]*\n?)*|^\s+at [^\n]*\n?`)
+
+// place matches a place in a frame. Each alternative has a group for the file and one for the line.
+var place = regexp.MustCompile(`(?m)` + strings.Join([]string{
+	`^\t(` + goFile + `):(\d+)`,                  // Go
+	`File "([^<"\n][^"\n]*)", line (\d+)`,        // Python
+	`^[ \t]+at .*?\) in (.+?):line (\d+)`,        // .NET
+	`^[ \t]+at .*?\((.+?\.\w+):(\d+)(?::\d+)?\)`, // Java, and Node.js with a function
+	`^[ \t]+at (?:async )?(.+?\.\w+):(\d+):\d+`,  // Node.js without one
+	`(?:^|from |")(/[^:"\n]+\.rb):(\d+):in `,     // Ruby
+	`panicked at ([^'\n][^\n]*?\.rs):(\d+)`,      // Rust
+	` in (/[^:\n]+\.php):(\d+)`,                  // PHP
+	`([^\s"(]*\w\.\w+):(\d+)`,                    // anything else
+}, "|"))
+
+// placesIn returns the places in some frames, as FILE:LINE.
+func placesIn(frames string) (places []string) {
+	for _, groups := range place.FindAllStringSubmatch(frames, -1) {
+		matched := slices.DeleteFunc(groups[1:], func(group string) bool { return group == "" })
+		places = append(places, strings.Join(matched, ":"))
+	}
+	return places
+}
+
+// goStandard matches the first element of an import path in Go's standard library.
+const goStandard = `(archive|bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|fmt|hash|` +
+	`html|internal|io|iter|log|maps|math|mime|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|` +
+	`syscall|text|time|unicode)`
+
+// goStandardFrame matches a frame in Go's standard library. The file alone does not show that,
+// because a project that was built in /src has /src/internal too. So the function must fit as well.
+var goStandardFrame = regexp.MustCompile(`(^|["\s])(panic|` + goStandard + `(/[\w/]+)?\.[^\s/"]+)` +
+	`(\(.*\)| in goroutine \d+)?\n\t(.*/src/)?` + goStandard + `/`)
+
+// libraryFrame matches a frame in a dependency, or in the runtime of a language other than Go.
+var libraryFrame = regexp.MustCompile(`@v\d|[/\\](vendor|(site|dist)-packages|node_modules)[/\\]|/lib/python\d|` +
+	`node:|at (java|jdk|sun|org\.(apache|springframework))\.`)
+
+// isInLibrary reports whether a frame is outside the webhook's own code.
+func isInLibrary(frame string) bool {
+	return libraryFrame.MatchString(frame) || goStandardFrame.MatchString(frame)
+}
+
+// frameStart matches a line that is a frame already. A backslash in it belongs to a path of Windows.
+var frameStart = regexp.MustCompile(`^\s+(File "|at )`)
+
+// unescape restores the lines of the stack traces that a structured log has in a string. It also
+// replaces oldQuote in such a line.
+func unescape(output, oldQuote, newQuote string) string {
+	replacer := strings.NewReplacer(`\n`, "\n", `\t`, "\t", oldQuote, newQuote)
+	var text strings.Builder
+	for line := range strings.Lines(output) {
+		if !frameStart.MatchString(line) {
+			line = replacer.Replace(line)
+		}
+		text.WriteString(line)
+	}
+	return text.String()
+}
