@@ -16,9 +16,10 @@ func TestBuild(t *testing.T) {
 		status int
 		want   []string // nothing is printed if it is empty
 	}{
-		"first": {build: "seq -f k8s.io/%g 40", want: []string{"first build", "about 40 packages", "compiled 20 of 40"}},
-		"later": {build: ours},
-		"error": {build: ours + "; echo 'a.go:1: undefined: b'; exit 7", status: 7, want: []string{"a.go:1: undefined: b"}},
+		"first":      {build: "seq -f k8s.io/%g 40", want: []string{"first build", "about 40 packages", "compiled 20 of 40"}},
+		"later":      {build: ours + ";" + ours, want: []string{"Compiling the packages of Gatehouse"}},
+		"up to date": {build: "true"},
+		"error":      {build: ours + "; echo 'a.go:1: undefined: b'; exit 7", status: 7, want: []string{"a.go:1: undefined: b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -34,8 +35,8 @@ func TestBuild(t *testing.T) {
 				t.Errorf("exit status %d, want %d; the output:\n%s", status, test.status, output)
 			}
 			for _, text := range test.want {
-				if !strings.Contains(string(output), text) {
-					t.Errorf("the output does not contain %q:\n%s", text, output)
+				if strings.Count(string(output), text) != 1 {
+					t.Errorf("the output does not contain %q once:\n%s", text, output)
 				}
 			}
 		})

@@ -37,14 +37,21 @@ jobs:
     - name: Run the stage
       run: .ci/run ${{ matrix.stage }}
   # The two commands of README.md. This job has never run, and nobody has tried them on macOS.
-  macos:
-    runs-on: macos-latest
+  readme:
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+        - {os: ubuntu-latest, go: stable}
+        - {os: macos-latest, go-file: go.mod}
     steps:
     - uses: actions/checkout@v4
     - uses: actions/setup-go@v5
       with:
-        go-version-file: go.mod
+        go-version: ${{ matrix.go }}
+        go-version-file: ${{ matrix.go-file }}
     - run: make conformance
     - run: make test
       if: ${{ !cancelled() }}
