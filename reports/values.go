@@ -1,6 +1,10 @@
 package reports
 
-import "unicode/utf8"
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
 
 // TrimCommonStart prepares two compared values that the caller will cut after limit bytes. If their
 // first difference is far from the start, it replaces most of the text before it with the ellipsis.
@@ -20,4 +24,17 @@ func TrimCommonStart(a, b string, limit int, ellipsis string) (string, string) {
 		start++
 	}
 	return ellipsis + a[start:], ellipsis + b[start:]
+}
+
+// credentialsInURL matches a scheme, and all that may be a user and a password after it.
+var credentialsInURL = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
+
+// RedactURL returns a URL without its user, password and query. Unlike url.URL.Redacted, it also
+// works for an invalid URL, such as one whose password has a slash.
+func RedactURL(url string) string {
+	url = credentialsInURL.ReplaceAllString(url, "$1[redacted]@")
+	if before, _, hasQuery := strings.Cut(url, "?"); hasQuery {
+		return before + "?[redacted]"
+	}
+	return url
 }

@@ -108,7 +108,7 @@ If you may not list a kind, the snapshot says so, and gatehouse preflight lists 
 			} else if err != nil {
 				return usageError("read the kubeconfig: %w", err)
 			}
-			cmd.PrintErrln("reading from", config.Host)
+			cmd.PrintErrln("reading from", reports.RedactURL(config.Host))
 			omitted, err := preflight.Snapshot(cmd.Context(), config, unescaped(cmd.OutOrStdout()))
 			for _, text := range omitted {
 				cmd.PrintErrln("omitted:", text)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/pem"
+	"fmt"
 	"io/fs"
 	"net/http/httptest"
 	"path/filepath"
@@ -114,4 +115,29 @@ func TestWebhookHidesSecrets(t *testing.T) {
 		t.Fatalf("status %d, want 1: %s", status, &output)
 	}
 	checkHidden(t, output.String()+readFiles(t, out))
+}
+
+func TestErrorsHideThePasswordInAURL(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	manifests := writeFile(t, dir, "manifests.yaml", colorsManifest)
+	for _, url := range []string{
+		"https://me:%s@127.0.0.1:1", "http://me:%s@127.0.0.1:1", "me:%s@127.0.0.1:1", "https://me:a/@%s#@127.0.0.1:1",
+		"https://127.0.0.1:1?token=%s",
+	} {
+		url = fmt.Sprintf(url, password)
+		config := writeFile(t, dir, "gatehouse.yaml", "manifests: [manifests.yaml]\nurl: "+url)
+		for _, flag := range []string{"--url=" + url, "--config=" + config} {
+			_, text := runLine(t, "webhook", "--manifests", manifests, flag)
+			checkHidden(t, text)
+		}
+	}
+	kubeconfig := writeFile(t, dir, "kubeconfig", `
+current-context: a
+contexts: [{name: a, context: {cluster: a}}]
+clusters: [{name: a, cluster: {server: "https://me:`+password+`@127.0.0.1:1"}}]`)
+	for _, command := range [][]string{{"conformance", "--target=kubeconfig", "--yes"}, {"preflight", "snapshot"}} {
+		_, text := runLine(t, append(command, "--kubeconfig", kubeconfig)...)
+		checkHidden(t, text)
+	}
 }

@@ -73,6 +73,7 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
 				flags.ConfigFile = defaultConfig(cmd, flags.Options)
 			}
 			return confined.run(cmd.Context(), flags.Paths(), func(sandbox *source.Sandbox) error {
+				announceConfig(cmd, flags.ConfigFile)
 				flags.Sandbox = sandbox
 				return runWebhook(cmd, flags)
 			})
@@ -104,6 +105,14 @@ func defaultConfig(cmd *cobra.Command, o webhook.Options) string {
 		return ""
 	}
 	return o.ConfigFile
+}
+
+// announceConfig says that the run reads a gatehouse.yaml, unless the user has named it. The file
+// can add samples and arguments that the command line does not show.
+func announceConfig(cmd *cobra.Command, path string) {
+	if _, err := os.Lstat(path); err == nil && !cmd.Flags().Changed("config") {
+		fmt.Fprintf(cmd.ErrOrStderr(), "gatehouse: using the settings in %s\n", path)
+	}
 }
 
 // onlyProgram rejects positional arguments before "--". The only arguments allowed are the

@@ -28,6 +28,7 @@ The command also writes the paths and the program to gatehouse.yaml. It replaces
 		RunE: func(cmd *cobra.Command, args []string) error {
 			warnOfOwnFlags(cmd, args)
 			return confined.run(cmd.Context(), o.Paths(), func(sandbox *source.Sandbox) error {
+				announceConfig(cmd, o.ConfigFile)
 				o.Program, o.Sandbox = args, sandbox
 				return runWebhookInit(cmd, o)
 			})

@@ -125,6 +125,20 @@ func TestCommandLineWinsOverTheFile(t *testing.T) {
 	expectTexts(t, "the output", output, "3 of 3 cases", " too-many.yaml:1: ")
 }
 
+func TestRunSaysThatTheFileIsRead(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFile(t, ".", "gatehouse.yaml", "this is invalid")
+	for line, want := range map[string]int{
+		"webhook": 1, "webhook -- true": 1, "webhook init": 1, "webhook --config=gatehouse.yaml": 0,
+		"webhook --image --manifests=a.yaml": 0,
+	} {
+		_, output := runLine(t, strings.Fields(line)...)
+		if got := strings.Count(output, "using the settings in gatehouse.yaml"); got != want {
+			t.Errorf("%s says it %d times, want %d:\n%s", line, got, want, output)
+		}
+	}
+}
+
 func TestImageSaysThatTheFileIsNotRead(t *testing.T) {
 	inExample(t, "this is invalid")
 	status, output := runLine(t, "webhook", "--image", "--manifests=manifests.yaml", "--focus=names-unique")
@@ -150,7 +164,7 @@ func TestURLDoesNotTrustTheFile(t *testing.T) {
 func TestFailedStartComesFirst(t *testing.T) {
 	inExample(t, "manifests: [manifests.yaml]")
 	var output bytes.Buffer
-	status := run(t.Context(), strings.Fields("webhook --all -- python3 missing.py"), &output, &output)
+	status := run(t.Context(), strings.Fields("webhook --config . --all -- python3 missing.py"), &output, &output)
 	const want = "gatehouse: the webhook ended before it was ready (exit status 2)\n  the command: python3 missing.py\n"
 	report, isFirst := strings.CutPrefix(output.String(), want)
 	if status != exitEnvironment || !isFirst || !strings.Contains(report, "NOT CHECKED") {

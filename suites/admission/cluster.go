@@ -29,7 +29,8 @@ func openCluster(options target.Options, out io.Writer) (target.Cluster, error) 
 		return existing, &reports.InputError{Err: fmt.Errorf("--target %s: %w", target.Kubeconfig, err)}
 	}
 	name := cmp.Or(existing.Context, "none, the service account of this pod is used")
-	fmt.Fprintf(out, "context: %s\nserver:  %s\n", output.Escape(name), output.Escape(existing.Config.Host))
+	server := reports.RedactURL(existing.Config.Host)
+	fmt.Fprintf(out, "context: %s\nserver:  %s\n", output.Escape(name), output.Escape(server))
 	return existing, nil
 }
 

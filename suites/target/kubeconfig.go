@@ -83,7 +83,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	if err != nil {
 		return nil, err
 	}
-	config := existing.Config
+	config, server := existing.Config, reports.RedactURL(existing.Config.Host)
 	shared := options.Shared
 	if shared == nil {
 		shared = &Shared{Run: cluster.NewRunID()}
@@ -105,25 +105,25 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	}
 	served, err := client.Discovery().ServerVersion()
 	if err != nil {
-		return nil, fmt.Errorf("get the version of %s: %w", config.Host, err)
+		return nil, fmt.Errorf("get the version of %s: %w", server, err)
 	}
 	parsed, err := version.ParseGeneric(served.GitVersion)
 	if err != nil {
-		return nil, fmt.Errorf("parse the version of %s: %w", config.Host, err)
+		return nil, fmt.Errorf("parse the version of %s: %w", server, err)
 	}
 	if parsed.LessThan(oldestServer) {
 		return nil, fmt.Errorf("%s has version %s: the suite needs version %s or later",
-			config.Host, served.GitVersion, format.OldestVersion)
+			server, served.GitVersion, format.OldestVersion)
 	}
 	if err := checkPermissions(ctx, client); err != nil {
 		return nil, err
 	}
 	can, err := findAbilities(ctx, client, options)
 	if err != nil {
-		return nil, fmt.Errorf("find out what %s supports: %w", config.Host, err)
+		return nil, fmt.Errorf("find out what %s supports: %w", server, err)
 	}
 	info := describe(Kubeconfig, served)
-	info.Server = config.Host
+	info.Server = server
 	info.Probes, info.Cluster.Undeletable = shared.Info.Probes, shared.Info.Cluster.Undeletable
 	prober, err := probe.New(config, monitor, shared.Run, info)
 	if err != nil {

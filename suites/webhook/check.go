@@ -148,6 +148,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		markNotesAboutRun(result.Findings)
 	}
 	early.withdraw(result.Findings)
+	redactResult(j.webhook.Redactor(), result)
 	return j.redact(err)
 }
 
@@ -267,14 +268,6 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 
 const endedEarly = "the run ended early"
 
-// redact removes the values of Secrets from an error, which may quote the output of the webhook.
-func (j *job) redact(err error) error {
-	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err == nil || isInvalid {
-		return err
-	}
-	return redactedError{err, j.webhook.Redactor().Text(err.Error())}
-}
-
 // execute starts the servers, and runs the cases and the checks.
 func (j *job) execute(
 	ctx context.Context, result *reports.Result, early *announcer,
@@ -361,7 +354,7 @@ func (j *job) describe(result *reports.Result) {
 	isInError := info.StartError != nil && info.StartError.Forbidden == ""
 	if words := info.CommandLine; words != nil && !isInError {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
-			Title: "the command", Text: j.webhook.Redactor().Text(output.CommandLine(words)),
+			Title: "the command", Text: output.CommandLine(j.webhook.Redactor().Texts(words)),
 		})
 	}
 	if images := info.Images; images != nil {
@@ -443,12 +436,3 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
 	return isSelected && hasAllInputs && !slices.ContainsFunc(r.Gaps, isInGap)
 }
-
-// redactedError is an error whose text does not contain the values of Secrets.
-type redactedError struct {
-	err  error
-	text string
-}
-
-func (e redactedError) Error() string { return e.text }
-func (e redactedError) Unwrap() error { return e.err }

@@ -177,6 +177,7 @@ func (j *job) read() error {
 	if err := j.webhook.Load(stdin); err != nil {
 		return err
 	}
+	j.Command = redactArguments(j.webhook.Redactor(), j.Command)
 	return j.selectInFocus()
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log"
 	"net/http"
 	"os"
 	"os/exec"
@@ -109,12 +110,15 @@ func withoutCRD(fields string) []string {
 
 const buildArgument = "build-kustomizations"
 
-// TestMain runs the test binary as the operator if it has the environment of its pod, and as
-// the child process of a Sandbox if it has buildArgument.
+// TestMain runs the test binary as the operator or the injector if it has the environment of that
+// pod, and as the child process of a Sandbox if it has buildArgument.
 func TestMain(m *testing.M) {
 	if slices.Contains(os.Args, buildArgument) {
 		_ = source.ServeBuilds() // the parent sees that no response comes
 		return
+	}
+	if os.Getenv(injectorVariable) != "" {
+		log.Fatal(runInjector(context.Background()))
 	}
 	if os.Getenv("OPERATOR_POD") == "" {
 		os.Exit(m.Run())

@@ -103,7 +103,7 @@ func FindReadyPath(ctx context.Context, config *rest.Config) (string, error) {
 	}
 	switch got.Code {
 	case 0:
-		return "", fmt.Errorf("connect to %s: %w", config.Host, got.Err())
+		return "", fmt.Errorf("connect to %s: %w", reports.RedactURL(config.Host), got.Err())
 	case http.StatusOK:
 		return request.Path, nil
 	}

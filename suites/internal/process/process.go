@@ -70,8 +70,8 @@ func (p *Process) wait() {
 // PID returns the process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Output returns the end of the output so far.
-func (p *Process) Output() string { return p.output.String() }
+// Output returns the output so far, or at least its last MiB.
+func (p *Process) Output() string { return p.output.Kept() }
 
 // Follow returns a function that returns what the process has printed since Follow was called. Of a
 // long output, only the end is kept.

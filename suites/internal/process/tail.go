@@ -38,8 +38,11 @@ func (t *Tail) Follow() func() string {
 	return func() string { return t.since(offset) }
 }
 
+// Kept returns all the text that is kept. Use it to redact before cutting.
+func (t *Tail) Kept() string { return t.since(0) }
+
 // String returns the last 16 KiB of the text; see [End].
-func (t *Tail) String() string { return End(t.since(0)) }
+func (t *Tail) String() string { return End(t.Kept()) }
 
 func (t *Tail) since(offset int) string {
 	t.mu.Lock()

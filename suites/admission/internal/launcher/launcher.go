@@ -74,7 +74,7 @@ func Run(command *exec.Cmd, out *os.File, signals <-chan os.Signal) (Record, err
 	wait(ginkgo, signals, askToStop)
 	closeErr := errors.Join(group.Close(), listener.Close())
 	readers.Wait()
-	fmt.Fprintln(out, ginkgo.Output())
+	fmt.Fprintln(out, process.End(ginkgo.Output()))
 	if err := ginkgo.Exit(); !errors.Is(err, process.ErrSucceeded) {
 		return results.record, err
 	}

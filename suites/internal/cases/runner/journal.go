@@ -14,13 +14,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // journal collects the requests, responses and failures of one run of a case, for its result.
 type journal struct {
 	c          *format.LoadedCase
-	apiGroups  []string // see Runner.APIGroups
-	part       string   // the running part of the case, such as namespace, setup[0] or steps[1]
+	redactor   func() secrets.Redactor // only a case that does not pass needs one
+	part       string                  // the running part of the case, such as namespace, setup[0] or steps[1]
 	failures   []reports.Failure
 	retries    []reports.Failure // the errors after which a request was sent again
 	wording    []reports.Failure // the differences that are only in wording

@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // errUnchecked means that a step got a response, but ended before all expectations were checked. A
@@ -117,8 +118,11 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 	effects := newPendingEffects(s, c.Needs)
 	return &run{
 		runner: s, c: c, left: left, effects: effects, staticFiles: sets.New[string](),
-		journal: &journal{c: c, apiGroups: s.APIGroups, part: "namespace", secretParts: sets.New[string]()},
-		users:   &users{runner: s, caseName: name, left: left, effects: effects},
+		journal: &journal{
+			c: c, part: "namespace", secretParts: sets.New[string](),
+			redactor: func() secrets.Redactor { return Redactor(c) },
+		},
+		users: &users{runner: s, caseName: name, left: left, effects: effects},
 		vars: format.Vars{
 			Case: name, Namespace: left.namespace,
 			Webhooks: map[string]format.WebhookAddress{}, Steps: map[string]map[string]any{},

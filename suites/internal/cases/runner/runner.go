@@ -34,8 +34,6 @@ type Runner struct {
 	// CheckAllowed, if not nil, runs additional checks after each step whose request was allowed as
 	// expected. The failures that it returns fail the case.
 	CheckAllowed func(context.Context, Allowed) ([]reports.Failure, error)
-	// APIGroups are the groups of the CRDs that exist outside the cases. Their names are not redacted.
-	APIGroups []string
 	// Strictness says whether a case fails if a message is worded differently than in
 	// kube-apiserver. If not, the result only notes the difference.
 	Strictness format.Strictness

@@ -20,9 +20,9 @@ import (
 // valuePath matches the path of an expectation about the values of a Secret.
 var valuePath = regexp.MustCompile(`\.(data|stringData|annotations|patch)\b`)
 
-// writtenPath matches the path of an expectation about warnings or audit data. Webhooks and
-// policies write these texts, and may copy the values of a Secret into them.
-var writtenPath = regexp.MustCompile(`(?i)warnings|audit`)
+// fieldPath matches the path of an expectation about a field. Its message, such as "has the wrong
+// value", quotes nothing.
+var fieldPath = regexp.MustCompile(`^expect\.(object|stored)[.\[]`)
 
 // Redactor returns a secrets.Redactor for the values of the Secrets that a case creates or sends.
 func Redactor(c *format.LoadedCase) secrets.Redactor { return secrets.NewRedactor(ObjectsOf(c)...) }
@@ -50,35 +50,31 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 // includes Secrets that the case did not create: a list response can contain them, and a webhook
 // can get reviews of other users' requests.
 func (j *journal) redact(result *reports.Case) {
-	redactor := Redactor(j.c).Keeping(j.apiGroups...)
+	redactor := j.redactor()
 	if slices.ContainsFunc(ObjectsOf(j.c), secrets.Is) { // the excerpt of the table would show the values
 		result.Fixture = nil
+	}
+	for i, excerpt := range result.Fixture { // a case can expect the copy of a value
+		result.Fixture[i].Text = redactor.OwnText(excerpt.Text)
 	}
 	for i, step := range result.Transcript {
 		isSecret := j.secretParts.Has(step.Step)
 		redacted := withoutSecrets(redactor, step, isSecret)
 		result.Transcript[i] = redacted
-		hasSecret := isSecret || !reflect.DeepEqual(redacted, step)
+		// Without known values, a redactor changes only the Secrets themselves.
+		hasSecret := isSecret || !reflect.DeepEqual(withoutSecrets(secrets.Redactor{}, step, isSecret), step)
 		for k, f := range result.Failures {
 			if f.Step == step.Step && hasSecret {
-				result.Failures[k] = failureWithoutSecrets(redactor, f, step, redacted)
+				result.Failures[k] = failureWithoutSecrets(f, step, redacted)
 			}
 		}
 	}
-}
-
-// redactTexts redacts the values of known Secrets wherever they occur in the responses and failures
-// of a case, because a webhook can copy them into any field.
-func redactTexts(redactor secrets.Redactor, result *reports.Case) {
 	for i := range result.Failures {
 		f := &result.Failures[i]
-		for _, text := range []*string{&f.Message, &f.Fix, &f.Expected, &f.Actual} {
-			*text = redactor.Text(*text)
+		f.Expected, f.Actual, f.Fix = redactor.Text(f.Expected), redactor.Text(f.Actual), redactor.OwnText(f.Fix)
+		if !fieldPath.MatchString(f.Path) {
+			f.Message = redactor.Text(f.Message)
 		}
-	}
-	for i := range result.Transcript {
-		step := &result.Transcript[i]
-		step.Response, step.Warnings = redactor.Text(step.Response), redactor.Texts(step.Warnings)
 	}
 }
 
@@ -95,7 +91,7 @@ func withoutSecrets(redactor secrets.Redactor, step reports.Step, isSecret bool)
 
 // failureWithoutSecrets returns f without the values of Secrets. step is the transcript entry of
 // the failed request, and redacted is the same entry after redaction.
-func failureWithoutSecrets(redactor secrets.Redactor, f reports.Failure, step, redacted reports.Step) reports.Failure {
+func failureWithoutSecrets(f reports.Failure, step, redacted reports.Step) reports.Failure {
 	problem, redactedProblem := statusMessage(step), statusMessage(redacted)
 	if problem != redactedProblem {
 		f.Message = strings.ReplaceAll(f.Message, problem, redactedProblem)
@@ -106,8 +102,6 @@ func failureWithoutSecrets(redactor secrets.Redactor, f reports.Failure, step, r
 		f.Message += " (the values of a Secret are not shown)"
 	case problem != redactedProblem && f.Actual != "" && f.Path != "expect.code":
 		f.Actual = redactedProblem
-	case writtenPath.MatchString(f.Path):
-		f.Message, f.Actual = redactor.Text(f.Message), redactor.Text(f.Actual)
 	}
 	return f
 }

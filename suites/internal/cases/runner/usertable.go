@@ -51,9 +51,6 @@ func (t *UserTables) Run(ctx context.Context, c *format.LoadedCase) reports.Case
 		err = cluster.JoinErrors(err, u.cleanUp(context.WithoutCancel(ctx)))
 	}
 	u.run.addTo(&result, err)
-	if t.Tested != nil && result.Outcome != reports.Pass {
-		redactTexts(t.Tested.Redactor(), &result)
-	}
 	return result
 }
 
@@ -93,6 +90,9 @@ type userCase struct {
 func (t *UserTables) newCase(c *format.LoadedCase) *userCase {
 	u := &userCase{tables: t, run: newRun(t.Runner, c), undoLabels: map[string]*client.Request{}}
 	u.run.dialect = u
+	if t.Tested != nil {
+		u.run.journal.redactor = t.Tested.Redactor
+	}
 	return u
 }
 

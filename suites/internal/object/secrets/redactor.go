@@ -5,19 +5,16 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"html"
-	"maps"
 	"reflect"
 	"regexp"
-	"regexp/syntax"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -29,38 +26,45 @@ import (
 // mark replaces the value of a Secret in a text.
 const mark = "[redacted]"
 
-// A text can contain a short Secret value by coincidence. So values shorter than minAnywhere bytes
-// are redacted only as whole words, and values shorter than minWord bytes not at all.
-const minWord, minAnywhere = 3, 8
-
-// minBeginning is the minimum length in bytes at which a mere prefix of a Secret value is redacted
-// too. Messages often truncate long values.
-const minBeginning = 64
-
 // Redactor redacts the values of some Secrets in texts. The zero value knows none.
 type Redactor struct {
-	values []string // sorted
+	values []string // normalized and sorted
 	groups []string // see Keeping
+	// written are the fields outside of Secrets in which the user wrote one of the values; see
+	// inField.
+	written sets.Set[textField]
 }
 
-// NewRedactor returns a Redactor for the Secrets anywhere in decoded JSON. It finds their values as text, in
-// quotes and in base64. It keeps the API groups of the CRDs among the objects; see
-// [Redactor.Keeping].
+// textField is a string in an object, with the name of its field or list.
+type textField struct{ name, text string }
+
+// NewRedactor returns a Redactor for the Secrets anywhere in decoded JSON. It finds their values as
+// text, with escapes, in base64 and as a list of bytes. It keeps the API groups of the CRDs among the
+// objects; see [Redactor.Keeping].
 func NewRedactor[T any](objects ...T) Redactor {
-	var r Redactor
+	r := Redactor{written: sets.New[textField]()}
 	add := func(path []string, value any) any {
 		r.add(path[0], value)
 		return nil
 	}
+	var public []any
 	for _, object := range objects {
-		eachSecret(object, false, func(secret map[string]any) any { return MapValues(nil, secret, add) })
+		rest := eachSecret(object, false, func(secret map[string]any) any { return MapValues(nil, secret, add) })
 		group, _ := edit.Get(object, "spec", "group").(string)
 		if edit.Get(object, "kind") == "CustomResourceDefinition" {
 			r = r.Keeping(group)
+		} else {
+			public = append(public, rest)
 		}
 	}
 	slices.Sort(r.values)
 	r.values = slices.Compact(r.values)
+	mapTexts("", public, unchanged, func(f textField) string {
+		if r.Text(f.text) != f.text {
+			r.written.Insert(f)
+		}
+		return f.text
+	})
 	return r
 }
 
@@ -98,40 +102,37 @@ func (r *Redactor) add(field string, value any) {
 		text := fmt.Sprint(value)
 		r.addText(text)
 		if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && field == "data" {
-			r.addText(string(decoded))
-		} else {
-			r.values = append(r.values, base64.StdEncoding.EncodeToString([]byte(text)))
+			text = string(decoded)
+			r.addText(text)
 		}
+		r.addEncoded([]byte(text))
 	}
 }
 
 // addText records a value to redact. It splits the value at line breaks and invalid UTF-8, which
-// JSON and YAML encoders rewrite, and records each piece. It skips short pieces of binary data,
+// loggers and encoders rewrite, and records each piece. It skips short pieces of binary data,
 // because they are likely to occur in any text.
 func (r *Redactor) addText(value string) {
 	isBinary := !isText(value)
 	if isBinary || !utf8.ValidString(value) {
-		r.addQuoted(value)
-		r.addQuoted(string([]rune(value))) // as after decoding JSON
+		inJSON := string([]rune(value))
+		r.values = append(r.values, normalize(value), normalize(inJSON))
 	}
 	for piece := range strings.Lines(strings.ToValidUTF8(value, "\n")) {
 		piece = strings.TrimSpace(piece)
 		if !isBinary || len(piece) >= minAnywhere {
-			r.addQuoted(piece)
+			r.values = append(r.values, normalize(piece))
 		}
 	}
 }
 
-// addQuoted records a text to redact, along with its escaped forms in a JSON string, a Go string,
-// HTML and the path of a JSON patch.
-func (r *Redactor) addQuoted(text string) {
-	r.values = append(r.values, text, strings.ReplaceAll(strings.ReplaceAll(text, "~", "~0"), "/", "~1"))
-	r.values = append(r.values, html.EscapeString(text))
-	inJSON, _ := json.Marshal(text) // no error for a string
-	for _, quoted := range []string{string(inJSON), edit.Unescape(string(inJSON)), strconv.Quote(text)} {
-		if escaped := quoted[1 : len(quoted)-1]; escaped != text {
-			r.values = append(r.values, escaped)
-		}
+// addEncoded records the forms in which programs print bytes: base64, and the lists [1 2] of Go and
+// [1, 2] of Rust and Java.
+func (r *Redactor) addEncoded(value []byte) {
+	r.values = append(r.values, base64.StdEncoding.EncodeToString(value))
+	if len(value) >= minWord {
+		list := fmt.Sprint(value)
+		r.values = append(r.values, list, strings.ReplaceAll(list, " ", ", "))
 	}
 }
 
@@ -154,7 +155,16 @@ func (r Redactor) Text(text string) string {
 // not garble the volume name "postgres-data".
 func (r Redactor) ServerText(text string) string { return r.replace(text, isWordInPhrase) }
 
+// OwnText redacts the Secret values in a text of Gatehouse or of the user, such as a title or a
+// table. It keeps each value that is a lowercase word, because such a text is likely to have that
+// word for its own reasons.
+func (r Redactor) OwnText(text string) string {
+	return r.replace(text, func(text string, start, end int) bool { return plainWord.MatchString(text[start:end]) })
+}
+
 var (
+	// nameOrPath matches names, images and paths.
+	nameOrPath      = regexp.MustCompile(`^[a-z0-9/][-a-z0-9./:]*$`)
 	plainWord       = regexp.MustCompile(`^[a-z]{1,15}$`)
 	phraseCharacter = regexp.MustCompile(`[-a-z. ]`)
 )
@@ -166,18 +176,33 @@ func isWordInPhrase(text string, start, end int) bool {
 }
 
 // replace replaces each Secret value in a text by "[redacted]", except where isCoincidence returns
-// true.
+// true. It also replaces all of a text in base64 that contains a value, such as a logged patch.
 func (r Redactor) replace(text string, isCoincidence func(text string, start, end int) bool) string {
 	if r.values == nil {
 		return text
 	}
+	hasValue := func(decoded string) bool { return r.replacePlain(decoded, isCoincidence) != decoded }
+	text = base64Text.ReplaceAllStringFunc(text, func(encoded string) string {
+		if slices.ContainsFunc(decodings(encoded), hasValue) {
+			return mark
+		}
+		return encoded
+	})
+	return r.replacePlain(text, isCoincidence)
+}
+
+// replacePlain is like replace, but does not decode base64.
+func (r Redactor) replacePlain(text string, isCoincidence func(text string, start, end int) bool) string {
 	var redacted strings.Builder
 	for start := 0; start < len(text); {
-		end := r.endOfValue(text, start)
-		if end > start && !isCoincidence(text, start, end) && !r.isInGroup(text, start, end) {
+		switch end := endOfValue(r.values, text, start); {
+		case strings.HasPrefix(text[start:], mark): // a text can be redacted twice
+			redacted.WriteString(mark)
+			start += len(mark)
+		case end > 0 && !isCoincidence(text, start, end) && !r.isInGroup(text, start, end):
 			redacted.WriteString(mark)
 			start = end
-		} else {
+		default:
 			redacted.WriteByte(text[start])
 			start++
 		}
@@ -185,82 +210,61 @@ func (r Redactor) replace(text string, isCoincidence func(text string, start, en
 	return redacted.String()
 }
 
-// endOfValue returns the offset after the longest Secret value that begins at text[start]. It
-// returns start if no value begins there.
-func (r Redactor) endOfValue(text string, start int) int {
-	end, candidates := start, r.values
-	for length := 1; start+length <= len(text); length++ {
-		candidates = withByteAt(candidates, length-1, text[start+length-1])
-		if len(candidates) == 0 {
-			break
-		}
-		isWhole := len(candidates[0]) == length
-		isWord := length >= minWord && !splitsWord(text, start) && !splitsWord(text, start+length)
-		if length >= minBeginning || (isWhole && (length >= minAnywhere || isWord)) {
-			end = start + length
-		}
+// inValue returns a copy of decoded JSON that a webhook or a policy wrote, without the Secret values.
+func (r Redactor) inValue(value any) any {
+	return mapTexts("", value, r.OwnText, func(f textField) string { return r.Text(f.text) })
+}
+
+// inObject returns a copy of decoded JSON without the Secret values that were copied into it. Unlike
+// inValue, it is for objects that the user wrote for the most part.
+func (r Redactor) inObject(value any) any { return mapTexts("", value, r.OwnText, r.inField) }
+
+// inField redacts a string of an object. The user name "postgres" in a Secret must not make the
+// object unreadable, so such a word stays where the user wrote it, and inside a longer name.
+func (r Redactor) inField(f textField) string {
+	switch {
+	case r.written.Has(f) && (f.name == "name" || f.name == "namespace"): // keys of findings have them too
+		return f.text
+	case r.written.Has(f):
+		return r.OwnText(f.text)
+	case nameOrPath.MatchString(f.text):
+		return r.ServerText(f.text)
 	}
-	return end
+	return r.Text(f.text)
 }
-
-// withByteAt returns the texts whose byte at offset is b. It uses binary search, so the texts must
-// be sorted, and be equal before that offset.
-func withByteAt(texts []string, offset int, b byte) []string {
-	from := sort.Search(len(texts), func(i int) bool { return len(texts[i]) > offset && texts[i][offset] >= b })
-	texts = texts[from:]
-	return texts[:sort.Search(len(texts), func(i int) bool { return texts[i][offset] > b })]
-}
-
-// splitsWord reports whether an offset of a text is between two characters of a word.
-func splitsWord(text string, offset int) bool {
-	return offset > 0 && offset < len(text) &&
-		syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
-}
-
-// inValue returns a copy of decoded JSON with the Secret values redacted in all strings. It does
-// not redact map keys, because callers need them to find the fields of an AdmissionReview.
-func (r Redactor) inValue(value any) any { return mapTexts(value, unchanged, r.Text) }
 
 func unchanged(text string) string { return text }
 
 // mapTexts returns a copy of decoded JSON with mapKey applied to each map key, and mapString to
-// each string.
-func mapTexts(value any, mapKey, mapString func(string) string) any {
+// each string. name is the name of the value's field, or "".
+func mapTexts(name string, value any, mapKey func(string) string, mapString func(textField) string) any {
 	switch value := value.(type) {
 	case string:
-		return mapString(value)
+		return mapString(textField{name, value})
 	case []any:
-		items := make([]any, len(value))
+		items := slices.Clone(value)
 		for i, item := range value {
-			items[i] = mapTexts(item, mapKey, mapString)
+			items[i] = mapTexts(name, item, mapKey, mapString)
 		}
 		return items
 	case map[string]any:
 		fields := make(map[string]any, len(value))
 		for name, field := range value {
-			fields[mapKey(name)] = mapTexts(field, mapKey, mapString)
+			fields[mapKey(name)] = mapTexts(name, field, mapKey, mapString)
 		}
 		return fields
 	}
 	return value
 }
 
-// inAnnotations returns a copy of a Secret without the values that a webhook or a policy has copied to its
-// annotations. It returns other objects as they are.
-func (r Redactor) inAnnotations(object map[string]any) map[string]any {
-	metadata, _ := object["metadata"].(map[string]any)
-	if !Is(object) || metadata["annotations"] == nil {
-		return object
-	}
-	object, metadata = maps.Clone(object), maps.Clone(metadata)
-	object["metadata"], metadata["annotations"] = metadata, r.inValue(metadata["annotations"])
-	return object
-}
-
-// Object redacts the body of a request if the request is for a Secret. The body may be a patch,
-// which has no kind, so the caller also passes the object that the request is for.
+// Object redacts the body of a request: the values of a Secret, and their copies in any object. The
+// body may be a patch, which has no kind, so the caller also passes the object that the request is
+// for.
 func (r Redactor) Object(body, object map[string]any) map[string]any {
-	return r.inAnnotations(OmitIn(body, object))
+	if body == nil {
+		return nil
+	}
+	return r.inObject(OmitIn(body, object)).(map[string]any)
 }
 
 // Field redacts the Secret values in value, which is the content of the field at path in object.
@@ -268,7 +272,12 @@ func (r Redactor) Field(object map[string]any, path edit.Path, value any) any {
 	if Is(object) {
 		value = OmitAt(path, value)
 	}
-	return mapTexts(value, r.Text, r.Text)
+	return r.inPatched(value)
+}
+
+// inPatched is like inValue for a value that a patch writes. The webhook has also chosen its keys.
+func (r Redactor) inPatched(value any) any {
+	return mapTexts("", value, r.Text, func(f textField) string { return r.Text(f.text) })
 }
 
 // Diff is like edit.Diff, but the descriptions of the changes have no values of Secrets.
@@ -312,7 +321,9 @@ func (r Redactor) Status(status metav1.Status, isSecret bool) metav1.Status {
 			status.Details.Causes[i].Field = redactedField
 		}
 	}
-	if !isValidation {
+	if isValidation { // a webhook's denial can have such causes too, and a path can have a copied key
+		status.Message = r.OwnText(status.Message)
+	} else {
 		status.Message = r.Text(status.Message)
 	}
 	return status
@@ -351,21 +362,25 @@ func (r Redactor) Body(body string, isSecret bool) string {
 	if utiljson.Unmarshal([]byte(body), &value) != nil {
 		return r.Text(body)
 	}
-	redacted := eachSecret(Omit(value), false, func(secret map[string]any) any { return r.inAnnotations(secret) })
+	redacted := Omit(value)
 	var status metav1.Status
 	switch fields, _ := redacted.(map[string]any); {
 	case fields["kind"] == "Status" && utiljson.Unmarshal([]byte(body), &status) == nil:
 		if redactedStatus := r.Status(status, isSecret); !reflect.DeepEqual(redactedStatus, status) {
-			redacted = redactedStatus
+			redacted, _ = runtime.DefaultUnstructuredConverter.ToUnstructured(&redactedStatus) // no error for a Status
 		}
+		// A webhook can fill any field of a Status.
+		redacted = mapTexts("", redacted, r.OwnText, func(f textField) string { return r.ServerText(f.text) })
 	case fields["response"] != nil:
-		fields["response"] = r.response(fields["response"], isSecret)
+		review := r.inObject(edit.Without(fields, "response")).(map[string]any) // many webhooks repeat the request
+		review["response"] = r.response(fields["response"], isSecret)
+		redacted = review
 	case isSecret && fields == nil:
 		redacted = r.patch(redacted, true)
 	case isSecret && fields["kind"] == nil:
-		redacted = OmitAt(nil, redacted)
-	case !isSecret: // the object may have a copy of a value
-		redacted = r.inValue(redacted)
+		redacted = r.inObject(OmitAt(nil, redacted))
+	default:
+		redacted = r.inObject(redacted)
 	}
 	if reflect.DeepEqual(redacted, value) {
 		return body
@@ -405,7 +420,7 @@ func (r Redactor) patch(patch any, isSecret bool) any {
 			operation["value"] = OmitAt(strings.Split(pointer, "/")[1:], operation["value"])
 		}
 		if operation["value"] != nil {
-			operation["value"] = mapTexts(operation["value"], r.Text, unchanged)
+			operation["value"] = r.inPatched(operation["value"])
 		}
 	}
 	return patch

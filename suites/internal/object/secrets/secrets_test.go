@@ -2,8 +2,14 @@ package secrets
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
+	"html"
+	"math/rand/v2"
+	"net/url"
+	"reflect"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -122,5 +128,87 @@ func TestNameOfAnAPIGroupStays(t *testing.T) {
 		if got := r.Text(text); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func redactorOf(value string, others ...map[string]any) Redactor {
+	return NewRedactor(append(others, map[string]any{"kind": "Secret", "stringData": map[string]any{"a": value}})...)
+}
+
+// TestFormsOfOtherPrograms has literal texts, because they must not depend on the version of Go.
+func TestFormsOfOtherPrograms(t *testing.T) {
+	r := redactorOf(`a'b"c\d ä/🔑<z`)
+	for name, text := range map[string]string{
+		"repr":          `a\'b"c\\d ä/🔑<z`,
+		"repr of bytes": `a\'b"c\\d \xc3\xa4/\xf0\x9f\x94\x91<z`,
+		"ascii":         `a\'b"c\\d \xe4/\U0001f511<z`,
+		"json.dumps":    `a'b\"c\\d \u00e4/\ud83d\udd11<z`,
+		"html.escape":   `a&#x27;b&quot;c\d ä/🔑&lt;z`,
+		"PHP":           `a'b\"c\\d \u00e4\/\ud83d\udd11<z`,
+		".NET":          `a\u0027b\u0022c\\d \u00E4/\uD83D\uDD11\u003Cz`,
+		"protobuf":      `a\'b\"c\\d \303\244/\360\237\224\221<z`,
+		"folded YAML":   "a''b\"c\\d\n    ä/🔑<z",
+		"a shell":       `a'"'"'b"c\d ä/🔑<z`,
+		"Go's bytes":    "[97 39 98 34 99 92 100 32 195 164 47 240 159 148 145 60 122]",
+		"Rust's bytes":  "[97, 39, 98, 34, 99, 92, 100, 32, 195, 164, 47, 240, 159, 148, 145, 60, 122]",
+		"cut":           `a'b\"c...`,
+	} {
+		if got := r.Text("got " + text + "!"); got != "got [redacted]!" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+// TestRandomValues quotes random values up to three times, and also puts the result into base64.
+func TestRandomValues(t *testing.T) {
+	inJSON := func(text string) string {
+		data, _ := json.Marshal(text)
+		return string(data)
+	}
+	nesting := []func(string) string{unchanged, inJSON, strconv.Quote, strconv.QuoteToASCII}
+	parts := strings.Split("\\|\"|'| |\t|n|u0041|x|%|41|+|&|lt;|<|~|1|/|ä|🔑|\u2028|...", "|")
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 3000 {
+		value := "HEAD"
+		for range random.IntN(10) {
+			value += parts[random.IntN(len(parts))]
+		}
+		value += "TAIL"
+		r, quoted := redactorOf(value), value
+		for range 3 {
+			quoted = nesting[random.IntN(len(nesting))](quoted)
+		}
+		for _, text := range []string{quoted, url.QueryEscape(value), html.EscapeString(value)} {
+			if got := r.Text(text); strings.Contains(got, "HEAD") || strings.Contains(got, "TAIL") {
+				t.Fatalf("%q: got %s", value, got)
+			}
+		}
+		encoded := base64.StdEncoding.EncodeToString([]byte("user:"[random.IntN(3):] + quoted))
+		if got := r.Text("/v1/"[random.IntN(4):] + encoded); got != mark {
+			t.Fatalf("%q in base64: got %s", value, got)
+		}
+	}
+}
+
+func TestObjectStaysReadable(t *testing.T) {
+	type object = map[string]any
+	written := object{"name": "postgres", "image": "postgres:16", "args": []any{"exec postgres"}, "postgres": true}
+	r := redactorOf("postgres", written)
+	if got := r.Object(written, nil); !reflect.DeepEqual(got, written) {
+		t.Errorf("got %v", got)
+	}
+	for injected, want := range map[string]string{
+		"postgres":            "[redacted]",
+		"--password postgres": "--password [redacted]",
+		"db://a:postgres@b":   "db://a:[redacted]@b",
+		"postgres-exporter":   "postgres-exporter",
+	} {
+		if got := r.Object(object{"value": injected}, nil)["value"]; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	copied := object{"name": "shop-db-1", "value": "shop-db-1"} // by kustomize
+	if got := redactorOf("shop-db-1", copied).Object(copied, nil); got["value"] != mark || got["name"] == mark {
+		t.Errorf("got %s", got)
 	}
 }

@@ -93,11 +93,11 @@ func (c *Call) HasConnected() bool {
 
 // Evidence returns the review and the response for a report, with the values of Secrets redacted.
 func (c *Call) Evidence() reports.Call {
-	redact := func(body []byte) string {
-		text := c.Redactor.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
-		return c.Redactor.Text(text) // an earlier webhook may have copied a value anywhere
+	isSecret := c.Request != nil && c.Request.Kind.Kind == "Secret"
+	return reports.Call{
+		Hook:   c.Webhook.String(),
+		Review: c.Redactor.Body(string(c.Review), isSecret), Response: c.Redactor.Body(string(c.Body), isSecret),
 	}
-	return reports.Call{Hook: c.Webhook.String(), Review: redact(c.Review), Response: redact(c.Body)}
 }
 
 // Warnings returns the redacted warnings of the response.
@@ -119,7 +119,7 @@ func (c *Call) Status() metav1.Status {
 func (c *Call) Problem() string {
 	switch {
 	case c.Err != nil:
-		return c.Err.Error()
+		return c.Redactor.ServerText(c.Err.Error()) // it quotes a malformed response
 	case c.Code == http.StatusNotFound:
 		return fmt.Sprintf("the status is 404, not 200, for the path %s%s", cmp.Or(c.Path, "/"), c.quoteBody())
 	case c.Code >= http.StatusMultipleChoices:

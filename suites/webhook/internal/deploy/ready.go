@@ -15,6 +15,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/component-base/version"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
 // StartError is the error of a process that has not become ready.
@@ -27,7 +29,7 @@ type StartError struct {
 }
 
 func (e *StartError) Error() string {
-	return fmt.Sprintf("%v. The end of its output:\n%s", e.Err, e.Output)
+	return fmt.Sprintf("%v. The end of its output:\n%s", e.Err, process.End(e.Output))
 }
 func (e *StartError) Unwrap() error { return e.Err }
 

@@ -186,11 +186,11 @@ func (p *Program) Follow() func() string {
 // LastOutput returns the redacted end of what the current server has printed since it was ready.
 func (p *Program) LastOutput() string { return process.End(p.output()) }
 
-// redactOutput redacts the program's output in err if that is a *deploy.StartError, and returns
-// err.
+// redactOutput redacts and shortens the program's output in err if that is a *deploy.StartError,
+// and returns err.
 func (p *Program) redactOutput(err error) error {
 	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
-		failed.Output = p.project.Redactor().Text(failed.Output)
+		failed.Output = process.End(p.project.Redactor().Text(failed.Output))
 	}
 	return err
 }

@@ -105,7 +105,7 @@ func (s *searcher) run(o check.Options) error {
 		}
 		request := f.Result.Title
 		if f.Input.Sample != nil {
-			request += " (" + f.Input.String() + ")"
+			request += " (" + s.webhook.Redactor().OwnText(f.Input.String()) + ")"
 		}
 		s.table.Remarks = append(s.table.Remarks,
 			fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, f.Result.Failure()))

@@ -44,7 +44,7 @@ type Table struct {
 func (t *Table) setRequests(requests []request) {
 	var names casetext.List
 	for _, r := range requests {
-		r.name = names.NewName(r.name)
+		r.name = names.NewName(t.webhook.Redactor().OwnText(r.name))
 		patchesSecret := secrets.Is(r.Old) && r.Body != nil
 		if patchesSecret || slices.ContainsFunc(append([]object{r.Old, r.Body}, r.Setup...), t.wouldCopySecret) {
 			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret")
@@ -54,9 +54,13 @@ func (t *Table) setRequests(requests []request) {
 	}
 }
 
+// wouldCopySecret reports whether a case with an object could contain the value of a Secret.
 func (t *Table) wouldCopySecret(o object) bool {
+	if !secrets.Is(o) {
+		return !reflect.DeepEqual(t.webhook.Redactor().Object(o, nil), o) && t.fileOf(o) == ""
+	}
 	isWrittenSecret := func(s *check.Sample) bool { return secrets.Is(s.Object) }
-	return secrets.Is(o) && t.fileOf(o) == "" && slices.ContainsFunc(t.webhook.Written, isWrittenSecret)
+	return t.fileOf(o) == "" && slices.ContainsFunc(t.webhook.Written, isWrittenSecret)
 }
 
 // fileOf returns how the table can name the file of a sample, or "" if no file has the object as it is.
@@ -230,6 +234,9 @@ func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b
 	}
 	isStable := func(path edit.Path, value any) bool {
 		if slices.ContainsFunc(r.varying, func(c edit.Change) bool { return path.HasPrefix(c.Path) }) {
+			return false
+		}
+		if pointer := path.Pointer(); server.Redactor().OwnText(pointer) != pointer { // a value is used as a key
 			return false
 		}
 		shown := server.Redactor().Field(a.Object, path, value)

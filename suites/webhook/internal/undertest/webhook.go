@@ -170,7 +170,6 @@ func (w *Webhook) assemble(
 	if err != nil {
 		return err
 	}
-	caseRunner.APIGroups = w.APIGroups()
 	tables := &runner.UserTables{Runner: caseRunner, User: user}
 	w.API = api
 	w.Program = program.New(w.Project, api, authority, w.Forwarder.IsCalling)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -117,10 +118,16 @@ func (c *checker) server() {
 // CheckURL returns an error unless a text is a valid value of File.URL.
 func CheckURL(text string) error {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
-		return fmt.Errorf("url: got %q, want https://HOST:PORT: the webhook configurations contain the paths", text)
+	var reason string
+	switch {
+	case strings.Contains(text, "@"):
+		reason = "Gatehouse sends no user and no password"
+	case err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
+		reason = "the webhook configurations contain the paths"
+	default:
+		return nil
 	}
-	return nil
+	return fmt.Errorf("url: got %q, want https://HOST:PORT: %s", reports.RedactURL(text), reason)
 }
 
 func (c *checker) run(n *tree.Node) {

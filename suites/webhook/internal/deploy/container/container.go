@@ -202,7 +202,7 @@ func runIn(ctx context.Context, group *process.Group, cmd *exec.Cmd) error {
 		return ctx.Err()
 	}
 	if !errors.Is(p.Exit(), process.ErrSucceeded) {
-		return fmt.Errorf("%s: %s (%v)", name, strings.TrimSpace(p.Output()), p.Exit())
+		return fmt.Errorf("%s: %s (%v)", name, strings.TrimSpace(process.End(p.Output())), p.Exit())
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func (c *Container) lost(err error) error {
 	reason := cmp.Or(context.Cause(c.lifetime), err).Error()
 	if c.client != nil && c.lifetime.Err() == nil {
 		endsWithin(c.client, 2*time.Second)
-		reason = cmp.Or(strings.TrimSpace(c.client.Output()), reason)
+		reason = cmp.Or(strings.TrimSpace(process.End(c.client.Output())), reason)
 	}
 	return fmt.Errorf("%w: %s", ErrLost, reason)
 }

@@ -256,8 +256,8 @@ func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, er
 	return p, nil
 }
 
-// Output returns the end of the output so far.
-func (p *Process) Output() string { return p.output.String() }
+// Output returns the output so far, or at least its last MiB.
+func (p *Process) Output() string { return p.output.Kept() }
 
 // Follow returns a function that returns what the process has printed since Follow was called. Of a
 // long output, only the end is kept.

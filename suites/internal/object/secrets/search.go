@@ -1,0 +1,203 @@
+package secrets
+
+import (
+	"encoding/base64"
+	"html"
+	"regexp"
+	"regexp/syntax"
+	"sort"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// This file finds a value in a text, however a program has quoted it. Each language and version has
+// its own escapes, and logs quote what is quoted already. So the search decodes the text as it goes,
+// instead of listing the forms of each value.
+
+// A text can contain a short Secret value by coincidence. So values shorter than minAnywhere bytes
+// are redacted only as whole words, and values shorter than minWord bytes not at all.
+const minWord, minAnywhere = 3, 8
+
+// minBeginning is the minimum length in bytes at which a mere prefix of a Secret value is redacted
+// too. Messages often truncate long values. Before an ellipsis, a shorter prefix is enough.
+const minBeginning = 64
+
+// normalize returns a value without the differences that quoting and wrapping cause: it drops
+// backslashes, and shortens each run of quotes or of white space to one byte.
+func normalize(value string) string {
+	var normal []byte
+	var last byte
+	for i := range len(value) {
+		if b, counts := normalizeByte(last, value[i]); counts {
+			normal, last = append(normal, b), b
+		}
+	}
+	return string(normal)
+}
+
+// normalizeByte returns the byte that normalize writes for b after last, or false if it writes none.
+func normalizeByte(last, b byte) (byte, bool) {
+	switch b {
+	case '"', '\'':
+		return '"', last != '"'
+	case ' ', '\t', '\n', '\r':
+		return ' ', last != ' '
+	}
+	return b, b != '\\'
+}
+
+// search looks for a value that begins at text[start].
+type search struct {
+	text  string
+	start int
+	// candidates are the normalized values that begin with what was read so far. They are sorted.
+	candidates []string
+	// length and last are the length and the last byte of that beginning.
+	length int
+	last   byte
+}
+
+// endOfValue returns the offset after the longest of some sorted, normalized values that begins at
+// text[start]. It returns 0 if none begins there.
+func endOfValue(values []string, text string, start int) int {
+	return search{text: text, start: start, candidates: values}.from(start)
+}
+
+// from continues the search at an offset of the text. It follows each meaning of an escape sequence,
+// and also reads it literally, because a value can contain "%20".
+func (s search) from(offset int) (end int) {
+	for ; len(s.candidates) > 0 && offset < len(s.text); offset++ {
+		sequence, meanings := escapeAt(s.text[offset:])
+		for _, meaning := range meanings {
+			decoded, after := s, offset+len(sequence)
+			end = max(end, decoded.read(meaning, after))
+			end = max(end, decoded.from(after))
+		}
+		end = max(end, s.read(s.text[offset:offset+1], offset+1))
+	}
+	return end
+}
+
+// read narrows the candidates by the next decoded bytes, which end at an offset of the text. It
+// returns the end of the value that they complete, or 0.
+func (s *search) read(decoded string, offset int) (end int) {
+	before := s.length
+	for i := range len(decoded) {
+		if b, counts := normalizeByte(s.last, decoded[i]); counts {
+			s.candidates = withByteAt(s.candidates, s.length, b)
+			s.length, s.last = s.length+1, b
+		}
+	}
+	if s.length == 0 { // no normalized value begins with a backslash
+		s.candidates = nil
+	}
+	if len(s.candidates) == 0 || s.length < minWord {
+		return 0
+	}
+	beginsWord := !splitsWord(s.text, s.start)
+	for _, ellipsis := range []string{"...", "…"} {
+		if strings.HasPrefix(s.text[offset:], ellipsis) && (beginsWord || s.length >= minAnywhere) {
+			return offset + len(ellipsis)
+		}
+	}
+	isWord := beginsWord && !splitsWord(s.text, offset)
+	isValue := len(s.candidates[0]) == s.length && (s.length >= minAnywhere || isWord)
+	if s.length > before && (isValue || s.length >= minBeginning) {
+		return offset
+	}
+	return 0
+}
+
+// withByteAt returns the texts whose byte at offset is b. It uses binary search, so the texts must
+// be sorted, and be equal before that offset.
+func withByteAt(texts []string, offset int, b byte) []string {
+	from := sort.Search(len(texts), func(i int) bool { return len(texts[i]) > offset && texts[i][offset] >= b })
+	texts = texts[from:]
+	return texts[:sort.Search(len(texts), func(i int) bool { return texts[i][offset] > b })]
+}
+
+// splitsWord reports whether an offset of a text is between two characters of a word. An escape
+// sequence such as \n or %3D is not a part of the next word.
+func splitsWord(text string, offset int) bool {
+	if offset == 0 || offset == len(text) {
+		return false
+	}
+	for start := max(offset-len(`\u0000`), 0); start < offset; start++ {
+		if sequence, _ := escapeAt(text[start:offset]); sequence == text[start:offset] {
+			return false
+		}
+	}
+	return syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
+}
+
+// escape matches an escape sequence at the beginning of a text.
+var escape = regexp.MustCompile(strings.ReplaceAll(`^(?:`+
+	`\\u[dD][89abAB]HEX{2}\\+uHEX{4}|`+ // a surrogate pair in JSON
+	`\\(?:[abfnrtv]|[0-3][0-7]{2}|xHEX{2}|uHEX{4}|UHEX{8})|`+ // a string of JSON, Go, Python or YAML
+	`%HEX{2}|\+|`+ // a URL
+	`&#?\w{2,8};|`+ // HTML
+	`~[01])`, // the path of a JSON patch
+	"HEX", "[[:xdigit:]]"))
+
+// escapeAt returns the escape sequence with which a text begins, and what it can mean. The text must
+// not be empty.
+func escapeAt(text string) (sequence string, meanings []string) {
+	if strings.IndexByte(`\%+&~`, text[0]) < 0 { // the regular expression is slow
+		return "", nil
+	}
+	const maxLength = 32
+	sequence = escape.FindString(text[:min(len(text), maxLength)])
+	switch {
+	case sequence == "":
+		return "", nil
+	case sequence == "+":
+		return sequence, []string{" "}
+	case sequence == "~0":
+		return sequence, []string{"~"}
+	case sequence == "~1":
+		return sequence, []string{"/"}
+	case sequence[0] == '%':
+		return sequence, []string{string([]byte{byte(parseHex(sequence[1:]))})}
+	case sequence[0] == '\\':
+		return sequence, unquote(sequence)
+	case html.UnescapeString(sequence) != sequence:
+		return sequence, []string{html.UnescapeString(sequence)}
+	}
+	return "", nil
+}
+
+// unquote returns what an escape sequence with a backslash can mean.
+func unquote(sequence string) []string {
+	if strings.Count(sequence, "u") == 2 {
+		high, low := parseHex(sequence[2:6]), parseHex(sequence[len(sequence)-4:])
+		return []string{string(utf16.DecodeRune(high, low))}
+	}
+	r, isRune, _, err := strconv.UnquoteChar(sequence, 0)
+	switch {
+	case err != nil:
+		return nil
+	case isRune || r < utf8.RuneSelf:
+		return []string{string(r)}
+	}
+	return []string{string([]byte{byte(r)}), string(r)} // \xe4 is a byte in Go, and ä in Python
+}
+
+func parseHex(digits string) rune {
+	number, _ := strconv.ParseUint(digits, 16, 16) // escape has checked the digits
+	return rune(number)
+}
+
+// base64Text matches what may be base64, and is long enough for a value with other bytes around it.
+var base64Text = regexp.MustCompile(`[A-Za-z0-9+/]{10,}=*`)
+
+// decodings returns what a match of base64Text can mean. It need not begin with a group of four
+// characters, because a word or a path can stand before it.
+func decodings(encoded string) (all []string) {
+	for start := range 4 {
+		decoded, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded[start:], "=")) // it may be cut
+		all = append(all, string(decoded))
+	}
+	return all
+}
