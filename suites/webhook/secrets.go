@@ -45,7 +45,9 @@ func redactArguments(redactor secrets.Redactor, command []string) []string {
 	}
 	command = slices.Clone(command)
 	for i := dashes + 2; i < len(command); i++ {
-		command[i] = redactor.OwnText(command[i])
+		if !exists(command[i]) { // such as postgres/webhook.py
+			command[i] = redactor.Text(command[i])
+		}
 	}
 	return command
 }

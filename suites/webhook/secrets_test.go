@@ -148,7 +148,7 @@ func injectorProject(t *testing.T) webhook.Options {
 		"gatehouse.yaml": "{manifests: [injector.yaml], samples: [pods], tests: [test.yaml]}",
 		"injector.yaml":  injectorManifests,
 		"test.yaml": `cases:
-- {name: expects-a-copy, create: pods/postgres.yaml, expect: {object: {metadata: {annotations: {a: Qz7xFive}}}}}
+- {name: expects-copy, create: pods/postgres.yaml, expect: {object: {metadata: {annotations: {Qz7xFive: Qz7xFive}}}}}
 - {name: expects-no-warning, create: pods/postgres.yaml, expect: {warnings: []}}
 - {name: passes, create: pods/postgres.yaml, expect: allowed}
 `,
@@ -168,7 +168,7 @@ func TestNoSecretIsPrinted(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct{ flags, wants []string }{
 		"it runs": {wants: []string{
-			"FAIL contract.idempotent", "FAIL contract.answers", "panic: [[redacted]", "warning: [redacted]",
+			"FAIL contract.idempotent", "panic serving", "denied: [[redacted]", "warning: [redacted]",
 			"- '[redacted]'", "image: postgres:16", "name: postgres", `"image":"postgres:16"`,
 		}},
 		"it does not start": {flags: []string{"--fail"}, wants: []string{"[redacted][redacted]", "--token=[redacted]"}},
@@ -180,7 +180,8 @@ func TestNoSecretIsPrinted(t *testing.T) {
 			o.Program, o.Command = append(o.Program, tt.flags...), []string{"gatehouse", "--", "injector", "Qz7xFive"}
 			o.Explain, o.Progress, o.Reports, o.Failures = true, &progress, output.Files{Dir: out}, out+"/failures"
 			if testing.Short() { // all rules need a minute
-				o.Focus = "postgres|expects|passes|contract.(idempotent|answers|process.starts)$"
+				o.Focus = "expects|denied|panics|contract.(idempotent|process.starts)$"
+				o.Samples = []string{filepath.Join(filepath.Dir(o.ConfigFile), "pods", "postgres.yaml")}
 			}
 			report, err := webhook.Check(t.Context(), o)
 			all := fmt.Sprintln(&progress, text(report), allText(report), err) + filesIn(t, out)

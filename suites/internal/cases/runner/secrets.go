@@ -71,7 +71,8 @@ func (j *journal) redact(result *reports.Case) {
 	}
 	for i := range result.Failures {
 		f := &result.Failures[i]
-		f.Expected, f.Actual, f.Fix = redactor.Text(f.Expected), redactor.Text(f.Actual), redactor.OwnText(f.Fix)
+		f.Expected, f.Actual = redactor.Text(f.Expected), redactor.Text(f.Actual)
+		f.Path, f.Fix = redactor.OwnText(f.Path), redactor.OwnText(f.Fix)
 		if !fieldPath.MatchString(f.Path) {
 			f.Message = redactor.Text(f.Message)
 		}

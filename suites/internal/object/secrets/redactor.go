@@ -156,15 +156,16 @@ func (r Redactor) Text(text string) string {
 func (r Redactor) ServerText(text string) string { return r.replace(text, isWordInPhrase) }
 
 // OwnText redacts the Secret values in a text of Gatehouse or of the user, such as a title or a
-// table. It keeps each value that is a lowercase word, because such a text is likely to have that
-// word for its own reasons.
+// table. It keeps each value that is a short lowercase name or number, such as "my-app" or "5432",
+// because such a text is likely to have it for its own reasons.
 func (r Redactor) OwnText(text string) string {
-	return r.replace(text, func(text string, start, end int) bool { return plainWord.MatchString(text[start:end]) })
+	return r.replace(text, func(text string, start, end int) bool { return plainName.MatchString(text[start:end]) })
 }
 
 var (
-	// nameOrPath matches names, images and paths.
-	nameOrPath      = regexp.MustCompile(`^[a-z0-9/][-a-z0-9./:]*$`)
+	plainName = regexp.MustCompile(`^([-a-z.]{1,15}|[0-9.]{1,5})$`)
+	// nameOrPath matches names, images and paths, but no URLs.
+	nameOrPath      = regexp.MustCompile(`^[a-z0-9/][-a-z0-9./]*(:\w[-\w./:]*)?$`)
 	plainWord       = regexp.MustCompile(`^[a-z]{1,15}$`)
 	phraseCharacter = regexp.MustCompile(`[-a-z. ]`)
 )
@@ -181,33 +182,42 @@ func (r Redactor) replace(text string, isCoincidence func(text string, start, en
 	if r.values == nil {
 		return text
 	}
-	hasValue := func(decoded string) bool { return r.replacePlain(decoded, isCoincidence) != decoded }
-	text = base64Text.ReplaceAllStringFunc(text, func(encoded string) string {
-		if slices.ContainsFunc(decodings(encoded), hasValue) {
-			return mark
+	spans := r.find(text, isCoincidence)
+	hasValue := func(decoded string) bool { return len(r.find(decoded, isCoincidence)) > 0 }
+	for _, at := range base64Text.FindAllStringIndex(text, -1) {
+		if slices.ContainsFunc(decodings(text[at[0]:at[1]]), hasValue) {
+			spans = append(spans, span{at[0], at[1]})
 		}
-		return encoded
-	})
-	return r.replacePlain(text, isCoincidence)
+	}
+	slices.SortFunc(spans, func(a, b span) int { return a.start - b.start })
+	var redacted strings.Builder
+	end := 0
+	for _, s := range spans {
+		if s.start >= end { // spans that overlap share a mark
+			redacted.WriteString(text[end:s.start] + mark)
+		}
+		end = max(end, s.end)
+	}
+	return redacted.String() + text[end:]
 }
 
-// replacePlain is like replace, but does not decode base64.
-func (r Redactor) replacePlain(text string, isCoincidence func(text string, start, end int) bool) string {
-	var redacted strings.Builder
+// span is the part text[start:end] of a text.
+type span struct{ start, end int }
+
+// find returns where a text has Secret values. It does not decode base64.
+func (r Redactor) find(text string, isCoincidence func(text string, start, end int) bool) (spans []span) {
 	for start := 0; start < len(text); {
 		switch end := endOfValue(r.values, text, start); {
 		case strings.HasPrefix(text[start:], mark): // a text can be redacted twice
-			redacted.WriteString(mark)
 			start += len(mark)
 		case end > 0 && !isCoincidence(text, start, end) && !r.isInGroup(text, start, end):
-			redacted.WriteString(mark)
+			spans = append(spans, span{start, end})
 			start = end
 		default:
-			redacted.WriteByte(text[start])
 			start++
 		}
 	}
-	return redacted.String()
+	return spans
 }
 
 // inValue returns a copy of decoded JSON that a webhook or a policy wrote, without the Secret values.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // This file finds a value in a text, however a program has quoted it. Each language and version has
@@ -48,64 +50,107 @@ func normalizeByte(last, b byte) (byte, bool) {
 	return b, b != '\\'
 }
 
+// maxIgnored limits the bytes in a row that a search skips, so that a long run of quotes stays cheap.
+const maxIgnored = 128
+
 // search looks for a value that begins at text[start].
 type search struct {
 	text  string
 	start int
-	// candidates are the normalized values that begin with what was read so far. They are sorted.
+	// end is the offset after the longest value so far, or 0.
+	end int
+	// followed are the readings that have reached an escape sequence. Different choices can lead to
+	// the same reading, and following each would take exponential time.
+	followed sets.Set[readingID]
+}
+
+// reading is one way to decode the text from the start of a search up to an offset.
+type reading struct {
+	offset int
+	// candidates are the normalized values that begin with the decoded text. They are sorted.
 	candidates []string
-	// length and last are the length and the last byte of that beginning.
-	length int
-	last   byte
+	// length and last are the length and the last byte of that beginning. ignored counts the bytes
+	// that were skipped after it.
+	length, ignored int
+	last            byte
+}
+
+// readingID is the comparable form of a reading.
+type readingID struct {
+	offset, length int
+	first          *string // of the candidates
 }
 
 // endOfValue returns the offset after the longest of some sorted, normalized values that begins at
 // text[start]. It returns 0 if none begins there.
 func endOfValue(values []string, text string, start int) int {
-	return search{text: text, start: start, candidates: values}.from(start)
+	s := search{text: text, start: start}
+	s.follow(reading{offset: start, candidates: values})
+	return s.end
 }
 
-// from continues the search at an offset of the text. It follows each meaning of an escape sequence,
+// follow continues a reading while it has candidates. It follows each meaning of an escape sequence,
 // and also reads it literally, because a value can contain "%20".
-func (s search) from(offset int) (end int) {
-	for ; len(s.candidates) > 0 && offset < len(s.text); offset++ {
-		sequence, meanings := escapeAt(s.text[offset:])
-		for _, meaning := range meanings {
-			decoded, after := s, offset+len(sequence)
-			end = max(end, decoded.read(meaning, after))
-			end = max(end, decoded.from(after))
+func (s *search) follow(r reading) {
+	for len(r.candidates) > 0 && r.offset < len(s.text) {
+		sequence, meanings := escapeAt(s.text[r.offset:])
+		if sequence != "" && !s.isNew(r) {
+			return
 		}
-		end = max(end, s.read(s.text[offset:offset+1], offset+1))
+		for _, meaning := range meanings {
+			s.follow(s.read(r, meaning, len(sequence)))
+		}
+		r = s.read(r, s.text[r.offset:r.offset+1], 1)
 	}
-	return end
 }
 
-// read narrows the candidates by the next decoded bytes, which end at an offset of the text. It
-// returns the end of the value that they complete, or 0.
-func (s *search) read(decoded string, offset int) (end int) {
-	before := s.length
+// isNew reports whether the search sees a reading for the first time.
+func (s *search) isNew(r reading) bool {
+	id := readingID{r.offset, r.length, &r.candidates[0]}
+	if s.followed.Has(id) {
+		return false
+	}
+	if s.followed == nil { // most searches end at their first byte
+		s.followed = sets.New[readingID]()
+	}
+	s.followed.Insert(id)
+	return true
+}
+
+// read returns a reading after width more bytes of the text, which mean decoded. It records the
+// value that they complete, if any.
+func (s *search) read(r reading, decoded string, width int) reading {
+	r.offset += width
 	for i := range len(decoded) {
-		if b, counts := normalizeByte(s.last, decoded[i]); counts {
-			s.candidates = withByteAt(s.candidates, s.length, b)
-			s.length, s.last = s.length+1, b
+		r.ignored++
+		if b, counts := normalizeByte(r.last, decoded[i]); counts {
+			r.candidates = withByteAt(r.candidates, r.length, b)
+			r.length, r.last, r.ignored = r.length+1, b, 0
 		}
 	}
-	if s.length == 0 { // no normalized value begins with a backslash
-		s.candidates = nil
+	if r.length == 0 || r.ignored > maxIgnored { // no normalized value begins with a skipped byte
+		r.candidates = nil
 	}
-	if len(s.candidates) == 0 || s.length < minWord {
+	if len(r.candidates) > 0 && r.length >= minWord {
+		s.end = max(s.end, s.endOf(r))
+	}
+	return r
+}
+
+// endOf returns the offset after a reading if it is enough of a value to be redacted, or else 0.
+func (s *search) endOf(r reading) int {
+	isLong := r.length >= minAnywhere
+	if !isLong && splitsWord(s.text, s.start) {
 		return 0
 	}
-	beginsWord := !splitsWord(s.text, s.start)
 	for _, ellipsis := range []string{"...", "…"} {
-		if strings.HasPrefix(s.text[offset:], ellipsis) && (beginsWord || s.length >= minAnywhere) {
-			return offset + len(ellipsis)
+		if strings.HasPrefix(s.text[r.offset:], ellipsis) {
+			return r.offset + len(ellipsis)
 		}
 	}
-	isWord := beginsWord && !splitsWord(s.text, offset)
-	isValue := len(s.candidates[0]) == s.length && (s.length >= minAnywhere || isWord)
-	if s.length > before && (isValue || s.length >= minBeginning) {
-		return offset
+	isValue := len(r.candidates[0]) == r.length && (isLong || !splitsWord(s.text, r.offset))
+	if r.ignored == 0 && (isValue || r.length >= minBeginning) {
+		return r.offset
 	}
 	return 0
 }

@@ -192,16 +192,19 @@ func TestRandomValues(t *testing.T) {
 
 func TestObjectStaysReadable(t *testing.T) {
 	type object = map[string]any
-	written := object{"name": "postgres", "image": "postgres:16", "args": []any{"exec postgres"}, "postgres": true}
-	r := redactorOf("postgres", written)
-	if got := r.Object(written, nil); !reflect.DeepEqual(got, written) {
-		t.Errorf("got %v", got)
+	for _, value := range []string{"postgres", "my-app", "5432"} {
+		written := object{"app": value, "image": value + ":16", "args": []any{"exec " + value}, value: true}
+		if got := redactorOf(value, written).Object(written, nil); !reflect.DeepEqual(got, written) {
+			t.Errorf("got %v", got)
+		}
 	}
+	r := redactorOf("postgres", object{"app": "postgres"})
 	for injected, want := range map[string]string{
-		"postgres":            "[redacted]",
-		"--password postgres": "--password [redacted]",
-		"db://a:postgres@b":   "db://a:[redacted]@b",
-		"postgres-exporter":   "postgres-exporter",
+		"postgres":                "[redacted]",
+		"--password postgres":     "--password [redacted]",
+		"db://a:postgres@b":       "db://a:[redacted]@b",
+		"https://a/postgres.json": "https://a/[redacted].json",
+		"postgres-exporter":       "postgres-exporter",
 	} {
 		if got := r.Object(object{"value": injected}, nil)["value"]; got != want {
 			t.Errorf("got %s, want %s", got, want)
@@ -210,5 +213,23 @@ func TestObjectStaysReadable(t *testing.T) {
 	copied := object{"name": "shop-db-1", "value": "shop-db-1"} // by kustomize
 	if got := redactorOf("shop-db-1", copied).Object(copied, nil); got["value"] != mark || got["name"] == mark {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestValueThatHasAnotherInBase64(t *testing.T) {
+	const config = `{"auth":"YWRtaW46c2VzYW1l","password":"sesame"}`
+	r := redactorOf(config, map[string]any{"kind": "Secret", "stringData": map[string]any{"user": "admin"}})
+	if got := r.Text(config); got != mark {
+		t.Errorf("got %s", got)
+	}
+}
+
+// TestAmbiguousEscapes would not end if the search followed each combination of meanings.
+func TestAmbiguousEscapes(t *testing.T) {
+	for _, sequence := range []string{"+", "%20", `\n`} {
+		text := strings.Repeat(sequence, 100)
+		if got := redactorOf(strings.Repeat(sequence+" ", 15) + "end").Text(text); got != text {
+			t.Errorf("got %s", got)
+		}
 	}
 }

@@ -45,8 +45,7 @@ func (t *Table) setRequests(requests []request) {
 	var names casetext.List
 	for _, r := range requests {
 		r.name = names.NewName(t.webhook.Redactor().OwnText(r.name))
-		patchesSecret := secrets.Is(r.Old) && r.Body != nil
-		if patchesSecret || slices.ContainsFunc(append([]object{r.Old, r.Body}, r.Setup...), t.wouldCopySecret) {
+		if t.wouldCopySecret(r) {
 			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret")
 		} else {
 			t.requests = append(t.requests, r)
@@ -54,13 +53,19 @@ func (t *Table) setRequests(requests []request) {
 	}
 }
 
-// wouldCopySecret reports whether a case with an object could contain the value of a Secret.
-func (t *Table) wouldCopySecret(o object) bool {
-	if !secrets.Is(o) {
-		return !reflect.DeepEqual(t.webhook.Redactor().Object(o, nil), o) && t.fileOf(o) == ""
-	}
+// wouldCopySecret reports whether the case for a request would contain the value of a Secret.
+func (t *Table) wouldCopySecret(r request) bool {
+	redactor, text := t.webhook.Redactor(), t.caseOf(r, nil)
 	isWrittenSecret := func(s *check.Sample) bool { return secrets.Is(s.Object) }
-	return t.fileOf(o) == "" && slices.ContainsFunc(t.webhook.Written, isWrittenSecret)
+	hasValue := func(o object) bool {
+		if secrets.Is(o) {
+			return t.fileOf(o) == "" && slices.ContainsFunc(t.webhook.Written, isWrittenSecret)
+		}
+		hasCopy := !reflect.DeepEqual(redactor.Object(o, nil), o)
+		return hasCopy && t.fileOf(o) == "" && redactor.OwnText(text) != text // a case may have only what differs
+	}
+	patchesSecret := secrets.Is(r.Old) && r.Body != nil
+	return patchesSecret || slices.ContainsFunc(append([]object{r.Old, r.Body}, r.Setup...), hasValue)
 }
 
 // fileOf returns how the table can name the file of a sample, or "" if no file has the object as it is.

@@ -39,9 +39,9 @@ func placesIn(frames string) (places []string) {
 }
 
 // goStandard matches the first element of an import path in Go's standard library.
-const goStandard = `(archive|bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|fmt|hash|` +
-	`html|internal|io|iter|log|maps|math|mime|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|` +
-	`syscall|text|time|unicode)`
+const goStandard = `(archive|bufio|bytes|cmp|compress|container|context|crypto|database|debug|embed|encoding|errors|` +
+	`expvar|flag|fmt|go|hash|html|image|index|internal|io|iter|log|maps|math|mime|net|os|path|plugin|reflect|regexp|` +
+	`runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode|unique|weak)`
 
 // goStandardFrame matches a frame in Go's standard library. The file alone does not show that,
 // because a project that was built in /src has /src/internal too. So the function must fit as well.
