@@ -23,7 +23,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return writeThrough(path, content.Bytes())
 	}
-	if _, err := os.Lstat(path); err == nil {
+	if _, err := os.Readlink(path); err == nil {
 		target, err := filepath.EvalSymlinks(path)
 		if err != nil {
 			return fmt.Errorf("writing %s: %w", path, err)

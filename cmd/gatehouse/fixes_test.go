@@ -16,10 +16,14 @@ func TestErrorNamesTheFix(t *testing.T) {
 		"webhook --manifests @test.yaml --tests @manifests.yaml -- server":    "name tables in --tests",
 		"webhook --manifests @manifests.yaml --output reports -- server":      "--out names the directory",
 		"webhook --manifests @manifests.yaml --inputs=-1 -- server --out=out": "warning: --out goes to the program",
-		"report --from " + junit: "name the report.json of the run",
+		"report --from JUNIT": "name the report.json of the run",
 	} {
 		var stdout, stderr bytes.Buffer
-		status := run(t.Context(), strings.Fields(strings.ReplaceAll(line, "@", example)), &stdout, &stderr)
+		args := strings.Fields(line)
+		for i, word := range args { // the paths can have spaces
+			args[i] = strings.NewReplacer("@", example, "JUNIT", junit).Replace(word)
+		}
+		status := run(t.Context(), args, &stdout, &stderr)
 		if status != exitUsage || !strings.Contains(stderr.String(), want) {
 			t.Errorf("%s: got the status %d, want %d and %q:\n%s%s", line, status, exitUsage, want, &stdout, &stderr)
 		}

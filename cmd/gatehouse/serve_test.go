@@ -49,7 +49,7 @@ func (r *serveProcess) kubeconfig(t *testing.T) string {
 	for end := time.Now().Add(testTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		if _, path, ok := strings.Cut(string(r.stdout.Contents()), "export KUBECONFIG="); ok &&
 			strings.HasSuffix(path, "\n") {
-			return strings.TrimSpace(path)
+			return strings.Trim(path, "'\n") // a path with a space is quoted
 		}
 		select {
 		case status := <-r.status:

@@ -374,7 +374,8 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	})
 	c.expect(t, "preflight --out out --write written a.yaml", 0)
 	expectTexts(t, "objects.yaml", readFile(t, filepath.Join(c.dir, "written/objects.yaml")), "kind: ConfigMap")
-	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
+	fixtures, err := filepath.Rel(c.dir, writeFixtures(t, "- {name: one, set: {want: wrong}}\n")) // without spaces
+	check(t, err)
 	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "saved in: out/failures/")
 }
 
