@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -217,6 +218,21 @@ func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 func (c Case) IsFlaky() bool {
 	return c.Cause == CauseFlaky || c.Cause == CauseShortWaits || c.Cause == CauseUnconfirmed
 }
+
+// Interrupted is the Cause of the error of a case that was running when the run ended.
+const Interrupted = "interrupted"
+
+// IsInterrupted reports whether the run ended before or during the case.
+func (c Case) IsInterrupted() bool {
+	return c.Cause == CauseInterrupted || (c.Outcome == Error && c.Finding().Cause == Interrupted)
+}
+
+// Table returns the id of the case's table: AREA/FILE.
+func (c Case) Table() string { return path.Dir(c.ID) }
+
+// TableCause returns the Cause of a failure that shows nothing specific. A table tests one subject,
+// so such failures in one table probably come from the same bug.
+func (c Case) TableCause() string { return "wrong results in " + c.Table() }
 
 // isWaived reports whether a waiver applies to the case. Such a case might have failed if it had
 // run normally, so it is reported as a gap even if other cases cover its behaviors.

@@ -61,6 +61,7 @@ func readJSON(data []byte) (Report, error) {
 	if err := checkVerdict(r); err != nil {
 		return Report{}, err
 	}
+	r.Summary = summary(r.Result, r.Verdict) // another version of Gatehouse may have worded it differently
 	return r, nil
 }
 
@@ -124,7 +125,7 @@ func checkWord[W word](path string, w W) error {
 // error if they differ from the stored verdicts, as they can in a file that was edited.
 func checkVerdict(r Report) error {
 	want := New(r.Result)
-	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus || want.Summary != r.Summary {
+	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus {
 		return fmt.Errorf("the verdict is %q with exit status %d, but the report's contents imply %q with %d",
 			r.Summary, r.ExitStatus, want.Summary, want.ExitStatus)
 	}

@@ -139,3 +139,16 @@ func TestPolicyReportReadsBack(t *testing.T) {
 		t.Errorf("error %v of a ruling that does not exist", err)
 	}
 }
+
+func TestSummaryInOtherWords(t *testing.T) {
+	want := reports.New(samples.BadRun())
+	older := want
+	older.Summary = "all is well"
+	var file bytes.Buffer
+	if err := reports.WriteJSON(&file, older); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := reports.ReadJSON("report.json", file.Bytes()); err != nil || got.Summary != want.Summary {
+		t.Errorf("got %q and the error %v, want %q", got.Summary, err, want.Summary)
+	}
+}

@@ -110,8 +110,9 @@ func verdictOf(r Result) Verdict {
 }
 
 // openCounts counts the failures, warnings and gaps that are open, that is, not accepted by the
-// baseline. The field accepted counts the others. Notes are not counted.
-type openCounts struct{ failures, warnings, gaps, accepted int }
+// baseline. The field accepted counts the others, and errors the conformance cases that ended in
+// one. Notes are not counted.
+type openCounts struct{ failures, errors, warnings, gaps, accepted int }
 
 func countOpen(r Result) (n openCounts) {
 	causes := sets.New[string]()
@@ -138,6 +139,11 @@ func countOpen(r Result) (n openCounts) {
 		}
 	}
 	n.gaps = len(reasons)
+	for _, c := range r.Cases {
+		if c.Outcome == Error && !c.IsInterrupted() && r.Conformance != nil { // elsewhere, it is a gap
+			n.errors++
+		}
+	}
 	return n
 }
 
@@ -201,7 +207,8 @@ func summary(r Result, verdict Verdict) string {
 	} else if selection != "" {
 		remarks = append(remarks, "a selection: "+selection)
 	}
-	if problem, _, _ := strings.Cut(r.Problem(), "\n"); problem != "" {
+	isCounted := n.errors > 0 && r.Error == ""
+	if problem, _, _ := strings.Cut(r.Problem(), "\n"); problem != "" && !isCounted {
 		remarks = append(remarks, problem)
 	}
 	if len(remarks) > 0 {
@@ -219,6 +226,7 @@ func (n openCounts) String() string {
 		}
 	}
 	add(n.failures, Count(n.failures, LevelFailure))
+	add(n.errors, Count(n.errors, Error))
 	add(n.warnings, Count(n.warnings, LevelWarning))
 	add(n.gaps, Count(n.gaps, "gap"))
 	add(n.accepted, fmt.Sprintf("%d accepted by the baseline", n.accepted))

@@ -77,7 +77,7 @@ func TestVerdict(t *testing.T) {
 		{samples.FaultyRun(), 0, "conformant: 1 warning; checked 6 of 6 behaviors (profile server)"},
 		{with(samples.FaultyRun(), strict), 1, "failed: 1 warning; checked 6 of 6 behaviors (profile server; --strict)"},
 		{samples.Run(inError...), 3,
-			"error: 1 gap; checked 4 of 6 behaviors (profile server; 1 case ended in an error: matching-rules/operations/create)"},
+			"error: 1 error, 1 gap; checked 4 of 6 behaviors (profile server)"},
 		{samples.Run(), 3, "error: 1 gap; checked 0 of 6 behaviors (profile server; nothing was checked)"},
 		{samples.Run(append(samples.Passing(), samples.Passing()[0])...), 3,
 			"error: checked 6 of 6 behaviors (profile server; case matching-rules/operations/create has two results)"},

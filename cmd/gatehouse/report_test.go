@@ -86,7 +86,7 @@ func TestReport(t *testing.T) {
 		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1,
 			"\nnot conformant: 1 failure; checked 2 of 2 behaviors (profile server)\n"},
 		"error": {[]reports.Outcome{reports.Pass, reports.Error}, 3,
-			"\nerror: 1 gap; checked 1 of 2 behaviors (profile server; 1 case ended in an error: area/file/b)\n"},
+			"\nerror: 1 error, 1 gap; checked 1 of 2 behaviors (profile server)\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			whole, shards := shardReports(t, tc.outcomes...)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -38,7 +39,9 @@ func runOwnSuite(t *testing.T) {
 	case "webhook": // it has no case, which is a gap
 		webhook.Specs(webhook.Options{
 			Manifests: []string{"../../suites/webhook/example/manifests.yaml"}, Inputs: 1, Focus: focus, Reports: files,
-			Handler: func(*rest.Config) (http.Handler, error) { return http.HandlerFunc(allowReview), nil },
+			Handler: func(context.Context, *rest.Config) (http.Handler, error) {
+				return http.HandlerFunc(allowReview), nil
+			},
 		})
 	}
 	ginkgo.It("of the user", func() {})

@@ -27,7 +27,7 @@ const module = "github.com/gatehouse-dev/gatehouse/"
 var update = flag.Bool("update", false, "write api.txt")
 
 // stable lists the packages that the changelog calls stable.
-var stable = []string{"fakeapi", "suites/admission", "suites/matchers", "suites/webhook"}
+var stable = []string{"fakeapi", "suites/matchers"}
 
 var mayChange = regexp.MustCompile(`The API of this package may change`)
 

@@ -57,7 +57,7 @@ func startFake(ctx context.Context, program string, arguments ...string) (*serve
 		if !found {
 			continue
 		}
-		config, err := clientcmd.BuildConfigFromFlags("", path)
+		config, err := clientcmd.BuildConfigFromFlags("", strings.Trim(path, "'")) // a path with a space is quoted
 		if err != nil {
 			return nil, errors.Join(err, stop())
 		}

@@ -88,8 +88,10 @@ func TestReviewsOfPods(t *testing.T) {
 	}
 	_, err := webhook.Check(t.Context(), webhook.Options{
 		Manifests: []string{"-"}, Stdin: strings.NewReader(recorderConfiguration), Samples: []string{workloads},
-		Handler: func(*rest.Config) (http.Handler, error) { return &admission.Webhook{Handler: &inCheck}, nil },
-		Inputs:  webhook.NoInputs,
+		Handler: func(context.Context, *rest.Config) (http.Handler, error) {
+			return &admission.Webhook{Handler: &inCheck}, nil
+		},
+		Inputs: webhook.NoInputs,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,9 @@ func openCluster(options target.Options, out io.Writer) (target.Cluster, error) 
 		return existing, &reports.InputError{Err: fmt.Errorf("--target %s: %w", target.Kubeconfig, err)}
 	}
 	name := cmp.Or(existing.Context, "none, the service account of this pod is used")
+	if options.Config != nil {
+		name = "none, Config is used"
+	}
 	server := reports.RedactURL(existing.Config.Host)
 	fmt.Fprintf(out, "context: %s\nserver:  %s\n", output.Escape(name), output.Escape(server))
 	return existing, nil
@@ -101,6 +104,14 @@ const RunLabel = cluster.RunLabel
 // and deletes them unless confirm returns an error. It also returns an error if there is nothing to
 // delete but namespaces of earlier runs are stuck in Terminating.
 func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
+	options.Name = cmp.Or(options.Name, target.Kubeconfig)
+	if options.Name != target.Kubeconfig {
+		err := fmt.Errorf("the target is %s: a cleanup is only for %s", options.Name, target.Kubeconfig)
+		return &reports.InputError{Err: err}
+	}
+	if err := options.Check(); err != nil {
+		return &reports.InputError{Err: err}
+	}
 	existing, err := openCluster(options, out)
 	if err != nil {
 		return err

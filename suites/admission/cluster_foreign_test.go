@@ -187,6 +187,6 @@ func TestSameErrorIsOneCause(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{},
 			rewriting(`"expression":"([^"]*authorizer[^"]*)"`, `"expression":"($1) == {'a': true}['authorizer']"`))
 		cluster.expect(t, "--focus ^match-conditions/authorizer/(breakglass|other-name|path-check|request-resource)$",
-			reports.VerdictNotConformant, "4 cases: ")
+			reports.VerdictNotConformant, "4 match-conditions/authorizer an expression fails: ")
 	})
 }

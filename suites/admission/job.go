@@ -8,7 +8,6 @@ import (
 	"net"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -31,6 +30,9 @@ type job struct {
 // newJob validates the options, loads the fixtures and selects the cases. Any error is a
 // *reports.InputError.
 func newJob(o Options) (*job, error) {
+	if o.Target.Config != nil {
+		o.Target.Name = cmp.Or(o.Target.Name, target.Kubeconfig)
+	}
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
 	j := &job{Options: o, listen: net.Listen}
 	if err := j.read(); err != nil {
@@ -45,6 +47,12 @@ func (j *job) read() error {
 	}
 	if j.LongWaits && j.Target.Name != target.Kubeconfig {
 		return fmt.Errorf("--long-waits is for --target kubeconfig: %s has only one API server", j.Target.Name)
+	}
+	if j.Selection.OnlyCases || j.Selection.Ginkgo != "" {
+		return errors.New("the fields OnlyCases and Ginkgo of Selection select nothing: use Focus, Skip or Labels")
+	}
+	if t := j.Target; t.Isolated || t.NoHistory || t.Reachable != nil || t.CredentialsPort != 0 {
+		return errors.New("the cases decide on Isolated, Reachable, NoHistory and CredentialsPort: leave them unset")
 	}
 	selector, selectorErr := newSelector(j.Selection)
 	_, baselineErr := driver.ReadBaseline(j.Baseline, j.WriteBaseline)
@@ -84,10 +92,12 @@ func (j *job) procs() int {
 
 func (j *job) driverOptions() driver.Options {
 	return driver.Options{
-		Name: "conformance", Subject: "Admission of " + j.Target.Name, Unit: reports.KindBehavior,
+		Name: "conformance", Subject: subjectFor(reports.TargetInfo{Name: j.Target.Name}), Unit: reports.KindBehavior,
 		Selection: j.Selection, Reporting: j.Reporting, Target: j.Target.Name, Reports: j.Reports,
 	}
 }
+
+func subjectFor(server reports.TargetInfo) string { return "Admission of " + server.Title() }
 
 // outcome holds the raw results of a run of the suite, from which job.report builds the report.
 type outcome struct {
@@ -109,7 +119,7 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 		o := run(ctx)
 		o.target.Name = j.Target.Name // not set yet if the target failed to start
 		result.Start, result.Target, result.Exact = o.start, o.target, j.Exact
-		result.Subject = strings.TrimSpace(result.Subject + " " + o.target.VersionText())
+		result.Subject = subjectFor(o.target)
 		if o.err != nil {
 			result.Error = o.err.Error()
 		}

@@ -14,7 +14,8 @@ import (
 
 // Options select the API server and the cases.
 type Options struct {
-	// Target is the API server, by default fakeapi. The suite sets its Needs, Mechanisms, ClusterKinds and OnIncident.
+	// Target is the API server, by default that of its Config, or else fakeapi. The suite sets its
+	// Needs, Mechanisms, ClusterKinds and OnIncident.
 	Target target.Options
 	// Confirm is called with a question before the suite changes an existing cluster, and returns an
 	// error to prevent that. It is required for such a target.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 )
 
@@ -22,6 +23,8 @@ import (
 // cases clean up and the others are left out. Run returns a *reports.InputError if the options or the
 // files that they name are invalid. Any other error means that the environment failed or that ctx is done;
 // if the run had started by then, the report has the results so far.
+//
+// A nil error is not a verdict: Run also returns it if cases fail. Check the report's ExitStatus.
 func Run(ctx context.Context, o Options) (reports.Report, error) {
 	j, err := newJob(o)
 	if err != nil {
@@ -63,7 +66,7 @@ func (j *job) run(ctx context.Context) outcome {
 		shown.Print(fmt.Sprintf("the objects of this run have the label %s=%s", RunLabel, s.target.Labels()[RunLabel]))
 	}
 	count := reports.Count(len(j.selected), reports.KindCase)
-	shown.Print(fmt.Sprintf("running %s on %s %s", count, o.target.Name, o.target.VersionText()))
+	shown.Print(fmt.Sprintf("running %s on %s", count, o.target.Title()))
 
 	var mu sync.Mutex
 	runCase := func(ctx context.Context, c *format.LoadedCase) error {
@@ -74,7 +77,11 @@ func (j *job) run(ctx context.Context) outcome {
 		mu.Lock()
 		defer mu.Unlock()
 		o.results[c.ID] = result
-		shown.Finished(result)
+		if result.Outcome == reports.Fail && driver.Accepts(j.Reporting, result) {
+			shown.Accepted()
+		} else {
+			shown.Finished(result)
+		}
 		return fatal
 	}
 	o.err = errors.Join(schedule(ctx, j.selected, j.procs(), runCase), s.close())

@@ -38,7 +38,11 @@ const serialLabel = "serial"
 // API server. A suite can have only one of each, so call Specs at the top level of a package of its own.
 // It returns true, as Describe does.
 func Specs(o Options) bool {
-	if err := specs(o, nil); err != nil {
+	err := errors.New("the option Procs is only for Run: use ginkgo --procs")
+	if o.Procs == 0 {
+		err = specs(o, nil)
+	}
+	if err != nil {
 		driver.Describe("conformance", o.Reports, func() {
 			ginkgo.It("can start", func() { mustSucceed(err) })
 		})

@@ -132,7 +132,7 @@ func (j *job) checkOptions() error {
 		return fmt.Errorf("--coverage-min works only with --target %s, because other API servers do not record "+
 			"evaluations", target.FakeAPI)
 	}
-	return cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check())
+	return cmp.Or(j.Target.CheckPrivate(), j.Target.Check())
 }
 
 // command returns the command of gatehouse that runs the job.

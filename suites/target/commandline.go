@@ -45,7 +45,7 @@ func (f nameFlag) Set(name string) error {
 		*f.name = name
 		return nil
 	}
-	if err := CheckPrivate(name); err != nil {
+	if err := (Options{Name: name}).CheckPrivate(); err != nil {
 		return fmt.Errorf("%w%s", err, f.advice)
 	}
 	return fmt.Errorf("want %s%s", reports.JoinOr(f.names), tree.DidYouMean(name, f.names))

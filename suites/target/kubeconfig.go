@@ -172,7 +172,7 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 			return err
 		}
 	}
-	t.ofAllServers, err = probe.NewForAllServers(t.config, t.Monitor(), t.run, t.info)
+	t.ofAllServers, err = t.ForAllServers(t.config, t.run, t.info)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/labels"
@@ -51,7 +52,7 @@ type Options struct {
 	// not set it to run cases, which need both.
 	NoHistory bool
 	// AssumeServiceAccounts and ReverseMutatingPolicies set the fields of fakeapi.Admission with
-	// the same names. Targets other than FakeAPI ignore them.
+	// the same names.
 	AssumeServiceAccounts, ReverseMutatingPolicies bool
 	// Isolated keeps FakeAPI and Envtest from connecting to the addresses that manifests name,
 	// unless Reachable lists the address as HOST:PORT. If an admission webhook at another address
@@ -68,7 +69,7 @@ type Options struct {
 	Kubeconfig string
 	// Context is a context in the kubeconfig file; empty means its current context.
 	Context string
-	// Config, if not nil, replaces Kubeconfig and Context.
+	// Config, if not nil, is the cluster to test, in place of Kubeconfig and Context.
 	Config *rest.Config
 	// WebhookAddress is the address at which the cluster's API server can call webhook servers on
 	// this machine: HOST, HOST:PORT or HOST:FIRST-LAST. If it is empty for a Kubeconfig target, the
@@ -91,18 +92,35 @@ type Options struct {
 	EmulatedVersion *version.Version
 }
 
-// Check returns an error if an option is set that does not apply to the target. The error names the flag.
+// Check returns an error if an option is set that does not apply to the target. The error names the
+// flag, or the field if there is no flag.
 func (o Options) Check() error {
-	for _, f := range []struct{ name, value, target string }{
-		{"kubeconfig", o.Kubeconfig, Kubeconfig},
-		{"context", o.Context, Kubeconfig},
-		{"webhook-address", o.WebhookAddress, Kubeconfig},
-		{"namespace-label", strings.Join(o.NamespaceLabels, ","), Kubeconfig},
-		{"assets", o.Assets, Envtest},
+	if !slices.Contains([]string{FakeAPI, Envtest, Kubeconfig}, o.Name) {
+		return fmt.Errorf("unknown target %q: use %s, %s or %s", o.Name, FakeAPI, Envtest, Kubeconfig)
+	}
+	for _, f := range []struct {
+		name    string
+		isSet   bool
+		targets []string
+	}{
+		{"--kubeconfig", o.Kubeconfig != "", []string{Kubeconfig}},
+		{"--context", o.Context != "", []string{Kubeconfig}},
+		{"the option Config", o.Config != nil, []string{Kubeconfig}},
+		{"--webhook-address", o.WebhookAddress != "", []string{Kubeconfig}},
+		{"--namespace-label", len(o.NamespaceLabels) > 0, []string{Kubeconfig}},
+		{"--assets", o.Assets != "", []string{Envtest}},
+		{"the option EmulatedVersion", o.EmulatedVersion != nil, []string{Envtest}},
+		{"the option AssumeServiceAccounts", o.AssumeServiceAccounts, []string{FakeAPI}},
+		{"the option ReverseMutatingPolicies", o.ReverseMutatingPolicies, []string{FakeAPI}},
+		{"the option Isolated", o.Isolated, []string{FakeAPI, Envtest}},
+		{"the option Shared", o.Shared != nil, []string{Envtest, Kubeconfig}},
 	} {
-		if f.value != "" && o.Name != f.target {
-			return fmt.Errorf("--%s works only with --target %s, not with %s", f.name, f.target, o.Name)
+		if f.isSet && !slices.Contains(f.targets, o.Name) {
+			return fmt.Errorf("%s works only with --target %s, not with %s", f.name, reports.JoinOr(f.targets), o.Name)
 		}
+	}
+	if o.Config != nil && o.Kubeconfig+o.Context != "" {
+		return errors.New("the option Config replaces Kubeconfig and Context: set only one of them")
 	}
 	_, err := o.namespaceLabels()
 	return err
@@ -117,25 +135,27 @@ func (o Options) namespaceLabels() (labels.Set, error) {
 	return parsed, nil
 }
 
-// CheckPrivate returns an error if the name is Kubeconfig. All suites except the conformance suite
-// call it, because they install webhooks and policies that match the requests of every user.
-func CheckPrivate(name string) error {
-	if name != Kubeconfig {
+// CheckPrivate returns an error if the options select an existing cluster. All suites except the
+// conformance suite call it, because they install webhooks and policies that match the requests of
+// every user.
+func (o Options) CheckPrivate() error {
+	if o.Name != Kubeconfig && o.Config == nil {
 		return nil
 	}
 	return errors.New("only gatehouse conformance writes to an existing cluster: use envtest for a real kube-apiserver")
 }
 
-// Open starts the target or connects to it, and returns when the API server answers requests. The
-// caller must call Stop.
+// Open starts the target or connects to it, and returns when the API server answers requests. It
+// first calls [Options.Check]. The caller must call Stop.
 func Open(ctx context.Context, options Options) (Target, error) {
+	if err := options.Check(); err != nil {
+		return nil, err
+	}
 	switch options.Name {
 	case FakeAPI:
 		return openFakeAPI(ctx, options)
 	case Envtest:
 		return openEnvtest(ctx, options)
-	case Kubeconfig:
-		return openKubeconfig(ctx, options)
 	}
-	return nil, fmt.Errorf("unknown target %q: use %s, %s or %s", options.Name, FakeAPI, Envtest, Kubeconfig)
+	return openKubeconfig(ctx, options)
 }

@@ -35,7 +35,9 @@ func answering(t *testing.T, handle admission.HandlerFunc, files map[string]stri
 ) webhook.Options {
 	files["colors.yaml"] = strings.NewReplacer(replacements...).Replace(colors)
 	o := project(t, nil, files)
-	o.Handler = func(*rest.Config) (http.Handler, error) { return &admission.Webhook{Handler: handle}, nil }
+	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
+		return &admission.Webhook{Handler: handle}, nil
+	}
 	return o
 }
 
@@ -98,7 +100,7 @@ func TestCrashWithAnotherSampleIsAFailure(t *testing.T) {
 		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples.yaml]}",
 		"samples.yaml":   "{apiVersion: v1, kind: Secret, metadata: {name: db}}\n---\n" + configMap("web", ""),
 	})
-	o.Handler = func(config *rest.Config) (http.Handler, error) {
+	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
 		secrets := kubernetes.NewForConfigOrDie(config).CoreV1()
 		handle := func(ctx context.Context, r admission.Request) admission.Response {
 			if _, err := secrets.Secrets(r.Namespace).Get(ctx, "db", metav1.GetOptions{}); err == nil {
@@ -383,7 +385,7 @@ func TestBaselineAcceptsOnePlace(t *testing.T) {
 			"gatehouse.yaml": "{manifests: [colors.yaml], samples: [" + samples + "]}",
 			"green.yaml":     "{apiVersion: v1, kind: ConfigMap, metadata: {name: leaf}, data: {color: green, shape: oval}}",
 		}, ", UPDATE", "")
-		o.Handler = func(*rest.Config) (http.Handler, error) { // the HTTP server logs the stack trace
+		o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { // the HTTP server logs the stack trace
 			return &admission.Webhook{Handler: admission.HandlerFunc(handle), RecoverPanic: new(false)}, nil
 		}
 		o.Focus, o.Baseline, o.Inputs = "contract.answers", baseline, 20

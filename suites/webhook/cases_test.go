@@ -75,7 +75,7 @@ func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Op
 func shopWithClock(t *testing.T, c clock.PassiveClock, delay time.Duration, files map[string]string) webhook.Options {
 	files["shop.yaml"] = shopManifests
 	o := project(t, nil, files)
-	o.Handler = func(config *rest.Config) (http.Handler, error) {
+	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
 		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(config), clock: c, delay: delay}
 		if delay > 0 {
 			w.knows(t.Context(), "shop", "") // as an informer lists at the start

@@ -35,7 +35,7 @@ func asking(t *testing.T, decide func(context.Context, kubernetes.Interface, adm
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: colors},
   roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: ServiceAccount, name: default, namespace: default}]}`
 	o := answering(t, nil, files, append(replacements, "[v1, v1beta1]", "[v1]"+binding)...)
-	o.Handler = func(config *rest.Config) (http.Handler, error) {
+	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
 		client := kubernetes.NewForConfigOrDie(config)
 		handle := func(ctx context.Context, r admission.Request) admission.Response {
 			if err := decide(ctx, client, r); err != nil {

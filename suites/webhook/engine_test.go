@@ -105,7 +105,7 @@ func checkEngine(
 	maps.Copy(all, files)
 	e := &engine{fakeClock: newFakeClock(), t: t, reconcile: reconcile}
 	o := project(t, nil, all)
-	o.Inputs, o.Focus, o.Handler = 1, focus, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Focus, o.Handler = 1, focus, func(_ context.Context, config *rest.Config) (http.Handler, error) {
 		config.QPS = -1
 		e.client = kubernetes.NewForConfigOrDie(config)
 		return &admission.Webhook{Handler: admission.HandlerFunc(e.review)}, nil
@@ -325,11 +325,12 @@ func TestForbiddenRequestForAGeneratedName(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, nil)
 	newHandler := o.Handler
-	o.Focus, o.Handler = "contract.process.permissions", func(config *rest.Config) (http.Handler, error) {
+	o.Focus = "contract.process.permissions"
+	o.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		for _, path := range []string{"gatehouse", "namespaces/gatehouse/secrets/gatehouse", "widgets"} {
 			kubernetes.NewForConfigOrDie(config).RESTClient().Get().AbsPath("/api/v1", path).Do(t.Context())
 		}
-		return newHandler(config)
+		return newHandler(ctx, config)
 	}
 	report := checkWithClock(t, o, newFakeClock())
 	hasNote := slices.Contains(keys(report, reports.LevelNote), o.Focus+" GET/gatehouse")

@@ -26,9 +26,11 @@ func Example() {
 	})
 	report, err := webhook.Check(context.Background(), webhook.Options{
 		Manifests: []string{"example/manifests.yaml"},
-		Handler:   func(*rest.Config) (http.Handler, error) { return &admission.Webhook{Handler: allowAll}, nil },
-		Focus:     "contract.answers",
-		Inputs:    5,
+		Handler: func(context.Context, *rest.Config) (http.Handler, error) {
+			return &admission.Webhook{Handler: allowAll}, nil
+		},
+		Focus:  "contract.answers",
+		Inputs: 5,
 	})
 	if err != nil {
 		log.Fatal(err)

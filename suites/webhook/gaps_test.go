@@ -104,7 +104,7 @@ func TestRepeatedDenialGetsNoUpdate(t *testing.T) {
 		}
 		return admission.Denied("never")
 	}
-	o.Focus, o.Inputs, o.Handler = "contract.answers", 15, func(*rest.Config) (http.Handler, error) {
+	o.Focus, o.Inputs, o.Handler = "contract.answers", 15, func(context.Context, *rest.Config) (http.Handler, error) {
 		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 	}
 	if got := text(checkWithClock(t, o, newFakeClock())); !strings.Contains(got, "FAIL contract.answers") {

@@ -113,7 +113,8 @@ func TestCrashThatBatchesHide(t *testing.T) {
 				return admission.Allowed("")
 			}
 			o := agentProject(t, test.schema, "agents", test.spec)
-			o.Inputs, o.Focus, o.Handler = 15, "contract.answers$", func(*rest.Config) (http.Handler, error) {
+			o.Inputs, o.Focus = 15, "contract.answers$"
+			o.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
 				return &admission.Webhook{Handler: admission.HandlerFunc(review)}, nil
 			}
 			got := keys(checkWithClock(t, o, newFakeClock()), reports.LevelFailure)
@@ -174,7 +175,7 @@ func (i *injector) fillCache() {
 	i.cache.Store(&list.Items)
 }
 
-func (i *injector) start(config *rest.Config) (http.Handler, error) {
+func (i *injector) start(_ context.Context, config *rest.Config) (http.Handler, error) {
 	config.QPS = -1
 	i.client = kubernetes.NewForConfigOrDie(config)
 	i.fillCache()

@@ -70,8 +70,9 @@ type Options struct {
 	CA string
 	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
 	// it over HTTPS. It replaces run and url in ConfigFile. The client configuration has the
-	// credentials of the service account that the manifests name.
-	Handler func(*rest.Config) (http.Handler, error)
+	// credentials of the service account that the manifests name. The context ends with the check, or
+	// with Instance.Stop: use it for what the handler needs in the background, such as a cache.
+	Handler func(context.Context, *rest.Config) (http.Handler, error)
 
 	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
@@ -149,12 +150,15 @@ func (j *job) read() error {
 	if j.RotationWait < 0 {
 		return fmt.Errorf("rotation-wait: got %s, want a positive duration", j.RotationWait)
 	}
+	if j.Failures != "" && !j.SaveFindings {
+		return errors.New("the option Failures has no effect without SaveFindings: set both")
+	}
 	file, files, err := j.readConfig()
 	if err != nil {
 		return err
 	}
 	j.Target.Name = cmp.Or(j.Target.Name, string(file.Target), target.FakeAPI)
-	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
+	if err := cmp.Or(j.Target.CheckPrivate(), j.Target.Check()); err != nil {
 		return err
 	}
 	if file.Run != nil && file.Run.Image && j.Target.Name != target.FakeAPI {
@@ -301,6 +305,9 @@ func (j *job) setServer(file *config.File) error {
 		return errors.New("--image runs the program of the image: remove the local program, and use run.args in " +
 			"gatehouse.yaml for other arguments")
 	}
+	if j.Handler != nil && len(j.Program) > 0 {
+		return errors.New("a Handler runs in this process: remove it, or Program")
+	}
 	if j.URL != "" {
 		return j.setURL(file)
 	}
@@ -324,6 +331,8 @@ func (j *job) setServer(file *config.File) error {
 	switch run := file.Run; {
 	case run == nil && j.Workload != "":
 		return errors.New(workloadNeedsStart)
+	case j.ContainerPaths && run == nil:
+		return errors.New("--container-paths is only for a local program: name one, or remove the flag")
 	case run != nil && run.Image && (run.Uses("${kubeconfig}") || run.Uses("${configDir}")):
 		return fmt.Errorf("%s: run: an image cannot read the files of this machine: remove "+
 			"${kubeconfig} and ${configDir}",

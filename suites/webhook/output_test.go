@@ -30,11 +30,11 @@ func wantMatches(t *testing.T, got string, counts map[string]int) {
 	}
 }
 
-func serving(handler http.Handler) func(*rest.Config) (http.Handler, error) {
-	return func(*rest.Config) (http.Handler, error) { return handler, nil }
+func serving(handler http.Handler) func(context.Context, *rest.Config) (http.Handler, error) {
+	return func(context.Context, *rest.Config) (http.Handler, error) { return handler, nil }
 }
 
-func reviewing(handle admission.HandlerFunc) func(*rest.Config) (http.Handler, error) {
+func reviewing(handle admission.HandlerFunc) func(context.Context, *rest.Config) (http.Handler, error) {
 	return serving(&admission.Webhook{Handler: handle})
 }
 

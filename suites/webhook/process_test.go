@@ -397,7 +397,7 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "tests: [test.yaml]"})
 	newHandler, clock := o.Handler, newFakeClock()
-	o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Handler = 1, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
 		register := func(name string) {
 			var configuration admissionregistrationv1.ValidatingWebhookConfiguration
@@ -408,7 +408,7 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 		}
 		register("first")
 		clock.AfterFunc(300*time.Millisecond, func() { register("second") })
-		return newHandler(config)
+		return newHandler(ctx, config)
 	}
 	if got := text(checkWithClock(t, o, clock)); !strings.Contains(got, "2 of 2 webhooks") {
 		t.Errorf("got\n%s", got)
@@ -441,7 +441,8 @@ subjects: [{kind: Group, name: "system:serviceaccounts"}]
 func TestOwnIssuerInACRD(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": notes})
-	o.Focus, o.Handler = "contract.round-trip.answers", func(config *rest.Config) (http.Handler, error) {
+	o.Focus = "contract.round-trip.answers"
+	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
 		issuer, err := certs.NewAuthority("operator")
 		if err != nil {
 			return nil, err

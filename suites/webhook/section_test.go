@@ -102,7 +102,7 @@ may add or change webhooks: Job setup (did not run)
 func TestSectionOfAWebhookThatDoesNotStart(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"colors.yaml": colors + chart})
-	o.Handler = func(*rest.Config) (http.Handler, error) { return nil, io.EOF }
+	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return nil, io.EOF }
 	report, err := webhook.Check(t.Context(), o)
 	got := fmt.Sprint(report.Section)
 	if err == nil || !strings.Contains(got, "did not start") || !strings.Contains(got, "do everything") {

@@ -3,6 +3,7 @@ package webhook_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
@@ -86,5 +88,49 @@ func TestNoInputsIsTheOnlyNegativeNumber(t *testing.T) {
 	_, err := webhook.Check(t.Context(), webhook.Options{Inputs: -2})
 	if err == nil || !strings.Contains(err.Error(), "inputs: got -2") {
 		t.Errorf("got the error %v, want one about the inputs", err)
+	}
+}
+
+func TestContextOfAHandler(t *testing.T) {
+	t.Parallel()
+	var ofHandler context.Context
+	o := project(t, nil, nil)
+	newHandler := o.Handler
+	o.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
+		ofHandler = ctx
+		return newHandler(ctx, config)
+	}
+	ofStart, cancel := context.WithCancel(t.Context())
+	server, err := webhook.Start(ofStart, o)
+	cancel()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if ofHandler.Err() != nil {
+		t.Error("the context ends with that of Start")
+	}
+	if err := server.Stop(); err != nil || ofHandler.Err() == nil {
+		t.Errorf("got the error %v, or the context does not end with Stop", err)
+	}
+	o.Inputs = webhook.NoInputs
+	check(t, o)
+	if ofHandler.Err() == nil {
+		t.Error("the context does not end with the check")
+	}
+}
+
+func TestNoOptionIsIgnored(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*webhook.Options){
+		"an existing cluster":  func(o *webhook.Options) { o.Target.Config = &rest.Config{} },
+		"or Program":           func(o *webhook.Options) { o.Program = []string{"true"} },
+		"--container-paths":    func(o *webhook.Options) { o.ContainerPaths = true },
+		"without SaveFindings": func(o *webhook.Options) { o.SaveFindings = false },
+	} {
+		o := project(t, nil, nil)
+		change(&o)
+		if _, err := webhook.Check(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want one with %q", err, want)
+		}
 	}
 }

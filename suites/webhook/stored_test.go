@@ -178,13 +178,13 @@ spec:
 				"test.yaml":   "cases: [{create: red.yaml, expect: denied}, " + test.cases + "]",
 			})
 			newHandler := o.Handler
-			o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
+			o.Inputs, o.Handler = 1, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 				config.QPS = -1
 				p.client = kubernetes.NewForConfigOrDie(config)
 				if test.atStart != nil {
 					test.atStart(p)
 				}
-				return newHandler(config)
+				return newHandler(ctx, config)
 			}
 			report, _ := webhook.CheckWithClock(t.Context(), o, p.clock) // the report has the error
 			got := strings.Join(strings.Fields(allText(report)), " ")
@@ -208,7 +208,8 @@ func TestPathOfAConversionIsStored(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": strings.Replace(
 		notes, `{url: "https://notes.example.com/"}`, "{service: {name: notes, namespace: shop}}", 1)})
-	o.Focus, o.Handler = "contract.round-trip.answers", func(config *rest.Config) (http.Handler, error) {
+	o.Focus = "contract.round-trip.answers"
+	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
 		mux := http.NewServeMux()
 		mux.HandleFunc("/convert", func(w http.ResponseWriter, r *http.Request) { _ = convert(w, r) })
 		return mux, kubernetes.NewForConfigOrDie(config).RESTClient().Patch(types.JSONPatchType).
@@ -246,12 +247,12 @@ func TestWebhooksWithOneName(t *testing.T) {
 			t.Parallel()
 			o := project(t, nil, map[string]string{"colors.yaml": strings.NewReplacer(test.first...).Replace(colors) +
 				"---\n" + strings.NewReplacer(append(test.second, "{name: colors}", "{name: second}")...).Replace(colors)})
-			handler, _ := o.Handler(nil)
+			handler, _ := o.Handler(t.Context(), nil)
 			mux := http.NewServeMux()
 			mux.Handle("/", handler)
 			mux.HandleFunc("/crash", func(http.ResponseWriter, *http.Request) { panic("a bug") })
 			mux.HandleFunc("/invalid", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
-			o.Inputs, o.Handler = 1, func(*rest.Config) (http.Handler, error) { return mux, nil }
+			o.Inputs, o.Handler = 1, func(context.Context, *rest.Config) (http.Handler, error) { return mux, nil }
 			report := check(t, o)
 			got := strings.Join(append(keys(report, reports.LevelFailure, reports.LevelWarning), gapKeys(report)...), "\n")
 			for _, want := range test.want {
@@ -283,9 +284,9 @@ func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
 		"colors.yaml": colors + "  " + onlyLabeled + administrator, "test.yaml": "cases: [" + redIsDenied + "]",
 	})
 	newHandler := o.Handler
-	o.Inputs, o.Handler = webhook.NoInputs, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Handler = webhook.NoInputs, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		p.client = kubernetes.NewForConfigOrDie(config)
-		return newHandler(config)
+		return newHandler(ctx, config)
 	}
 	var progress strings.Builder
 	o.Progress = &progress
@@ -309,7 +310,7 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 	})
 	clock := newFakeClock()
 	newHandler := o.Handler
-	o.Inputs, o.Handler = webhook.NoInputs, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Handler = webhook.NoInputs, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		p := program{t: t, client: kubernetes.NewForConfigOrDie(config)}
 		hadSecret := false
 		clock.onWait = func() {
@@ -323,7 +324,7 @@ func TestChangeComesAndGoesWithACase(t *testing.T) {
 			}
 			hadSecret = hasSecret
 		}
-		return newHandler(config)
+		return newHandler(ctx, config)
 	}
 	if report := checkWithClock(t, o, clock); report.Verdict != reports.VerdictPassed || reviews.Load() != 1 {
 		t.Errorf("got %d reviews, want one and a pass:\n%s", reviews.Load(), text(report))

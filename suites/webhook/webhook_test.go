@@ -77,7 +77,7 @@ func project(t testing.TB, bug func(corev1.ConfigMap), files map[string]string) 
 	return webhook.Options{
 		ConfigFile:   filepath.Join(dir, "gatehouse.yaml"),
 		SaveFindings: true, Failures: filepath.Join(dir, "failures"),
-		Handler: func(*rest.Config) (http.Handler, error) {
+		Handler: func(context.Context, *rest.Config) (http.Handler, error) {
 			return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 		},
 	}
@@ -151,7 +151,7 @@ func TestWebhookThatRegistersItself(t *testing.T) {
 	t.Parallel()
 	o := project(t, needsShape, map[string]string{"gatehouse.yaml": "samples: [blue.yaml]"})
 	newHandler := o.Handler
-	o.Focus, o.Handler = "contract.answers", func(config *rest.Config) (http.Handler, error) {
+	o.Focus, o.Handler = "contract.answers", func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		var configuration admissionregistrationv1.ValidatingWebhookConfiguration
 		if err := yaml.Unmarshal([]byte(colors), &configuration); err != nil {
 			return nil, err
@@ -160,7 +160,7 @@ func TestWebhookThatRegistersItself(t *testing.T) {
 		if _, err := client.Create(t.Context(), &configuration, metav1.CreateOptions{}); err != nil {
 			return nil, err
 		}
-		return newHandler(config)
+		return newHandler(ctx, config)
 	}
 	if report := check(t, o); len(keys(report, reports.LevelFailure)) != 1 {
 		t.Errorf("want one failure:\n%s", text(report))
@@ -224,7 +224,7 @@ func TestHangingWebhookFails(t *testing.T) {
 		"colors.yaml":    colors + "  timeoutSeconds: 1\n",
 	})
 	var calls atomic.Int32
-	o.Focus, o.Handler = "contract.answers", func(*rest.Config) (http.Handler, error) {
+	o.Focus, o.Handler = "contract.answers", func(context.Context, *rest.Config) (http.Handler, error) {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			calls.Add(1)
 			_, _ = io.Copy(io.Discard, r.Body) // so that the server notices the end of the request
@@ -325,7 +325,7 @@ func TestUnusedEntryOfASelectedRule(t *testing.T) {
 func TestNothingPassesWithoutResponses(t *testing.T) {
 	t.Parallel()
 	wrongPath := project(t, nil, nil)
-	wrongPath.Handler = func(*rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil }
+	wrongPath.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil }
 	unmatched := project(t, nil, map[string]string{
 		"gatehouse.yaml": "manifests: [colors.yaml]", "colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
 	})
@@ -380,7 +380,7 @@ func TestOneWrongOperationIsOneFailure(t *testing.T) {
 		response.Patch = []byte(`[{"op": "add", "path": "/spec/volumes", "value": [{"name": "logs", "emptyDir": {}}]}]`)
 		return response
 	}
-	o.Handler = func(*rest.Config) (http.Handler, error) {
+	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
 		return &admission.Webhook{Handler: admission.HandlerFunc(setVolumes)}, nil
 	}
 	o.Focus, o.Inputs = "contract.(samples|valid-result)", 5
@@ -401,7 +401,7 @@ func TestGaps(t *testing.T) {
 	})
 	// The process registers a webhook while it answers, and removes it again.
 	newHandler := o.Handler
-	o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
+	o.Inputs, o.Handler = 1, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		var late admissionregistrationv1.ValidatingWebhookConfiguration
 		_ = yaml.Unmarshal([]byte(strings.NewReplacer("colors", "late", "configmaps", "nodes").Replace(colors)), &late)
 		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
@@ -411,7 +411,7 @@ func TestGaps(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		handler, err := newHandler(config)
+		handler, err := newHandler(ctx, config)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			register()
 			handler.ServeHTTP(w, r)

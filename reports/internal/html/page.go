@@ -26,7 +26,9 @@ type (
 		Matrix   []layout.AreaRow
 		Total    layout.AreaRow
 		Problems []problemData
-		Areas    []areaData
+		// Causes are the problems with a row in the table at the top. Listed are those in the list below it.
+		Causes, Listed []problemData
+		Areas          []areaData
 		// Deselected are the areas in which no case was selected. Matrix and Areas do not have
 		// them.
 		Deselected   []areaData
@@ -43,6 +45,7 @@ type (
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Subject, Meaning    string
 		Summary             string
+		Interruptions       string
 		Mechanisms          []layout.MechanismLine
 		Statistics          []string
 		Suffix              string // names the run in headings, if the page has several
@@ -119,6 +122,8 @@ func newPage(all []reports.Report) (pageData, error) {
 		page.Problems = append(page.Problems, problems(r, names[i], len(all) > 1)...)
 		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
+	page.Causes = slices.DeleteFunc(slices.Clone(page.Problems), func(p problemData) bool { return p.Row.Cases == 0 })
+	page.Listed = slices.DeleteFunc(slices.Clone(page.Problems), func(p problemData) bool { return p.Summary == "" })
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
 	page.Reasons = newReasons(layout.ConformanceOf(all[0]).Reasons)
 	page.Heading = layout.Heading(all)
@@ -142,7 +147,7 @@ func newRun(r reports.Report, name string) runData {
 		Meaning: layout.Meaning(r), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r, layout.WideLimits()),
-		Kinds: layout.KindTable(r.Kinds),
+		Kinds: layout.KindTable(r.Kinds), Interruptions: layout.Interruptions(r),
 	}
 	if r.Conformance != nil { // only conformance cases are similar enough to compare their durations
 		run.Slowest = slowest(r.Cases)

@@ -19,6 +19,8 @@ type (
 		// OtherAnchors are the element ids of their cases, so that links to them lead here.
 		Others       string
 		OtherAnchors []string
+		// OtherCases has a line for each other conformance case.
+		OtherCases []string
 		// AllOthers is the whole list, if Others is shortened.
 		AllOthers string
 		// OtherProofs has the key and the evidence of each other finding that has evidence.
@@ -32,6 +34,9 @@ type (
 		Rule, RuleURL                     string
 		Key, Saved, Rerun                 string
 		Steps                             []stepData
+
+		// Row replaces Summary for conformance cases. Neither is set if they were interrupted.
+		Row layout.CauseRow
 
 		// These are set if a case shows the finding.
 		Case, Title, Area, Levels, Place string
@@ -88,22 +93,18 @@ func problems(r reports.Report, name string, several bool) []problemData {
 			Effect: layout.Line(e.Effect), Fix: layout.Line(e.Fix), Rerun: e.Rerun,
 			Saved:  layout.Line(e.Saved.Dir()),
 			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
-			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule), Summary: e.Summary(),
+			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule),
 		}
 		if e.Label == layout.Warning && !e.Fails {
 			p.Mark = "soft"
 		}
-		const maxNames = 10
-		p.Others = e.Others(maxNames)
-		if all := e.Others(len(e.SameCause)); all != p.Others {
-			p.AllOthers = all
-		}
+		p.addSummary(e)
 		for _, f := range e.SameCause {
-			if f.Case != "" {
+			if f.Case != "" && f.Case != e.Case {
 				p.OtherAnchors = append(p.OtherAnchors, anchor("case", name+" "+f.Case))
 			}
 			if len(f.Evidence) > 0 {
-				proof := layout.Entry{Finding: f}.Proof(layout.AllLines)
+				proof := layout.Entry{Finding: f.Finding}.Proof(layout.AllLines)
 				p.OtherProofs = append(p.OtherProofs, fact{layout.Line(f.Key), proof.String()})
 			}
 		}
@@ -134,6 +135,20 @@ func anchor(kind, s string) string {
 			return '-'
 		}
 	}, s)
+}
+
+// addSummary describes an entry for the top of the page, and names the findings that it stands for.
+func (p *problemData) addSummary(e layout.Entry) {
+	if e.IsInSummary() {
+		p.Row, _ = e.Row()
+		p.Others, p.OtherCases = e.OtherLines(len(e.SameCause))
+		return
+	}
+	const maxNames = 10
+	p.Summary, p.Others = e.Summary(), e.Others(maxNames)
+	if all := e.Others(len(e.SameCause)); all != p.Others {
+		p.AllOthers = all
+	}
 }
 
 func (p *problemData) addEvidence(e layout.Entry) {

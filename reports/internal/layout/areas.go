@@ -124,7 +124,7 @@ func RunNames(all []reports.Report) []string {
 	names := make([]string, len(all))
 	count := map[string]int{}
 	for i, r := range all {
-		names[i] = Line(strings.TrimSpace(r.Target.Name + " " + r.Target.VersionText()))
+		names[i] = ServerName(r.Target)
 		count[names[i]]++
 	}
 	seen := map[string]int{}

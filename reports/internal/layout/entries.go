@@ -29,10 +29,10 @@ type Entry struct {
 	// Rerun is the command line that shows the finding again, or "".
 	Rerun string
 	// SameCause lists the other findings with the same cause, which ByCause merged into this entry.
-	SameCause []reports.Finding
+	SameCause []Entry
 
-	// isDocumented says that the case covers a documented behavior.
-	isDocumented bool
+	// covered are the behaviors of a conformance case.
+	covered []model.Behavior
 }
 
 // The labels of entries.
@@ -75,6 +75,7 @@ func Entries(r reports.Report) []Entry {
 		first[e.Rule] = i
 	}
 	if r.Conformance != nil {
+		completeCauses(entries)
 		sortByUrgency(entries)
 	}
 	slices.SortStableFunc(entries, func(a, b Entry) int {
@@ -89,29 +90,40 @@ func (e *Entry) setCase(c reports.Case, behaviors map[string]model.Behavior) {
 		text := id
 		if b, isListed := behaviors[id]; isListed {
 			text = fmt.Sprintf("%s (%s): %s", id, b.Kind, b.Statement)
+			e.covered = append(e.covered, b)
 		}
 		e.Behaviors = append(e.Behaviors, text)
-		e.isDocumented = e.isDocumented || behaviors[id].Kind == model.Documented
 	}
 }
 
-// sortByUrgency moves the entries whose cause affects the most entries to the front. In a tie,
-// cases that cover a documented behavior come before the others.
-func sortByUrgency(entries []Entry) {
+// isDocumented reports whether the entry's case covers a documented behavior.
+func (e Entry) isDocumented() bool {
+	return slices.ContainsFunc(e.covered, func(b model.Behavior) bool { return b.Kind == model.Documented })
+}
+
+// countCauses returns how many entries have each cause.
+func countCauses(entries []Entry) map[cause]int {
 	count := map[cause]int{}
 	for _, e := range entries {
 		if e.Cause != "" {
 			count[e.cause()]++
 		}
 	}
+	return count
+}
+
+// sortByUrgency moves the entries whose cause affects the most entries to the front. In a tie,
+// cases that cover a documented behavior come before the others.
+func sortByUrgency(entries []Entry) {
+	count := countCauses(entries)
 	size := func(e Entry) int { return max(count[e.cause()], 1) }
 	slices.SortStableFunc(entries, func(a, b Entry) int {
 		switch {
 		case size(a) != size(b):
 			return size(b) - size(a)
-		case a.isDocumented == b.isDocumented:
+		case a.isDocumented() == b.isDocumented():
 			return 0
-		case a.isDocumented:
+		case a.isDocumented():
 			return -1
 		}
 		return 1
@@ -153,7 +165,7 @@ func ByCause(entries []Entry) (merged []Entry) {
 			if e.Label == example.Label && e.Rank < example.Rank {
 				example, other = e, example
 			}
-			example.SameCause = append(merged[i].SameCause, other.Finding)
+			example.SameCause = append(merged[i].SameCause, other)
 			merged[i] = example
 			continue
 		}
@@ -170,12 +182,12 @@ func (e Entry) Others(limit int) string {
 	if len(e.SameCause) == 0 {
 		return ""
 	}
-	all := append([]reports.Finding{e.Finding}, e.SameCause...)
-	slices.SortStableFunc(all, func(a, b reports.Finding) int { // outer fields matter most
+	all := e.all()
+	slices.SortStableFunc(all, func(a, b Entry) int { // outer fields matter most
 		return strings.Count(a.Field, ".") - strings.Count(b.Field, ".")
 	})
 	var lists []string
-	list := func(title string, valueOf func(reports.Finding) string) {
+	list := func(title string, valueOf func(Entry) string) {
 		var values []string
 		for _, f := range all {
 			if value := valueOf(f); value != "" && !slices.Contains(values, value) {
@@ -186,12 +198,12 @@ func (e Entry) Others(limit int) string {
 			lists = append(lists, title+" "+reports.Some(values, limit))
 		}
 	}
-	list("fields", func(f reports.Finding) string { return f.Field })
-	list("versions", func(f reports.Finding) string { return f.Version })
-	list("in", func(f reports.Finding) string { return f.Item.Name })
-	list("rules", func(f reports.Finding) string { return f.Rule })
+	list("fields", func(f Entry) string { return f.Field })
+	list("versions", func(f Entry) string { return f.Version })
+	list("in", func(f Entry) string { return f.Item.Name })
+	list("rules", func(f Entry) string { return f.Rule })
 	if lists == nil {
-		list("at", func(f reports.Finding) string { return Position(f.Position.File, f.Position.Line) })
+		list("at", func(f Entry) string { return Position(f.Position.File, f.Position.Line) })
 	}
 	count := fmt.Sprintf("%d times with the same cause", len(e.SameCause)+1)
 	if lists == nil {
@@ -199,6 +211,9 @@ func (e Entry) Others(limit int) string {
 	}
 	return Line(count + ": " + strings.Join(lists, "; "))
 }
+
+// all returns the entry, and those that were merged into it.
+func (e Entry) all() []Entry { return append([]Entry{e}, e.SameCause...) }
 
 // MaxMessage limits a message in a list, in bytes. It leaves room for the reason at its end.
 const MaxMessage = 500

@@ -124,6 +124,8 @@ type MechanismLine struct {
 	// Name is the name of the mechanism, Text holds the counts, and Mark is a CSS class as in
 	// AreaCell.
 	Name, Text, Mark string
+	// Counts are the numbers of behaviors.
+	Counts reports.BehaviorCounts
 }
 
 // MechanismLines returns a line for each mechanism of the selected cases.
@@ -132,13 +134,16 @@ func MechanismLines(r reports.Report) (lines []MechanismLine) {
 		n := m.BehaviorCounts
 		text := fmt.Sprintf("%d of %s passed, %d failed", n.Passed, reports.Count(n.Applicable(), reports.KindBehavior),
 			n.Failed)
+		if n.NotChecked > 0 {
+			text += fmt.Sprintf(", %d not checked", n.NotChecked)
+		}
 		if m.Missing {
 			text = "no effect; " + text
 		} else if n.Applicable() == 0 {
 			text = "not applicable"
 		}
 		mark := NewAreaCell(m.Counts).Mark
-		lines = append(lines, MechanismLine{Name: Line(string(m.Mechanism)), Text: text, Mark: mark})
+		lines = append(lines, MechanismLine{Name: Line(string(m.Mechanism)), Text: text, Mark: mark, Counts: n})
 	}
 	return lines
 }
@@ -166,7 +171,7 @@ func Meaning(r reports.Report) string {
 }
 
 // ServerName returns the name and version of a target.
-func ServerName(t reports.TargetInfo) string { return Line(t.Name + " " + t.VersionText()) }
+func ServerName(t reports.TargetInfo) string { return Line(t.Title()) }
 
 // ConformanceOf returns the verdicts on the behaviors in a report, which are empty if it has none.
 func ConformanceOf(r reports.Report) *reports.Conformance {

@@ -159,8 +159,8 @@ func describe(e layout.Entry, where string) string {
 	fmt.Fprintf(&b, "%sdiff\n%s\n%s\n\n", fence, strings.TrimRight(layout.Cut(diffMarks(e.Proof(maxLines)), maxBytes), "\n"),
 		fence)
 	const maxNames = 5
-	if others := e.Others(maxNames); others != "" {
-		fmt.Fprintf(&b, "%s\n\n", escape(others))
+	if heading, lines := e.OtherLines(maxNames); heading != "" {
+		fmt.Fprintf(&b, "%s\n\n", joinEscaped(append([]string{heading}, lines...), "\n- "))
 	}
 	for _, line := range e.Advice() {
 		fmt.Fprintf(&b, "%s\n\n", escape(line.Text))

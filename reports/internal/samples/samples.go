@@ -416,7 +416,7 @@ func ManyCases(n int) reports.Result {
 			listed.Behaviors = append(listed.Behaviors, model.Behavior{ID: id, Area: "many", Statement: "It is so.",
 				Level: model.Must, Kind: model.Documented})
 		}
-		r := reports.Case{ID: fmt.Sprintf("many/file/case-%d", i), Area: "many", Behaviors: []string{id},
+		r := reports.Case{ID: fmt.Sprintf("many/file-%d/case-%d", i/50, i), Area: "many", Behaviors: []string{id},
 			File: "many/file.yaml", Line: i + 1, Outcome: reports.Pass, Start: Start,
 			Duration: time.Duration(i) * time.Millisecond}
 		if i%50 == 0 {

@@ -151,3 +151,24 @@ func (p *writer) kinds(kinds []reports.KindCounts) {
 	}
 	p.Line("")
 }
+
+// causeTable writes the causes of failed conformance cases. It wraps the last column.
+func (p *writer) causeTable(rows []layout.CauseRow) {
+	if len(rows) == 0 {
+		return
+	}
+	width := len("WHERE")
+	for _, row := range rows {
+		width = max(width, utf8.RuneCountInString(row.Where))
+	}
+	align := func(cases, where string) string { return fmt.Sprintf("%5s  %-*s  ", cases, width, where) }
+	p.Line(p.Paint(layout.SGRBold, align("CASES", "WHERE")+"WHAT IS WRONG"))
+	const minWidth = 40
+	for _, row := range rows {
+		start := align(strconv.Itoa(row.Cases), row.Where)
+		for _, line := range layout.Wrap(row.What, max(p.Width-len(start), minWidth)) {
+			p.Line(start + line)
+			start = align("", "")
+		}
+	}
+}

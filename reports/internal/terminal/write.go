@@ -42,9 +42,6 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	}
 	var problems, notes []layout.Entry
 	entries := layout.Entries(r)
-	if r.Conformance != nil {
-		p.causes(entries)
-	}
 	if !p.All {
 		entries = layout.ByCause(entries)
 	}
@@ -86,6 +83,8 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p.effort(r)
 	if r.Conformance == nil {
 		p.recap(layout.ByCause(problems))
+	} else {
+		p.causes(layout.ByCause(problems), layout.Interruptions(r))
 	}
 	p.verdict(r)
 	return p.Flush()
@@ -94,23 +93,29 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 // writer writes the parts of a report.
 type writer struct{ *layout.Printer }
 
-// causes writes an overview of the causes of the failures, starting with the cause that affects the
-// most cases. It writes nothing if there are fewer than two failures.
-func (p *writer) causes(entries []layout.Entry) {
-	failures := slices.DeleteFunc(slices.Clone(entries), func(e layout.Entry) bool { return e.Label != layout.Failure })
-	if len(failures) < 2 {
-		return
+// causes writes the summary of a conformance run: a table with the causes of its failures, and a
+// line for each reason of its errors.
+func (p *writer) causes(problems []layout.Entry, interruptions string) {
+	rows := map[string][]layout.CauseRow{}
+	for _, e := range problems {
+		if row, hasRow := e.Row(); hasRow {
+			rows[row.Label] = append(rows[row.Label], row)
+		}
 	}
-	causes := layout.ByCause(failures)
-	title := fmt.Sprintf("%d failures have %s:", len(failures), reports.Count(len(causes), "cause"))
-	p.Line(p.Paint(layout.SGRBold, title))
-	for _, e := range causes[:min(len(causes), maxCauses)] {
-		p.Lines(2, layout.NewText(layout.Plain, e.Summary()))
+	if len(rows) > 0 {
+		p.Line("")
 	}
-	if len(causes) > maxCauses {
-		p.Line(fmt.Sprintf("  and %d more", len(causes)-maxCauses))
+	shown := func(label string) []layout.CauseRow { return rows[label][:min(len(rows[label]), maxCauses)] }
+	p.causeTable(shown(layout.Failure))
+	for _, row := range shown(layout.Error) {
+		p.Lines(0, layout.NewText(layout.Plain, reports.Count(row.Cases, reports.Error)+": "+row.What))
 	}
-	p.Line("")
+	if more := max(len(rows[layout.Failure])-maxCauses, 0) + max(len(rows[layout.Error])-maxCauses, 0); more > 0 {
+		p.Line("and " + reports.Count(more, "smaller cause") + " above")
+	}
+	if interruptions != "" {
+		p.Line(interruptions)
+	}
 }
 
 // recap repeats the failures and warnings with one line for each, if there are more than maxUnlisted.
@@ -161,9 +166,7 @@ func (p *writer) findings(entries []layout.Entry) {
 		default:
 			p.Lines(2, e.Proof(maxLines))
 		}
-		if others := e.Others(maxOthers); others != "" {
-			p.Lines(2, layout.NewText(layout.Wrong, others))
-		}
+		p.others(e)
 		p.Lines(2, slices.DeleteFunc(e.Advice(), advised.Has))
 		advised.Insert(e.Advice()...)
 		p.Lines(2, e.Commands())
@@ -174,6 +177,21 @@ func (p *writer) findings(entries []layout.Entry) {
 	}
 	if more := len(entries) - len(shown); more > 0 {
 		p.Line(fmt.Sprintf("and %d more of %s (--all shows them)\n", more, layout.Line(entries[0].Rule)))
+	}
+}
+
+// others writes the findings that were merged into an entry.
+func (p *writer) others(e layout.Entry) {
+	limit := maxOthers
+	if e.IsGroupedByTable() { // each of them may show another bug
+		limit = len(e.SameCause)
+	}
+	heading, lines := e.OtherLines(limit)
+	if heading != "" {
+		p.Lines(2, layout.NewText(layout.Wrong, heading))
+	}
+	for _, line := range lines {
+		p.Lines(4, layout.NewText(layout.Faint, line))
 	}
 }
 

@@ -82,7 +82,7 @@ func TestTextPartial(t *testing.T) {
 func TestTextManyFailures(t *testing.T) {
 	var cases []reports.Case
 	for i := range 500 {
-		r := samples.Result(fmt.Sprintf("case-%03d", i), 10+i, reports.Fail, "webhook.match.operations.create")
+		r := samples.Result(fmt.Sprintf("table-%03d/a", i), 10+i, reports.Fail, "webhook.match.operations.create")
 		r.Failures = []reports.Failure{{Step: "steps[0]", Path: "expect.code", Message: "code differs", Expected: "200",
 			Actual: "500"}}
 		cases = append(cases, r)
@@ -151,16 +151,55 @@ func TestTextIsAListOfWork(t *testing.T) {
 		{"last", "seen", ""}, {"second", "promised", "rare"}, {"merged", "seen", "common"}, {"first", "promised", "common"},
 	} {
 		run.AddCases([]reports.Case{{
-			ID: c.id, Area: area, Behaviors: []string{c.behavior}, Outcome: reports.Fail,
+			ID: c.id + "/a", Area: area, Behaviors: []string{c.behavior}, Outcome: reports.Fail,
 			Failures: []reports.Failure{{Cause: c.cause}},
 		}})
 	}
 	run.AddConformance(listed)
 	want := regexp.MustCompile(
-		`(?s)FAIL case first.*\(documented\).*2 times.*case second.*case last.*\(observed\).*` + area)
+		`(?s)FAIL case first.*\(documented\).*1 more case.*case second.*case last.*\(observed\).*` + area)
 	for _, options := range []reports.TextOptions{{Width: 40}, {OmitsSteps: true}} {
 		if got := write(t, reports.New(run), options); !want.MatchString(got) {
 			t.Errorf("with %+v, want a match for %s:\n%s", options, want, got)
+		}
+	}
+}
+
+func TestSummaryOfAFailedRun(t *testing.T) {
+	listed := &model.BehaviorList{Behaviors: []model.Behavior{
+		{ID: "rare", Statement: "It is rare."}, {ID: "common", Statement: "It is common."},
+	}}
+	run := reports.Result{Unit: reports.KindBehavior}
+	add := func(outcome reports.Outcome, behavior, cause string, ids ...string) {
+		for _, id := range ids {
+			failure := reports.Failure{Step: "steps[0]", Path: "expect", Message: "mismatch of " + id, Cause: cause}
+			run.AddCases([]reports.Case{
+				{ID: id, Behaviors: []string{behavior}, Outcome: outcome, Failures: []reports.Failure{failure}},
+			})
+		}
+	}
+	add(reports.Fail, "rare", "an expression fails: "+strings.Repeat("very ", 9)+"late reason", "a/one/1", "a/two/1")
+	add(reports.Fail, "rare", "only here", "a/one/2")
+	add(reports.Fail, "common", "", "a/one/3", "a/one/4", "a/three/1")
+	add(reports.Fail, "rare", "a request gets 503", "a/one/6")
+	run.Case("a/one/6").Failures[0].Path = ""
+	add(reports.Error, "rare", "the server is too slow", "a/one/5", "a/two/2")
+	add(reports.Error, "rare", reports.Interrupted, "a/two/3")
+	run.AddCases([]reports.Case{{ID: "a/two/4", Outcome: reports.NotRun, Cause: reports.CauseInterrupted}})
+	run.AddConformance(listed)
+	got := write(t, reports.New(run), reports.TextOptions{Width: 80})
+	for _, want := range []string{`
+CASES  WHERE     WHAT IS WRONG
+    3  a/one     not true: It is common (and 1 more behavior)
+    2  2 tables  an expression fails: very very very very very very very very
+                   very late reason
+    1  a/three   not true: It is common
+    1  a/one     a request gets 503
+2 errors: the server is too slow
+2 cases were interrupted
+not conformant: 7 failures, 2 errors;`, "mismatch of a/one/2", "mismatch of a/one/3", "mismatch of a/one/4"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the text lacks %s:\n%s", want, got)
 		}
 	}
 }

@@ -47,8 +47,11 @@ func CheckDeletable(objects []reports.Undeletable, kinds ...string) error {
 
 var (
 	// ErrNoEffect means that the server accepted a write, such as a new webhook configuration, but
-	// did not put it into effect before the deadline.
+	// did not put it into effect before the deadline, and no such write took effect earlier in the run.
 	ErrNoEffect = errors.New("the API server does not put a change into effect")
+	// ErrTooSlow is like ErrNoEffect, but the same kind of write took effect earlier in the run. So
+	// it is an error of the environment, not a bug of the server.
+	ErrTooSlow = errors.New("the server is too slow")
 	// ErrUnconfirmed means that the target cannot check on this server whether a write is in
 	// effect, and waited for a fixed time instead.
 	ErrUnconfirmed = errors.New("the suite waited for a fixed time instead")

@@ -2,6 +2,7 @@
 package operator_test
 
 import (
+	"context"
 	"net/http"
 	"testing"
 
@@ -48,7 +49,7 @@ func TestPolicies(t *testing.T) {
 func TestWebhook(t *testing.T) {
 	report, err := webhook.Check(t.Context(), webhook.Options{
 		Manifests: []string{"webhook.yaml"},
-		Handler:   func(*rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil },
+		Handler:   func(context.Context, *rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -30,6 +33,10 @@ var (
 	// goStruct matches a pointer to a struct as fmt prints it, such as the user "&{alice ...}" in
 	// an error message.
 	goStruct = regexp.MustCompile(`&\{(\$\{case\}|[^{}])*\}`)
+	// kindName matches a kind with its version, in the two forms that Kubernetes prints.
+	kindName = regexp.MustCompile(`\S*, Kind=\w+|kind=\w+, apiVersion=[^\s)]+`)
+	// generatedName matches a name that is made for one case or one run.
+	generatedName = regexp.MustCompile(`[-\w.]*(\$\{\w+\}|` + regexp.QuoteMeta(format.ParamsDomain) + `)([-\w.]*\w)?`)
 	// uniqueID matches the numbers by which the errors of equal requests can differ, such as UIDs and ports.
 	uniqueID = regexp.MustCompile(`\b[0-9a-f]*[0-9][0-9a-f]*(-[0-9a-f]+)*\b|\b[a-f]{8}(-[0-9a-f]+){4}\b`)
 )
@@ -38,17 +45,50 @@ var (
 // case-specific names, which is equal for cases that probably fail because of the same bug.
 // rejection is the error message of the failed request, or "".
 func causeOf(r *run, err error, rejection string) string {
-	if r.journal.secretParts.Has(r.journal.part) {
-		return ""
-	}
-	for _, cause := range []error{cluster.ErrNoEffect, errOnlyWithCase} {
-		if len(r.journal.failures) == 0 && errors.Is(err, cause) {
-			return cause.Error()
+	if len(r.journal.failures) == 0 {
+		if reason := reasonOf(err); reason != "" {
+			return reason
 		}
 	}
-	if r.last == nil || r.last.got == nil || len(r.journal.failures) == 0 {
-		return WithoutNames(rejection, r.vars)
+	hasResponse := r.last != nil && r.last.got != nil
+	switch {
+	case r.journal.secretParts.Has(r.journal.part):
+		return ""
+	case hasResponse && len(r.journal.failures) > 0:
+		return causeOfMismatch(r, rejection)
+	case hasResponse && cluster.CodeOf(err) == r.last.got.Code:
+		return causeOfCode(r.last.got.Code, r.journal.redactor().Text(r.last.got.Problem()), r.vars)
 	}
+	return generalize(rejection, r.vars)
+}
+
+// reasonOf returns why a case ended in an error, without the resource that it requested or waited
+// for. It returns "" if only the message has the reason.
+func reasonOf(err error) string {
+	for _, reason := range []error{
+		errInterrupted, cluster.ErrOutage, cluster.ErrTooSlow, cluster.ErrNoEffect, ErrCannotWait, errOnlyWithCase,
+		errAlsoWithout,
+	} {
+		if errors.Is(err, reason) {
+			return reason.Error()
+		}
+	}
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return "a request or a wait timed out"
+	case cluster.IsAborted(err):
+		return "the API server aborts a request"
+	}
+	return ""
+}
+
+// causeOfCode returns the cause for a response that does not depend on what was requested.
+func causeOfCode(code int, message string, vars format.Vars) string {
+	return fmt.Sprintf("a request gets %d: %s", code, generalize(message, vars))
+}
+
+// causeOfMismatch is the part of causeOf for a response that does not meet an expectation.
+func causeOfMismatch(r *run, rejection string) string {
 	f := r.journal.failures[0]
 	ending, _ := endingOfMismatch(r.last)
 	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
@@ -62,25 +102,33 @@ func causeOf(r *run, err error, rejection string) string {
 		return "the review has a wrong " + field[1]
 	case isUnexpected(r.last.expect, got) && ofExpression.MatchString(rejection):
 		return "an expression fails: " + generalize(ofExpression.FindStringSubmatch(rejection)[1], r.vars)
+	case isUnexpected(r.last.expect, got) && !isDenial && cluster.IsUnavailable(got.Code):
+		return causeOfCode(got.Code, rejection, r.vars)
+	case got.Status().Reason == metav1.StatusReasonAlreadyExists: // an earlier request was wrongly allowed
 	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
 		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
 	case f.Path == "expect.error.code" && ending == Mismatch, f.Path == "expect.error.reason":
-		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
+		name := strings.TrimPrefix(f.Path, "expect.error.")
+		rejecter := generalize(rejecterOf(r.last), r.vars)
+		return fmt.Sprintf("the error has the %s %s, not %s, for %s", name, f.Actual, f.Expected, rejecter)
 	case isUnexpected(r.last.expect, got) && !isDenial && got.Code == http.StatusUnprocessableEntity:
 		return "the object is invalid: " + generalize(rejection, r.vars) // the message names the field
 	case isUnexpected(r.last.expect, got) && !isDenial:
 		// Include the message, because unrelated errors often have the same code and reason.
-		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code, generalize(rejection, r.vars))
+		request := generalize(r.last.action.shape(), r.vars)
+		return fmt.Sprintf("%s gets %d: %s", request, got.Code, generalize(rejection, r.vars))
 	}
-	// Many different bugs lead to a missing call or a wrong object, so group only the cases that
-	// test the same behaviors.
-	return fmt.Sprintf("%s with code %d in %s", WithoutNames(f.Path, r.vars), got.Code, strings.Join(r.c.Behaviors, ", "))
+	return Describe(r.c).TableCause() // many different bugs lead to a missing call or a wrong object
 }
 
-// generalize removes the details that differ between cases, such as names, UIDs and ports, from an
-// error message.
+// generalize replaces the details that differ between cases, such as names, kinds, UIDs and ports, in
+// an error message by "*".
 func generalize(message string, vars format.Vars) string {
-	return uniqueID.ReplaceAllString(goStruct.ReplaceAllString(WithoutNames(message, vars), "&{}"), "N")
+	message = WithoutNames(message, vars)
+	for _, detail := range []*regexp.Regexp{goStruct, kindName, generatedName, uniqueID} {
+		message = detail.ReplaceAllString(message, "*")
+	}
+	return message
 }
 
 // absentField returns the name of a standard AdmissionRequest field, such as uid, that the failure

@@ -1,6 +1,9 @@
 package runner
 
 import (
+	"context"
+	"io"
+	"net/url"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -9,24 +12,25 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 func TestCauses(t *testing.T) {
 	type seen struct {
-		behavior, method string
-		code             int
-		message, path    string
+		table, method string
+		code          int
+		message, path string
 	}
 	causeFor := func(s seen) string {
-		request := &client.Request{Method: s.method, Path: "/api/v1/namespaces/" + s.behavior + "/configmaps/a"}
+		request := &client.Request{Method: s.method, Path: "/api/v1/namespaces/" + s.table + "/configmaps/a"}
 		a := &action{request: request}
 		if err := a.readPath(); err != nil {
 			t.Fatal(err)
 		}
 		r := &run{
-			c:       &format.LoadedCase{Behaviors: []string{s.behavior}},
+			c:       &format.LoadedCase{ID: "area/" + s.table + "/" + s.method},
 			journal: &journal{failures: []reports.Failure{{Path: s.path}}},
-			last:    &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.behavior},
+			last:    &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.table},
 		}
 		return causeOf(r, nil, s.message)
 	}
@@ -38,17 +42,23 @@ func TestCauses(t *testing.T) {
 			{"two", "DELETE", 200, "", "expect.calls[1][2].request.options"},
 		},
 		{{"one", "PUT", 200, "", "expect.calls[0].request.userInfo"}},
-		{{"one", "PUT", 200, "", "expect.calls[0].request.object.data"}},
-		{{"two", "PUT", 200, "", "expect.calls[0].request.object.data"}},
+		{{"one", "PUT", 200, "", "expect.calls[0].request.object.data"}, {"one", "DELETE", 403, denied, "expect"}},
+		{{"two", "PUT", 200, "", "expect.calls[0].request.object.data"}, {"two", "PUT", 403, denied, "expect"}},
 		{{"one", "PUT", 500, "error in request 17", "expect"}, {"two", "PUT", 500, "error in request a4f0", "expect"}},
+		{
+			{"one", "PUT", 503, "kind one.example.com/v1, Kind=Thing not found", "expect"},
+			{"two", "POST", 503, "kind /v1, Kind=ConfigMap not found", "expect"},
+		},
+		{
+			{"one", "PUT", 422, "may not get (kind=Param, apiVersion=x.params.gatehouse.dev/v1)", "expect"},
+			{"two", "PUT", 422, "may not get (kind=Mouse, apiVersion=two.example.com/v1)", "expect"},
+		},
 		{{"one", "DELETE", 500, "error in request 17", "expect"}},
 		{
 			{"one", "PUT", 422, "spec.a: Forbidden: user &{one-a []} may not", "expect"},
 			{"two", "PATCH", 422, "spec.a: Forbidden: user &{b [two-b]} may not", "expect"},
 		},
 		{{"one", "PUT", 422, "spec.b: Forbidden: user &{one-a []} may not", "expect"}},
-		{{"one", "PUT", 403, denied, "expect"}, {"one", "DELETE", 403, denied, "expect"}},
-		{{"two", "PUT", 403, denied, "expect"}},
 	}
 	all := sets.New[string]()
 	for _, row := range rows {
@@ -58,6 +68,20 @@ func TestCauses(t *testing.T) {
 			}
 		}
 		all.Insert(causeFor(row[0]))
+	}
+}
+
+func TestErrorsHaveOneCauseForEachReason(t *testing.T) {
+	all := sets.New[string]()
+	reasons := []error{cluster.ErrTooSlow, ErrCannotWait, errInterrupted, context.DeadlineExceeded, io.EOF}
+	for _, reason := range reasons {
+		for _, resource := range []string{"roles", "configmaps"} {
+			err := &url.Error{Op: "Post", URL: resource, Err: reason}
+			all.Insert(causeOf(&run{journal: &journal{}}, err, err.Error()))
+		}
+	}
+	if all.Len() != len(reasons) {
+		t.Errorf("got the causes %q, want %d", sets.List(all), len(reasons))
 	}
 }
 

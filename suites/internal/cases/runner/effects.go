@@ -154,7 +154,7 @@ func (e *pendingEffects) waitFor(ctx context.Context, resources ...schema.GroupR
 	case errors.Is(err, cluster.ErrUnconfirmed):
 		e.unconfirmed = slices.Compact(append(e.unconfirmed, err.Error()))
 		return nil
-	case err == nil, errors.Is(err, cluster.ErrNoEffect):
+	case err == nil, errors.Is(err, cluster.ErrNoEffect), errors.Is(err, cluster.ErrTooSlow):
 		return err
 	default:
 		return fmt.Errorf("%w: %w", ErrCannotWait, err)

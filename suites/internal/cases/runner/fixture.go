@@ -182,7 +182,7 @@ func (f *fixture) findInterference(ctx context.Context, err error) string {
 	if denied, isDenied := errors.AsType[*cluster.UndeletableError](err); isDenied && len(e.Failures) == 0 {
 		return denied.Error()
 	}
-	if errors.Is(err, ErrCannotWait) {
+	if errors.Is(err, ErrCannotWait) || errors.Is(err, cluster.ErrTooSlow) {
 		return ""
 	}
 	e.Err, e.Rejection = err, f.run.journal.rejection(err)
@@ -280,7 +280,8 @@ func (f *fixture) isOfServer(got *client.Response) bool {
 // request, a GET of the case's namespace, succeeds. It is false for the temporary 503 of a mutating
 // policy that does not know the schema of a new CRD yet.
 func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool {
-	if !f.isOfServer(got) || strings.Contains(got.Problem(), cluster.UnknownKind) {
+	isEarly := strings.Contains(got.Problem(), cluster.UnknownKind) && !isBuiltIn(f.run.last.action.resource.Group)
+	if !f.isOfServer(got) || isEarly {
 		return false
 	}
 	isAnswered, _ := f.run.runner.exists(cluster.SendOnce(ctx), "/api/v1/namespaces/"+f.run.vars.Namespace)

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/net/http2"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -119,7 +118,11 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	err = cluster.JoinErrors(err, left)
 	r.addTo(&o.Case, err)
 	if o.Ending != Passed && o.Failures[0].Cause == "" {
-		o.Failures[0].Cause = causeOf(r, err, cmp.Or(rejection, r.journal.rejection(err)))
+		rejection = r.journal.redactor().Text(cmp.Or(rejection, r.journal.rejection(err)))
+		o.Failures[0].Cause = causeOf(r, err, rejection)
+	}
+	if errors.Is(err, cluster.ErrTooSlow) {
+		o.Failures[len(o.Failures)-1].Fix = "use fewer --procs"
 	}
 	return o
 }
@@ -133,10 +136,15 @@ func whyNotRun(s *Runner, interference string, err error) (reports.NotRunCause, 
 	case interference != "":
 		return reports.CauseClusterRule, interference
 	case !isMissing, !s.target.IsExistingCluster(), errors.Is(err, ErrCannotWait), errors.Is(err, cluster.ErrOutage):
-	case scheme.Scheme.IsGroupRegistered(missing.Group), missing.Group == customResourceDefinitions.Group:
+	case isBuiltIn(missing.Group):
 		return reports.CauseKind, missing.Error()
 	}
 	return "", ""
+}
+
+// isBuiltIn reports whether kube-apiserver serves an API group without a CRD.
+func isBuiltIn(group string) bool {
+	return cluster.IsBuiltInGroup(group) || group == customResourceDefinitions.Group
 }
 
 // endingOfMismatch returns Observation.Ending and Observation.ErrorCode for a run in which an

@@ -390,7 +390,7 @@ func isLost(err error) bool {
 	return errors.As(err, new(*cluster.DeadError)) || errors.Is(err, cluster.ErrLoggedOut)
 }
 
-var errInterrupted = errors.New("interrupted")
+var errInterrupted = errors.New(reports.Interrupted)
 
 // explainError returns the error to report for a case that ended with err. If ctx is done, it
 // reports the interruption instead. Otherwise it adds fatal, the result of Runner.CheckAlive.

@@ -33,6 +33,9 @@ func (p *Cases) Started(id string) {
 	p.showStatus()
 }
 
+// Accepted is like Finished for a failed case that the baseline accepts. It prints nothing.
+func (p *Cases) Accepted() { p.done++ }
+
 // Finished records the result of a case.
 func (p *Cases) Finished(c reports.Case) {
 	p.done++

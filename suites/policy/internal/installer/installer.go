@@ -119,7 +119,8 @@ func (s *Installer) Validate(ctx context.Context, m *manifest.Object) error {
 func (s *Installer) open(ctx context.Context) (err error) {
 	options := s.Options
 	options.Isolated = true
-	options.AssumeServiceAccounts = true // mounts the token also in containers that a policy adds
+	// This mounts the token also in containers that a policy adds.
+	options.AssumeServiceAccounts = options.Name == target.FakeAPI
 	if options.Needs.Has(format.NeedHooks) {
 		if s.webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
 			return err

@@ -30,5 +30,5 @@
 //     sentinel after their writes. All callers that arrive later share the next round.
 //
 // If a load balancer distributes requests to several API servers, the result is valid only for the
-// server that answered, unless the prober comes from [NewForAllServers].
+// server that answered, unless the prober comes from [Prober.ForAllServers].
 package probe

@@ -153,13 +153,13 @@ func (p *Prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout t
 
 // tryPlainProbe finds out whether a mechanism has any effect.
 func (p *Prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
-	err := p.tryProbe(ctx, plainProbe(p.sentinels, m), setupTimeout)
+	err := p.tryProbe(ctx, plainProbe(p.sentinels, m), effectTimeout)
 	switch {
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
 	case errors.Is(err, cluster.ErrNoEffect):
 		evidence := fmt.Sprintf("for %v, the server created ConfigMaps unchanged, although they match %s",
-			setupTimeout, describePlainSentinel(m))
+			effectTimeout, describePlainSentinel(m))
 		return reports.Probe{Effect: reports.EffectNone, Evidence: evidence}, nil
 	case isRejection(err) && !apierrors.IsForbidden(err) && !isFromAdmission(err):
 		return reports.Probe{Effect: reports.EffectNotStored, Evidence: err.Error()}, nil

@@ -25,8 +25,10 @@ type Prober struct {
 	// found holds the results of TryMechanisms. No lock protects it, so TryMechanisms must not run
 	// at the same time as WaitUntilEffective.
 	found map[model.Mechanism]reports.Probe
+	// effects has a key for each effect that a round has seen.
+	effects *sync.Map
 	// confirmations is the number of additional responses in a row that must show a change before
-	// it counts as in effect. See NewForAllServers.
+	// it counts as in effect. See ForAllServers.
 	confirmations int
 
 	ctx    context.Context // canceled by Close
@@ -49,25 +51,26 @@ func New(config *rest.Config, monitor *cluster.Monitor, run string, server repor
 	if err != nil {
 		return nil, err
 	}
-	p := &Prober{sentinels: s, monitor: monitor, found: server.Probes, pools: map[string]*workerPool{}}
+	p := &Prober{
+		sentinels: s, monitor: monitor, found: server.Probes, effects: &sync.Map{}, pools: map[string]*workerPool{},
+	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p, nil
 }
 
-// NewForAllServers is like New, for a cluster that may have several API servers behind a load
-// balancer. Its Prober opens a new connection for each request, and waits until all responses have
-// shown a change for two seconds.
-func NewForAllServers(
-	config *rest.Config, monitor *cluster.Monitor, run string, server reports.TargetInfo,
-) (*Prober, error) {
+// ForAllServers returns a second Prober, for a cluster that may have several API servers behind a
+// load balancer. It opens a new connection for each request, and waits until all responses have
+// shown a change for two seconds. The arguments are those of New. The caller must call Close.
+func (p *Prober) ForAllServers(config *rest.Config, run string, server reports.TargetInfo) (*Prober, error) {
 	config = cluster.OnNewConnection(config)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return closing{next} })
-	p, err := New(config, monitor, run, server)
+	all, err := New(config, p.monitor, run, server)
 	if err != nil {
 		return nil, err
 	}
-	p.confirmations = int(2 * time.Second / confirmationPause) // API servers reload policies once a second
-	return p, nil
+	all.effects = p.effects
+	all.confirmations = int(2 * time.Second / confirmationPause) // API servers reload policies once a second
+	return all, nil
 }
 
 // closing gives each request its own connection.

@@ -253,7 +253,8 @@ func namespaceProbe(s *sentinels, webhookKind model.Mechanism) probe {
 	}
 	written := false // rounds do not run in parallel
 	return probe{
-		name: namespaces.Resource,
+		name:       namespaces.Resource,
+		writeTwice: true,
 		write: func(ctx context.Context, worker, token string) error {
 			if !written {
 				var webhooks []any

@@ -145,14 +145,20 @@ func (w *workerPool) run(worker *worker) {
 // a probe has never worked, the run continues, so that failing cases can show what is missing.
 func (w *workerPool) runOrPause(worker *worker) error {
 	if worker.unsupported == nil {
+		kind := w.nextWrite(worker)
 		err := w.runRound(w.prober.ctx, worker, worker.timeout())
 		if err == nil {
 			worker.hasWorked, worker.stalled = true, 0
+			w.prober.noteEffect(w.probe, kind)
 			return nil
 		}
 		hasTimedOut := errors.Is(err, cluster.ErrNoEffect) || errors.Is(err, errOtherResponse)
 		if hasTimedOut {
 			worker.stalled++
+		}
+		if hasTimedOut && w.prober.hasSeenEffect(w.probe, kind) {
+			return fmt.Errorf("%w: changes of %s took effect earlier, but now, %v", // not %w: it blames the server
+				cluster.ErrTooSlow, w.probe.name, err)
 		}
 		isUnsupported := hasTimedOut || isRejection(err)
 		if !isUnsupported || worker.hasWorked || w.probe.mechanism != "" {

@@ -19,7 +19,7 @@ func newWorkerPool(t *testing.T, p probe) *workerPool {
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &Prober{ctx: ctx, cancel: cancel, pools: map[string]*workerPool{}, sentinels: &sentinels{}}
 	s.sentinels.hasNamespace.Store(true)
-	s.monitor = &cluster.Monitor{}
+	s.monitor, s.effects = &cluster.Monitor{}, &sync.Map{}
 	t.Cleanup(s.Close)
 	return s.poolFor(p)
 }
@@ -201,9 +201,10 @@ func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
 		working   int
 		want      error
 	}{
-		"never worked":   {want: cluster.ErrUnconfirmed},
-		"has worked":     {working: 1, want: cluster.ErrNoEffect},
-		"of a mechanism": {mechanism: model.MutatingWebhooks, want: cluster.ErrNoEffect},
+		"never worked":          {want: cluster.ErrUnconfirmed},
+		"ignores updates":       {working: 1, want: cluster.ErrNoEffect},
+		"has applied an update": {working: 2, want: cluster.ErrTooSlow},
+		"of a mechanism":        {mechanism: model.MutatingWebhooks, want: cluster.ErrNoEffect},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			rounds := 0

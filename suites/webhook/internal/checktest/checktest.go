@@ -275,7 +275,7 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 	if f.Serve == nil {
 		server := &Server{Timers: timers, IsFixed: o.IsFixed}
 		program = server
-		env.Handler = func(config *rest.Config) (http.Handler, error) {
+		env.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
 			server.Proxy = env.Program.Proxy()
 			f.connect(ctx, server, config, &controllers)
 			return f.handler(server), nil

@@ -1,6 +1,7 @@
 package checktest
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -54,7 +55,7 @@ func NewProject(t *testing.T, manifestText string) *project.Project {
 	p.Config, p.Manifests = &config.File{}, installation
 	timers := newTimers()
 	p.Waits.Clock, p.Waits.Interval = waitingClock{timers.clock, timers.Sleep}, 250*time.Millisecond
-	p.Handler = func(*rest.Config) (http.Handler, error) { return byName.handler(&Server{}), nil }
+	p.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return byName.handler(&Server{}), nil }
 	return p
 }
 

@@ -42,6 +42,8 @@ type Program struct {
 	effects  *Effects
 	info     Info
 	token    string // of the service account
+	// stopHandler ends the context of the project's Handler. It is nil without one.
+	stopHandler context.CancelFunc
 	// ownSecrets are the Secrets that Gatehouse fills with a serving certificate.
 	ownSecrets []pod.MountedSecret
 	// output returns what the current server has printed since it was ready.
@@ -108,6 +110,9 @@ func (p *Program) Stop() (err error) {
 	if p.endpoint != nil {
 		err = p.endpoint.Stop()
 	}
+	if p.stopHandler != nil { // before the proxy, so that its watches end without errors
+		p.stopHandler()
+	}
 	if p.proxy != nil {
 		err = errors.Join(err, p.proxy.Stop())
 	}
@@ -165,7 +170,8 @@ func (p *Program) startServer(ctx context.Context) (err error) {
 func (p *Program) newServer(ctx context.Context) (*deploy.Endpoint, error) {
 	switch {
 	case p.project.Handler != nil:
-		handler, err := p.project.Handler(p.proxy.RESTConfig())
+		ctx, p.stopHandler = context.WithCancel(ctx)
+		handler, err := p.project.Handler(ctx, p.proxy.RESTConfig())
 		if err != nil {
 			return nil, fmt.Errorf("make the webhook's handler: %w", err)
 		}

@@ -8,6 +8,7 @@
 package project
 
 import (
+	"context"
 	"net/http"
 	"sync"
 
@@ -42,7 +43,7 @@ type Project struct {
 	// CA has the certificates, in PEM, of the file that Config names, or is nil.
 	CA []byte
 	// Handler makes the webhook's handler if it runs in this process.
-	Handler func(*rest.Config) (http.Handler, error)
+	Handler func(context.Context, *rest.Config) (http.Handler, error)
 	// Progress gets lines that stay on the screen, such as those of the container engine while it
 	// pulls an image. Status gets a line that replaces the previous one.
 	Progress, Status func(line string)

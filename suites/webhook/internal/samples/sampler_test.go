@@ -168,7 +168,7 @@ func TestDeniedObjectStaysInReach(t *testing.T) {
 	}
 	for selector, want := range map[string]string{"": "test", notInOwn: check.Namespace} {
 		p := checktest.NewProject(t, boxes+selector+"\n---\n"+crd)
-		p.Handler = func(*rest.Config) (http.Handler, error) {
+		p.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
 			return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 		}
 		if got := edit.NamespaceOf(usableFor(t, checktest.Start(t, p))[0].Object); got != want {

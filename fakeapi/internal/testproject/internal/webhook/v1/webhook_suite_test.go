@@ -24,6 +24,7 @@ import (
 
 var (
 	scheme    = runtime.NewScheme()
+	cfg       *rest.Config
 	k8sClient client.Client
 
 	options = webhook.Options{
@@ -40,8 +41,17 @@ func TestWebhooks(t *testing.T) {
 	RunSpecs(t, "Webhook Suite")
 }
 
-// newHandler returns the webhooks of the manager. Gatehouse serves them over HTTPS.
-func newHandler(config *rest.Config) (http.Handler, error) {
+// newHandler returns the webhooks of a manager. Gatehouse serves them over HTTPS.
+func newHandler(ctx context.Context, config *rest.Config) (http.Handler, error) {
+	mgr, err := newManager(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	return mgr.GetWebhookServer().WebhookMux(), nil
+}
+
+// newManager returns a manager with the webhooks. Its cache runs until ctx is done.
+func newManager(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
 	mgr, err := ctrl.NewManager(config, ctrl.Options{Scheme: scheme})
 	if err != nil {
 		return nil, err
@@ -49,7 +59,12 @@ func newHandler(config *rest.Config) (http.Handler, error) {
 	if err := SetupRelayWebhookWithManager(mgr); err != nil {
 		return nil, err
 	}
-	return mgr.GetWebhookServer().WebhookMux(), nil
+	// mgr.GetClient reads from the cache. Do not call mgr.Start, which needs a certificate and a port.
+	go func() { _ = mgr.GetCache().Start(ctx) }() // it fails only if it was started before
+	if !mgr.GetCache().WaitForCacheSync(ctx) {
+		return nil, context.Cause(ctx)
+	}
+	return mgr, nil
 }
 
 var _ = BeforeSuite(func(ctx SpecContext) {
@@ -61,7 +76,8 @@ var _ = BeforeSuite(func(ctx SpecContext) {
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(server.Stop)
 
-	k8sClient, err = client.New(server.RESTConfig(), client.Options{Scheme: scheme})
+	cfg = server.RESTConfig()
+	k8sClient, err = client.New(cfg, client.Options{Scheme: scheme})
 	Expect(err).NotTo(HaveOccurred())
 })
 
@@ -73,6 +89,12 @@ var _ = Describe("A Relay", func() {
 		})
 		Expect(err).To(matchers.BeDeniedBy("vrelay-v1.kb.io"))
 		Expect(err).To(matchers.HaveInvalidField("spec.target"))
+	})
+
+	It("can be read by a webhook", func(ctx context.Context) {
+		mgr, err := newManager(ctx, cfg)
+		Expect(err).NotTo(HaveOccurred())
+		Expect(mgr.GetClient().List(ctx, &netv1.RelayList{})).To(Succeed())
 	})
 })
 
