@@ -40,7 +40,7 @@ func Example() {
 }
 
 // limitReplicas is the webhook of the directory example, in Go.
-func limitReplicas(*rest.Config) (http.Handler, error) {
+func limitReplicas(context.Context, *rest.Config) (http.Handler, error) {
 	handle := func(_ context.Context, r admission.Request) admission.Response {
 		var d appsv1.Deployment
 		if err := json.Unmarshal(r.Object.Raw, &d); err != nil {

@@ -3,6 +3,7 @@ package layout
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -15,8 +16,8 @@ import (
 // This file summarizes a conformance run that did not pass.
 
 // completeCauses gives each failed case that shares its cause with no other the cause of its table.
-// A case that failed before any expectation, as for a 503 or a missing mechanism, keeps its cause,
-// because it says nothing about its behaviors. An error without a cause gets its message.
+// A case that got no decision keeps its cause, because it says nothing about its behaviors.
+// An error without a cause gets its message.
 func completeCauses(entries []Entry) {
 	count := countCauses(entries)
 	for i, e := range entries {
@@ -24,10 +25,18 @@ func completeCauses(entries []Entry) {
 		case !e.IsInSummary(), len(e.Result.Failures) == 0, count[e.cause()] > 1:
 		case e.Label == Error:
 			entries[i].Cause = cmp.Or(e.Cause, e.Result.Failures[len(e.Result.Failures)-1].Message)
-		case e.Cause == "" || e.Result.Failures[0].Path != "":
+		case e.Cause == "" || hasDecision(*e.Result):
 			entries[i].Cause = e.Result.TableCause()
 		}
 	}
+}
+
+// hasDecision reports whether the server decided on the request of a case's first failure. It did
+// not if the request was not sent, as for a missing mechanism, or if it got a code such as 503.
+func hasDecision(c reports.Case) bool {
+	failure := c.Failures[0]
+	isUnserved := func(s reports.Step) bool { return s.Step == failure.Step && s.Code >= http.StatusBadGateway }
+	return failure.Path != "" && !slices.ContainsFunc(c.Transcript, isUnserved)
 }
 
 // CauseRow is a row in the summary of a conformance run: the cases with one probable cause.
@@ -55,16 +64,11 @@ func (e Entry) Row() (CauseRow, bool) {
 	if !e.IsInSummary() || e.Result.IsInterrupted() {
 		return CauseRow{}, false
 	}
-	tables := sets.New[string]()
 	var behaviors []model.Behavior
 	for _, other := range e.all() {
-		tables.Insert(cmp.Or(other.Result, e.Result).Table())
 		behaviors = append(behaviors, other.covered...)
 	}
-	where, what := e.Result.Table(), e.Cause
-	if tables.Len() > 1 {
-		where = reports.Count(tables.Len(), "table")
-	}
+	what := e.Cause
 	switch {
 	case e.IsGroupedByTable():
 		what = "not true: " + commonestStatement(behaviors)
@@ -72,7 +76,27 @@ func (e Entry) Row() (CauseRow, bool) {
 		what += "; " + e.Fix
 	}
 	const maxLength = 2000 // bytes; only against a server that sends a whole page as its message
-	return CauseRow{Label: e.Label, Cases: len(e.all()), Where: Line(where), What: Cut(Line(what), maxLength)}, true
+	what = Cut(Line(what), maxLength)
+	return CauseRow{Label: e.Label, Cases: len(e.all()), Where: Line(e.tables()), What: what}, true
+}
+
+// tables names the table of an entry's cases. It counts several tables, and names their area if they
+// have only one.
+func (e Entry) tables() string {
+	tables, areas := sets.New[string](), sets.New[string]()
+	for _, other := range e.all() {
+		if other.Result != nil {
+			tables.Insert(other.Result.Table())
+			areas.Insert(other.Result.Area)
+		}
+	}
+	switch {
+	case tables.Len() == 1:
+		return e.Result.Table()
+	case areas.Len() == 1:
+		return fmt.Sprintf("%d tables of %s", tables.Len(), e.Result.Area)
+	}
+	return fmt.Sprintf("%d tables", tables.Len())
 }
 
 // commonestStatement returns the statement of the behavior that a list has most often, and the

@@ -173,31 +173,35 @@ func TestSummaryOfAFailedRun(t *testing.T) {
 	add := func(outcome reports.Outcome, behavior, cause string, ids ...string) {
 		for _, id := range ids {
 			failure := reports.Failure{Step: "steps[0]", Path: "expect", Message: "mismatch of " + id, Cause: cause}
-			run.AddCases([]reports.Case{
-				{ID: id, Behaviors: []string{behavior}, Outcome: outcome, Failures: []reports.Failure{failure}},
-			})
+			run.AddCases([]reports.Case{{
+				ID: id, Area: "a", Behaviors: []string{behavior}, Outcome: outcome,
+				Failures: []reports.Failure{failure},
+			}})
 		}
 	}
 	add(reports.Fail, "rare", "an expression fails: "+strings.Repeat("very ", 9)+"late reason", "a/one/1", "a/two/1")
 	add(reports.Fail, "rare", "only here", "a/one/2")
 	add(reports.Fail, "common", "", "a/one/3", "a/one/4", "a/three/1")
 	add(reports.Fail, "rare", "a request gets 503", "a/one/6")
-	run.Case("a/one/6").Failures[0].Path = ""
+	run.Case("a/one/6").Transcript = []reports.Step{{Step: "steps[0]", Code: 503}}
+	add(reports.Fail, "rare", "a mechanism is missing", "a/one/7")
+	run.Case("a/one/7").Failures[0].Path = ""
 	add(reports.Error, "rare", "the server is too slow", "a/one/5", "a/two/2")
 	add(reports.Error, "rare", reports.Interrupted, "a/two/3")
 	run.AddCases([]reports.Case{{ID: "a/two/4", Outcome: reports.NotRun, Cause: reports.CauseInterrupted}})
 	run.AddConformance(listed)
 	got := write(t, reports.New(run), reports.TextOptions{Width: 80})
 	for _, want := range []string{`
-CASES  WHERE     WHAT IS WRONG
-    3  a/one     not true: It is common (and 1 more behavior)
-    2  2 tables  an expression fails: very very very very very very very very
-                   very late reason
-    1  a/three   not true: It is common
-    1  a/one     a request gets 503
+CASES  WHERE          WHAT IS WRONG
+    3  a/one          not true: It is common (and 1 more behavior)
+    2  2 tables of a  an expression fails: very very very very very very very
+                        very very late reason
+    1  a/three        not true: It is common
+    1  a/one          a request gets 503
+    1  a/one          a mechanism is missing
 2 errors: the server is too slow
 2 cases were interrupted
-not conformant: 7 failures, 2 errors;`, "mismatch of a/one/2", "mismatch of a/one/3", "mismatch of a/one/4"} {
+not conformant: 8 failures, 2 errors;`, "mismatch of a/one/2", "mismatch of a/one/3", "mismatch of a/one/4"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the text lacks %s:\n%s", want, got)
 		}

@@ -1,7 +1,7 @@
 package probe
 
-// This file distinguishes a slow server from a wrong one. If a wait runs out, the server is wrong only if
-// that kind of write has never taken effect.
+// This file distinguishes a slow server from a wrong one. If a wait runs out, the server is wrong
+// only if that kind of write has never taken effect.
 
 // writeKind says what a round does to its sentinel. A server can apply new objects, and still ignore
 // their updates.
