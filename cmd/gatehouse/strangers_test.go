@@ -447,7 +447,7 @@ replacements:
 	})
 	for line, want := range map[string]string{
 		"preflight --explain copy":                                     invalid,
-		"preflight secret.yaml encoded.yaml":                           `"[redacted]="`,
+		"preflight secret.yaml encoded.yaml":                           invalid,
 		"preflight secret.yaml config.yaml":                            invalid,
 		"preflight --explain --from pod.yaml secret.yaml changed.yaml": `is added: "[redacted]"`,
 		"preflight --explain key.yaml":                                 `unknown field "strngData"`,

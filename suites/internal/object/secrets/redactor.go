@@ -33,6 +33,8 @@ type Redactor struct {
 	// written are the fields outside of Secrets in which the user wrote one of the values; see
 	// inField.
 	written sets.Set[textField]
+	// names are the names and the namespaces of the objects.
+	names sets.Set[string]
 }
 
 // textField is a string in an object, with the name of its field or list.
@@ -42,7 +44,7 @@ type textField struct{ name, text string }
 // text, with escapes, in base64 and as a list of bytes. It keeps the API groups of the CRDs among the
 // objects; see [Redactor.Keeping].
 func NewRedactor[T any](objects ...T) Redactor {
-	r := Redactor{written: sets.New[textField]()}
+	r := Redactor{written: sets.New[textField](), names: sets.New[string]()}
 	add := func(path []string, value any) any {
 		r.add(path[0], value)
 		return nil
@@ -50,6 +52,9 @@ func NewRedactor[T any](objects ...T) Redactor {
 	var public []any
 	for _, object := range objects {
 		rest := eachSecret(object, false, func(secret map[string]any) any { return MapValues(nil, secret, add) })
+		name, _ := edit.Get(object, "metadata", "name").(string)
+		namespace, _ := edit.Get(object, "metadata", "namespace").(string)
+		r.names.Insert(name, namespace)
 		group, _ := edit.Get(object, "spec", "group").(string)
 		if edit.Get(object, "kind") == "CustomResourceDefinition" {
 			r = r.Keeping(group)
@@ -233,7 +238,7 @@ func (r Redactor) inObject(value any) any { return mapTexts("", value, r.OwnText
 // object unreadable, so such a word stays where the user wrote it, and inside a longer name.
 func (r Redactor) inField(f textField) string {
 	switch {
-	case r.written.Has(f) && (f.name == "name" || f.name == "namespace"): // keys of findings have them too
+	case r.names.Has(f.text) && (f.name == "name" || f.name == "namespace"): // keys of findings have them too
 		return f.text
 	case r.written.Has(f):
 		return r.OwnText(f.text)

@@ -210,9 +210,22 @@ func TestObjectStaysReadable(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	copied := object{"name": "shop-db-1", "value": "shop-db-1"} // by kustomize
-	if got := redactorOf("shop-db-1", copied).Object(copied, nil); got["value"] != mark || got["name"] == mark {
-		t.Errorf("got %s", got)
+}
+
+// TestOnlyNamesOfObjectsStay has a value that kustomize has copied into an object.
+func TestOnlyNamesOfObjectsStay(t *testing.T) {
+	type object = map[string]any
+	const value = "shop-db-1"
+	pod := func(name, variable, content string) object {
+		return object{"metadata": object{"name": name}, "env": object{"name": variable, "value": content}}
+	}
+	for _, c := range []struct{ written, want object }{
+		{pod(value, "A", value), pod(value, "A", mark)},
+		{pod("a", value, value), pod("a", mark, mark)},
+	} {
+		if got := redactorOf(value, c.written).Object(c.written, nil); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("got %v, want %v", got, c.want)
+		}
 	}
 }
 
