@@ -195,7 +195,10 @@ func TestMissingKindOfAdmissionIsShownOnce(t *testing.T) {
 		t.Errorf("exit status %d, want one failure in the progress and the report:\n%s%s", got.status, got.stderr,
 			got.stdout)
 	}
-	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d times with the same cause", counts.Fail),
+	if count := strings.Count(got.stdout, "is not served"); count != 1 {
+		t.Errorf("the output has the reason %d times:\n%s", count, got.stdout)
+	}
+	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d more cases, probably with the same cause", counts.Fail-1),
 		fmt.Sprintf("0 of %d selected cases passed", counts.All()))
 	if skipped := got.report.Case(strings.Trim(deniedCase, "^$")); skipped.Cause != reports.CauseDeselected {
 		t.Errorf("the case of --skip has the outcome %s", skipped.Outcome)

@@ -142,6 +142,8 @@ func (e Entry) OtherLines(limit int) (heading string, lines []string) {
 		line := Cut(other.OneLine(), MaxMessage)
 		if values := other.Values(maxValue); values != "" {
 			line += " (" + values + ")"
+		} else if other.Message == e.Message {
+			line = Line(other.Item.Name) + ": the same message as the first"
 		}
 		lines = append(lines, line)
 	}
