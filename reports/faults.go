@@ -39,7 +39,7 @@ const faultPrefix = "fault."
 func FaultRule(f model.Fault) Rule {
 	return Rule{
 		ID: faultPrefix + f.ID, Level: LevelWarning, Source: f.Issue,
-		Statement: "The API server does not have this known fault: " + f.Symptom,
+		Statement: "Some releases of Kubernetes have this known fault: " + f.Symptom,
 	}
 }
 

@@ -37,25 +37,15 @@ func objectValue(object runtime.Object) ref.Val {
 	return common.SchemalessTypedToVal(object)
 }
 
-// convertObjects converts the objects to their JSON form, so that an expression can use parts of
-// them in a patch.
-func (a *activation) convertObjects() error {
-	for _, c := range []struct {
-		name  string
-		from  runtime.Object
-		value *ref.Val
-	}{
-		{objectVar, a.in.Attributes.VersionedObject.Object(), &a.object},
-		{oldObjectVar, a.in.Attributes.VersionedOldObject.Object(), &a.oldObject},
-	} {
-		if _, ok := c.from.(*unstructured.Unstructured); ok || c.from == nil {
-			continue
-		}
-		content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(c.from)
-		if err != nil {
-			return fmt.Errorf("failed to prepare %s variable for evaluation: %w", c.name, err)
-		}
-		*c.value = types.DefaultTypeAdapter.NativeToValue(content)
+// loadObjects takes the values of the objects from the attributes, which keep each until its object
+// is replaced.
+func (a *activation) loadObjects() error {
+	var err error
+	if a.oldObject, err = a.in.Attributes.VersionedOldObject.CELValue(); err != nil {
+		return fmt.Errorf("failed to prepare %s variable for evaluation: %w", oldObjectVar, err)
+	}
+	if a.object, err = a.in.Attributes.VersionedObject.CELValue(); err != nil {
+		return fmt.Errorf("failed to prepare %s variable for evaluation: %w", objectVar, err)
 	}
 	return nil
 }

@@ -90,3 +90,15 @@ func (c *Conditions) Match(ctx context.Context, in *Input) (matched bool, failed
 	}
 	return true, "", nil
 }
+
+// MatchBeforePatch is like Match, for a mutating policy. As in the API server, evaluating a condition
+// changes how all later mutations with these attributes see a built-in object: as a Go value, whose
+// lists, maps and structs a patch cannot always use. That is the known fault value-after-condition.
+func (c *Conditions) MatchBeforePatch(ctx context.Context, in *Input) (matched bool, failed string, err error) {
+	if len(c.names) > 0 {
+		//lint:ignore SA1019 The fault is that the API server sets these fields.
+		in.Attributes.VersionedObject.UseSchemalessTypeRef, in.Attributes.VersionedOldObject.UseSchemalessTypeRef =
+			true, true
+	}
+	return c.Match(ctx, in)
+}

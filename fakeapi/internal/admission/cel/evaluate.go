@@ -57,10 +57,11 @@ func (s *Scope) Evaluate(ctx context.Context, in *Input, budget int64) *Evaluati
 }
 
 // EvaluatePatch is like Evaluate, for the expressions of mutations: these can use parts of the
-// objects in a patch. It returns an error if an object has no JSON form.
+// objects in a patch, unless [Conditions.MatchBeforePatch] has prevented that. It returns an error
+// if an object has no JSON form.
 func (s *Scope) EvaluatePatch(ctx context.Context, in *Input, budget int64) (*Evaluation, error) {
 	a := &activation{in: in, requestValues: &requestValues{}}
-	if err := a.convertObjects(); err != nil {
+	if err := a.loadObjects(); err != nil {
 		return nil, err
 	}
 	return s.begin(ctx, a, budget), nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
@@ -65,35 +66,46 @@ func toJSONPatch(value ref.Val) (jsonpatch.Patch, error) {
 	}
 	patch := jsonpatch.Patch{}
 	for it := list.Iterator(); it.HasNext() == types.True; {
-		operation, ok := it.Next().(*celmutation.JSONPatchVal)
-		if !ok {
-			return nil, fmt.Errorf("type mismatch: JSONPatchType.expression should evaluate to array of JSONPatch")
+		operation, err := toOperation(it.Next())
+		if err != nil {
+			return nil, err
 		}
-		members := map[string]any{"op": operation.Op, "path": operation.Path}
-		if operation.From != "" {
-			members["from"] = operation.From
-		}
-		if operation.Val != nil {
-			var err error
-			if members["value"], err = toJSONValue(operation.Val); err != nil {
-				return nil, err
-			}
-		}
-		encoded := jsonpatch.Operation{}
-		for name, member := range members {
-			text, err := json.Marshal(member)
-			if err != nil {
-				return nil, err
-			}
-			encoded[name] = (*json.RawMessage)(&text)
-		}
-		patch = append(patch, encoded)
+		patch = append(patch, operation)
 	}
 	return patch, nil
 }
 
-// toJSONValue converts a scalar, list, map or Object value of CEL to its JSON form.
-func toJSONValue(value ref.Val) (any, error) {
+// toOperation converts a JSONPatch value to an operation. As in the API server, a map with the keys
+// op, path and from works too.
+func toOperation(value ref.Val) (jsonpatch.Operation, error) {
+	const mismatch = "type mismatch: JSONPatchType.expression should evaluate to array of JSONPatch"
+	native, err := value.ConvertToNative(reflect.TypeFor[*celmutation.JSONPatchVal]())
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", mismatch, err)
+	}
+	fields, ok := native.(*celmutation.JSONPatchVal)
+	if !ok {
+		return nil, fmt.Errorf("%s, got element of %T", mismatch, native)
+	}
+	operation := jsonpatch.Operation{"op": quote(fields.Op), "path": quote(fields.Path)}
+	if fields.From != "" {
+		operation["from"] = quote(fields.From)
+	}
+	if fields.Val != nil {
+		if operation["value"], err = toJSON(fields.Val); err != nil {
+			return nil, err
+		}
+	}
+	return operation, nil
+}
+
+// quote uses the escapes of Go, as the API server does. So a patch fails if its path has a control
+// character that JSON escapes in another way.
+func quote(text string) *json.RawMessage { return new(json.RawMessage(strconv.Quote(text))) }
+
+// toJSON converts a scalar, list, map or Object value of CEL to JSON.
+func toJSON(value ref.Val) (*json.RawMessage, error) {
+	const notJSON = "JSONPath valueExpression evaluated to a type that could not marshal to JSON"
 	if object, ok := value.(*dynamic.ObjectVal); ok {
 		if err := object.CheckTypeNamesMatchFieldPathNames(); err != nil {
 			return nil, typeMismatch(err)
@@ -101,7 +113,11 @@ func toJSONValue(value ref.Val) (any, error) {
 	}
 	native, err := value.ConvertToNative(reflect.TypeFor[*structpb.Value]())
 	if err != nil {
-		return nil, fmt.Errorf("JSONPath valueExpression evaluated to a type that could not marshal to JSON: %w", err)
+		return nil, fmt.Errorf("%s: %w", notJSON, err)
 	}
-	return native, nil
+	text, err := json.Marshal(native)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", notJSON, err)
+	}
+	return new(json.RawMessage(text)), nil
 }

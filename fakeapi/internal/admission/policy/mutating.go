@@ -171,7 +171,7 @@ func (r *mutatingRun) invokeWith(ctx context.Context, c *candidate[*mutations], 
 		return "", err
 	}
 	in.Unmatched = r.options.Metrics.PolicyConditions(c.policy.name)
-	matched, condition, err := program.conditions.Match(ctx, in)
+	matched, condition, err := program.conditions.MatchBeforePatch(ctx, in)
 	switch {
 	case err != nil:
 		r.applyFailurePolicy(c, c.denial(err))

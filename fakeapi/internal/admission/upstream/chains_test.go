@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ import (
 	clientscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/openapi"
 	"k8s.io/client-go/openapi/openapitest"
+	"k8s.io/kube-openapi/pkg/schemamutation"
 	"k8s.io/kube-openapi/pkg/spec3"
 	"k8s.io/kube-openapi/pkg/validation/spec"
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
@@ -173,7 +175,8 @@ type openAPISchema struct {
 	converter managedfields.TypeConverter
 }
 
-// coreSchema returns the schema of ConfigMaps and Namespaces.
+// coreSchema returns the schema of ConfigMaps, Namespaces and Pods. It is small, because each chain of
+// k8s.io/apiserver parses it.
 var coreSchema = sync.OnceValue(func() openAPISchema {
 	document, err := func() (*spec3.OpenAPI, error) {
 		paths, err := openapitest.NewEmbeddedFileClient().Paths()
@@ -190,11 +193,11 @@ var coreSchema = sync.OnceValue(func() openAPISchema {
 	if err != nil {
 		panic(err)
 	}
-	needed := []string{"io.k8s.api.core.v1.ConfigMap", "io.k8s.api.core.v1.Namespace"}
-	maps.DeleteFunc(document.Components.Schemas, func(name string, _ *spec.Schema) bool {
-		return !slices.Contains(needed, name) && !strings.Contains(name, "core.v1.Namespace") &&
-			!strings.HasPrefix(name, "io.k8s.apimachinery.")
-	})
+	needed := map[string]*spec.Schema{}
+	for _, kind := range []string{"ConfigMap", "Namespace", "Pod"} {
+		copySchema(needed, document.Components.Schemas, "io.k8s.api.core.v1."+kind)
+	}
+	document.Components.Schemas = needed
 	document.Paths = nil
 	encoded, err := json.Marshal(document)
 	if err != nil {
@@ -206,6 +209,22 @@ var coreSchema = sync.OnceValue(func() openAPISchema {
 	}
 	return openAPISchema{encoded, converter}
 })
+
+// copySchema copies a schema, and all that it refers to.
+func copySchema(to, from map[string]*spec.Schema, name string) {
+	if from[name] == nil || to[name] != nil {
+		return
+	}
+	to[name] = from[name]
+	walker := schemamutation.Walker{
+		SchemaCallback: schemamutation.SchemaCallBackNoop,
+		RefCallback: func(ref *spec.Ref) *spec.Ref {
+			copySchema(to, from, path.Base(ref.String()))
+			return ref
+		},
+	}
+	walker.WalkSchema(from[name])
+}
 
 // rules is an authorizer. It allows a request if its verb or path has the letter e, so that the decision
 // depends on the expressions that ask it.
@@ -269,8 +288,8 @@ func send(ctx context.Context, c chainInterface, r request, server *webhookServe
 	return out
 }
 
-// random matches what differs between runs: the uid of a review, and the ports of a connection.
-var random = regexp.MustCompile(`127\.0\.0\.1:[0-9]+|[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f-]{22}`)
+// random matches what differs between runs: the ports of a connection, the uid of a review, and pointers.
+var random = regexp.MustCompile(`127\.0\.0\.1:[0-9]+|[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f-]{22}|0x[0-9a-f]+`)
 
 // describeError returns the complete Status of an error. Policies are evaluated in any order, so it sorts
 // the causes.

@@ -389,42 +389,17 @@ func (g *generator) mutatingPolicy(
 				admissionregistrationv1.IfNeededReinvocationPolicy),
 		},
 	}
-	for range 1 + g.IntN(2) {
-		policy.Spec.Mutations = append(policy.Spec.Mutations, pick(g.Rand, g.jsonPatch(), g.applyConfiguration()))
+	if g.IntN(2) == 0 {
+		g.mutatePods(&policy.Spec)
+	} else {
+		for range 1 + g.IntN(2) {
+			policy.Spec.Mutations = append(policy.Spec.Mutations, g.mutation())
+		}
 	}
 	return policy, &admissionregistrationv1.MutatingAdmissionPolicyBinding{
 		ObjectMeta: metav1.ObjectMeta{Name: name + "-binding", ResourceVersion: "1"},
 		Spec: admissionregistrationv1.MutatingAdmissionPolicyBindingSpec{
 			PolicyName: name, ParamRef: g.paramRef(params), MatchResources: pick(g.Rand, nil, nil, g.matchResources()),
 		},
-	}
-}
-
-func (g *generator) jsonPatch() admissionregistrationv1.Mutation {
-	return admissionregistrationv1.Mutation{
-		PatchType: admissionregistrationv1.PatchTypeJSONPatch,
-		JSONPatch: &admissionregistrationv1.JSONPatch{Expression: pick(g.Rand,
-			`[JSONPatch{op: "add", path: "/metadata/labels/a", value: "2"}]`,
-			`[JSONPatch{op: "add", path: "/metadata/annotations", value: {"m": string(has(object.metadata.annotations))}}]`,
-			`[JSONPatch{op: "add", path: "/metadata/labels", value: {"m0": "1"}}]`,
-			`has(object.metadata.labels) ? [JSONPatch{op: "remove", path: "/metadata/labels"}] : []`,
-			`[JSONPatch{op: "test", path: "/metadata/name", value: "web"}, JSONPatch{op: "add", path: "/data", value: {"k0": "3"}}]`,
-			`[JSONPatch{op: "add", path: "/data/" + jsonpatch.escapeKey("a/b"), value: variables.v1}]`,
-			`[JSONPatch{op: "add", path: "/data", value: {"k0": 7}}]`,
-			`[]`,
-		)},
-	}
-}
-
-func (g *generator) applyConfiguration() admissionregistrationv1.Mutation {
-	return admissionregistrationv1.Mutation{
-		PatchType: admissionregistrationv1.PatchTypeApplyConfiguration,
-		ApplyConfiguration: &admissionregistrationv1.ApplyConfiguration{Expression: pick(g.Rand,
-			`Object{metadata: Object.metadata{labels: Object.metadata.labels{m0: "1"}}}`,
-			`Object{metadata: Object.metadata{labels: {"m0": variables.v1}}}`,
-			`Object{data: {"k0": object.data["k1"]}}`,
-			`Object{}`,
-			`object.metadata.name == 'a' ? Object{metadata: Object.metadata{annotations: {"n": "1"}}} : Object{}`,
-		)},
 	}
 }

@@ -48,6 +48,11 @@ var endpoints = []endpoint{
 		newObject:  func() runtime.Object { return &corev1.ConfigMap{} },
 	},
 	{
+		resource: corev1.SchemeGroupVersion.WithResource("pods"), kind: corev1.SchemeGroupVersion.WithKind("Pod"),
+		operations: []admission.Operation{admission.Create, admission.Update},
+		newObject:  func() runtime.Object { return &corev1.Pod{} },
+	},
+	{
 		resource: corev1.SchemeGroupVersion.WithResource("namespaces"), kind: corev1.SchemeGroupVersion.WithKind("Namespace"),
 		isCluster: true, operations: []admission.Operation{admission.Create, admission.Update, admission.Delete},
 		newObject: func() runtime.Object { return &corev1.Namespace{} },
@@ -189,8 +194,8 @@ var namespaceNames = []string{"red", "blue", "green"}
 // randomRequest returns a request to one of the endpoints.
 func randomRequest(r *rand.Rand) request {
 	i := r.IntN(len(endpoints))
-	if r.IntN(2) == 0 {
-		i = 0 // ConfigMaps have the most fields that expressions read
+	if r.IntN(5) < 3 {
+		i = r.IntN(2) // ConfigMaps and pods have the most fields that expressions read
 	}
 	e := endpoints[i]
 	q := request{Endpoint: i, Operation: pick(r, e.operations...), Name: pick(r, "a", "web", "long-name-of-an-object"),
@@ -215,6 +220,25 @@ func randomRequest(r *rand.Rand) request {
 		q.Old = randomObject(r, e, q)
 	}
 	return q
+}
+
+// podSpecs has the spec for each name of a pod.
+var podSpecs = map[string]string{
+	"a": `{"containers": [{"name": "a", "image": "a"}]}`,
+	"web": `{
+		"containers": [
+			{"name": "a", "image": "example.com/a", "args": ["x"], "env": [{"name": "A", "value": "1"}],
+				"resources": {"requests": {"cpu": "100m"}}},
+			{"name": "b", "image": "b:1", "resources": {"limits": {"memory": "64Mi"}}}
+		],
+		"tolerations": [{"key": "gpu", "operator": "Exists"}, {"key": "spot", "operator": "Exists"}]
+	}`,
+	"long-name-of-an-object": `{
+		"containers": [{"name": "b", "image": "b", "env": [{"name": "A"}, {"name": "A", "value": "2"}]}],
+		"initContainers": [{"name": "init", "image": "example.com/init"}],
+		"nodeSelector": {"a": "1"}, "securityContext": {"runAsUser": 1000},
+		"tolerations": [{"key": "gpu", "operator": "Exists"}]
+	}`,
 }
 
 func randomObject(r *rand.Rand, e endpoint, q request) json.RawMessage {
@@ -243,6 +267,8 @@ func randomObject(r *rand.Rand, e endpoint, q request) json.RawMessage {
 			}
 			object["data"] = data
 		}
+	case "Pod":
+		object["spec"] = json.RawMessage(podSpecs[q.Name]) // an update cannot change it
 	case "Widget":
 		object["spec"] = map[string]any{"replicas": r.IntN(3), "maxReplicas": r.IntN(3)}
 		object["data"] = map[string]any{"k0": "3", "size": "64Mi"}
