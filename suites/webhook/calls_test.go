@@ -403,7 +403,7 @@ func TestBaselineAcceptsOnePlace(t *testing.T) {
 		if !slices.Equal(keys(report, reports.LevelFailure), want) || !strings.Contains(text(report), "color: green") {
 			t.Errorf("%s: want a failure for the second bug:\n%s", samples, text(report))
 		}
-		if !strings.Contains(text(report), "another crash has the same baseline key") {
+		if !strings.Contains(text(report), "another finding has the same baseline key") {
 			t.Errorf("%s: the accepted crash is not shown:\n%s", samples, text(report))
 		}
 	}

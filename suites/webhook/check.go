@@ -41,7 +41,10 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 		Target: cmp.Or(j.Target.Name, target.FakeAPI), Reports: j.Reports,
 	}
 	read := func(baseline *driver.Baseline) error {
-		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
+		j.run.IsKnown = func(f check.Finding) bool {
+			has := func(key string) bool { return baseline.Has(f.Check.ID + " " + key) }
+			return j.WriteBaseline || has(f.Key) || slices.ContainsFunc(f.Aliases, has)
+		}
 		j.accepted = baseline.Accepted(time.Now())
 		return err
 	}
@@ -143,6 +146,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.addProgramFindings(result)
 	j.noteProcessDifferences(result)
 	j.noteRequestDifferences(result)
+	j.noteSimilarCases(result)
 	j.describe(result)
 	if j.webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
 		markNotesAboutRun(result.Findings)
@@ -264,6 +268,22 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 				"that object first.",
 		})
 	}
+}
+
+// noteSimilarCases adds a note if some allowed cases got no variations.
+func (j *job) noteSimilarCases(result *reports.Result) {
+	const maxNames = 3
+	similar := j.webhook.Samples().Similar
+	hasVariations := slices.ContainsFunc(j.run.Checks, func(c *check.Check) bool { return c.Scope == check.Inputs })
+	if len(similar) == 0 || !hasVariations {
+		return
+	}
+	result.Add(check.InputsRule(), reports.Finding{
+		Key: "similar-cases",
+		Message: fmt.Sprintf("Gatehouse varied a similar case in place of %s (%s); it varies each object of --samples",
+			reports.Count(len(similar), "allowed case"), reports.Some(similar, maxNames)),
+		Fix: "To vary such an object too, give it with --samples.",
+	})
 }
 
 const endedEarly = "the run ended early"

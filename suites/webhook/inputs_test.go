@@ -307,6 +307,7 @@ func TestObjectThatTheWebhookReads(t *testing.T) {
 		resources string
 		spec      string
 		want      string
+		also      string // a second finding
 	}{
 		"a mount without a volume":  {inject: mounts, want: noVolume},
 		"a webhook gets the object": {inject: mounts, resources: "agents, pods", want: noVolume},
@@ -318,6 +319,7 @@ func TestObjectThatTheWebhookReads(t *testing.T) {
 		"a volume with the name of the object": {
 			inject: with(func(a agent) string { return a.Metadata.Name }, "volumes: {name: VALUE}"),
 			want:   warning("spec.volumes.name FieldValueInvalid", "metadata.name"),
+			also:   warning("spec.volumes.name FieldValueInvalid", "metadata.name#2"), // it has dots, or is too long
 		},
 		"a container without an image": {
 			inject: with(debug, "containers: {name: VALUE}"),
@@ -358,8 +360,12 @@ func TestObjectThatTheWebhookReads(t *testing.T) {
 					got = append(got, key)
 				}
 			}
-			if !slices.Equal(got, []string{test.want}) || len(report.Gaps) > 0 {
-				t.Fatalf("got %q, want %q and no gap:\n%s", got, test.want, text(report))
+			want := []string{test.want}
+			if test.also != "" {
+				want = append(want, test.also)
+			}
+			if !slices.Equal(slices.Sorted(slices.Values(got)), want) || len(report.Gaps) > 0 {
+				t.Fatalf("got %q, want %q and no gap:\n%s", got, want, text(report))
 			}
 			all := allText(report)
 			showsBoth := strings.Contains(all, "kind: Agent") && strings.Contains(all, "kind: Pod")

@@ -37,7 +37,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		// object is large, so only the first finding of each cause gets evidence.
 		finding := j.newFinding(f)
 		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
-			others := j.otherPlaces(o.Findings, i)
+			others := j.otherBugs(o.Findings, i)
 			finding.Evidence = append(j.evidenceOf(f), others...)
 			finding.Excerpt = append(j.excerptOf(f), others...)
 		}
@@ -76,15 +76,15 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	}
 }
 
-// otherPlaces returns the stack traces of the other crashes that have the same key as
-// findings[index], if the run has a baseline. Keys contain no line numbers, so the baseline may
-// accept a new crash while the report shows the old one.
-func (j *job) otherPlaces(findings []check.Finding, index int) (evidence []reports.Evidence) {
+// otherBugs returns the stack traces or the messages of the other findings that have the same key as
+// findings[index], if the run has a baseline. Keys contain neither, so the baseline may accept a new
+// bug while the report shows the old one.
+func (j *job) otherBugs(findings []check.Finding, index int) (evidence []reports.Evidence) {
 	for i, other := range findings {
-		if j.Baseline != "" && i != index && other.Key == findings[index].Key {
+		if j.Baseline != "" && i != index && findings[index].SharesKeyWith(other) {
 			text := stacktrace.WithOwnFrames(cmp.Or(other.StackTraces.String(), other.Message))
 			evidence = append(evidence, reports.Evidence{
-				Title: "another crash has the same baseline key, and may be the new one",
+				Title: "another finding has the same baseline key, and may be the new one",
 				Text:  shorten(strings.TrimSpace(text)),
 			})
 		}
@@ -107,7 +107,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
-		Rank: f.Rank(), AboutRun: f.IsAboutRun,
+		Aliases: f.Aliases, Rank: f.Rank(), AboutRun: f.IsAboutRun,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Fix = cmp.Or(redact(fixFor(*o)), f.Fix)

@@ -231,7 +231,7 @@ func TestWebhooksWithOneName(t *testing.T) {
 		"one is not reached": {second: []string{"configmaps", "events"}, want: []string{"gap webhook " + second}},
 		"the first one gives an invalid response": {
 			first: []string{`.com/"`, `.com/invalid"`},
-			want:  []string{"contract.answers colors/colors.example.com (validating) create v1 ConfigMap sky"},
+			want:  []string{"contract.answers colors/colors.example.com (validating) create v1 ConfigMap"},
 		},
 		"both crash for one request": {
 			first: []string{`.com/"`, `.com/crash"`}, second: []string{`.com/"`, `.com/crash"`},

@@ -136,7 +136,7 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 	if b == nil {
 		return nil
 	}
-	occurring, isComplete := keysOf(*r), r.Problem() == ""
+	occurring, isComplete := b.keysOf(*r), r.Problem() == ""
 	var unused []baselineEntry
 	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
 		if isComplete && !occurring.Has(key) && wouldFind(key) {
@@ -175,11 +175,11 @@ func whyIncomplete(r reports.Result) string {
 }
 
 // keysOf returns the keys of the failures, the warnings and the gaps.
-func keysOf(r reports.Result) sets.Set[string] {
+func (b *Baseline) keysOf(r reports.Result) sets.Set[string] {
 	keys := sets.New[string]()
 	for _, f := range r.Findings {
 		if f.Level != reports.LevelNote {
-			keys.Insert(f.Key)
+			keys.Insert(b.keyOf(f))
 		}
 	}
 	for _, gap := range r.Gaps {
@@ -188,28 +188,38 @@ func keysOf(r reports.Result) sets.Set[string] {
 	return keys
 }
 
+// keyOf returns the key under which the baseline has a finding: its own, or else an alias. If it has
+// neither, keyOf returns the own key.
+func (b *Baseline) keyOf(f reports.Finding) string {
+	if i := slices.IndexFunc(f.Aliases, b.Has); i >= 0 && !b.Has(f.Key) {
+		return f.Aliases[i]
+	}
+	return f.Key
+}
+
 // accept marks each finding and gap that has a current entry as accepted. If its entry has expired,
 // accept adds a finding that says so.
 func (b *Baseline) accept(r *reports.Result) {
-	var expired []baselineEntry
+	expired := map[string]baselineEntry{}
 	reasonFor := func(key string) string {
 		e, has := b.entries[key]
 		switch {
 		case !has:
 			return ""
 		case e.hasExpired(r.Start):
-			expired = append(expired, e)
+			expired[key] = e
 			return ""
 		}
 		return cmp.Or(e.Reason, "it is in "+b.path)
 	}
 	for i, f := range r.Findings {
-		r.Findings[i].Accepted = reasonFor(f.Key)
+		r.Findings[i].Accepted = reasonFor(b.keyOf(f))
 	}
 	for i, gap := range r.Gaps {
 		r.Gaps[i].Accepted = reasonFor(gap.Key)
 	}
-	for _, e := range expired {
+	for _, key := range slices.Sorted(maps.Keys(expired)) {
+		e := expired[key]
 		r.Add(reports.ExpiredRule(), reports.Finding{
 			Key: e.Key, Position: e.position, Message: "expired on " + e.Expires + ": " + e.Key,
 		})

@@ -131,7 +131,8 @@ func (w *podExpressions) specField() (name, value string) {
 			"{'runAsUser': object.spec.securityContext.?runAsUser.orValue(1) + 1}")
 	}
 	name, value = w.containerField()
-	return "containers", fmt.Sprintf("%s.map(c, Object.spec.containers{name: c.name, %s: %s})", w.containers(), name, value)
+	return "containers", fmt.Sprintf("%s.map(c, Object.spec.containers{name: c.name, %s: %s})",
+		w.containers(), name, value)
 }
 
 // patches returns an expression for a list of JSON patches.

@@ -19,6 +19,8 @@ type request struct {
 	path     *tree.Node // nil for all other cases and steps
 	samples  []sample
 	hasMerge bool
+	// isRejected means that the request is expected to fail.
+	isRejected bool
 	// circumstances identifies the other fields that make it a different request, such as the user.
 	circumstances [sha256.Size]byte
 }
@@ -32,17 +34,17 @@ func (l *loader) requestOf(n *tree.Node, verbs ...string) request {
 			l.dialect.Grow(path, sampleSize*len(samples))
 			return request{
 				verb: verb, path: path, samples: samples, hasMerge: n.Get("merge") != nil,
-				circumstances: circumstancesOf(n),
+				isRejected: expectsRejection(n), circumstances: circumstancesOf(n),
 			}
 		}
 	}
 	return request{}
 }
 
-// circumstancesOf returns request.circumstances for a case, or for a case and its step.
+// circumstancesOf returns request.circumstances for a table, a case, or a case and its step.
 func circumstancesOf(nodes ...*tree.Node) [sha256.Size]byte {
 	var text []byte
-	for _, name := range []string{"user", "namespace", "setup", "subresource"} {
+	for _, name := range []string{"user", "namespace", "setup", "subresource", "manifests", "bind"} {
 		for _, n := range nodes {
 			if field := n.Get(name); field != nil {
 				text = fmt.Appendln(text, name, field.Any())
@@ -60,10 +62,34 @@ func (r request) unchanged() []sample {
 	return r.samples
 }
 
-func (l *loader) markSent(r request) {
-	for _, s := range r.unchanged() {
-		l.sent.Insert(s.Object)
+// folderCase is the case that a directory such as denied/ has for one of its objects.
+type folderCase struct {
+	object     *manifest.Object
+	isRejected bool
+}
+
+// replaceFolderCases records the cases of directories that a request of a table replaces. It must be
+// the same request: a plain creation. If the whole table has a namespace, a setup or manifests, the
+// objects may need these, or be exempt because of them. So the expectation must then be the same too.
+func (l *loader) replaceFolderCases(table *tree.Node, r request) {
+	if r.verb != "create" || r.circumstances != circumstancesOf() {
+		return
 	}
+	isPlain := circumstancesOf(table) == circumstancesOf()
+	for _, s := range r.unchanged() {
+		l.sent.Insert(folderCase{s.Object, r.isRejected})
+		if isPlain {
+			l.sent.Insert(folderCase{s.Object, !r.isRejected})
+		}
+	}
+}
+
+// expectsRejection reports whether a case or a step expects its request to fail.
+func expectsRejection(n *tree.Node) bool {
+	expect := n.Get("expect")
+	return expect != nil && slices.ContainsFunc([]string{"denied", "invalid", "error"}, func(name string) bool {
+		return expect.Text == name || expect.Get(name) != nil
+	})
 }
 
 // file returns the path of the request's file or directory.
@@ -109,15 +135,16 @@ func (c claims) hasOwnCase(r request, s sample) bool {
 // expandCases returns the cases for the entries of a table. An entry that creates or updates a
 // directory, or a file with several objects, gives a case for each object without one of its own.
 // A case without a name is named after the object's file.
-func (l *loader) expandCases(entries []*tree.Node) (cases []*tree.Node) {
-	entries = slices.Clone(entries)
+func (l *loader) expandCases(table *tree.Node) (cases []*tree.Node) {
+	entries := slices.Clone(table.Get("cases").Items)
 	requests, claimed, names := make([]request, len(entries)), claims{}, caseNames{}
 	for i, entry := range entries {
 		r := l.requestOf(entry, "create", "update")
 		requests[i] = r
-		l.markSent(r)
-		claimed.add(r)
-		claimed.add(l.firstStepOf(entry))
+		for _, own := range []request{r, l.firstStepOf(entry)} {
+			l.replaceFolderCases(table, own)
+			claimed.add(own)
+		}
 		if r.namesOneObject() {
 			entries[i] = withName(entry, r.samples[0].name)
 		}
@@ -164,7 +191,7 @@ func (n caseNames) take(wanted string) string {
 // casesOf returns a case for each object of an entry that needs one.
 func (l *loader) casesOf(entry *tree.Node, r request, claimed claims, names caseNames) (cases []*tree.Node) {
 	for _, s := range r.samples {
-		if claimed.hasOwnCase(r, s) || l.sentByTables.Has(s.Object) {
+		if claimed.hasOwnCase(r, s) || l.sentByTables.Has(folderCase{s.Object, r.isRejected}) {
 			continue
 		}
 		one := &tree.Node{Kind: tree.Map, Pos: s.Position, Fields: entry.Fields}

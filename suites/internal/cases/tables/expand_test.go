@@ -22,16 +22,16 @@ func TestDirectoryLosesNoObject(t *testing.T) {
 	paths := map[string]string{"a": "a.yaml", "b": "two.yaml#b", "c": "two.yaml#c", "d": "deep/d.yaml"}
 	objects := slices.Sorted(maps.Keys(paths))
 	uses := []struct {
-		form              string
-		isSent, isOwnCase bool
+		form      string
+		isOwnCase bool
 	}{
-		{form: "{create: PATH, expect: {denied: own}}", isSent: true, isOwnCase: true},
-		{form: "{name: NAME, create: PATH}", isSent: true, isOwnCase: true},
-		{form: "{name: NAME, steps: [{create: PATH, expect: allowed}]}", isSent: true, isOwnCase: true},
-		{form: "{name: NAME, steps: [{create: PATH}, {delete: PATH}]}", isSent: true},
-		{form: "{create: PATH, user: {name: admin}}", isSent: true},
-		{form: "{name: NAME, namespace: {labels: {a: b}}, steps: [{create: PATH, expect: allowed}]}", isSent: true},
-		{form: "{update: PATH}", isSent: true},
+		{form: "{create: PATH, expect: {denied: own}}", isOwnCase: true},
+		{form: "{name: NAME, create: PATH}", isOwnCase: true},
+		{form: "{name: NAME, steps: [{create: PATH, expect: allowed}]}", isOwnCase: true},
+		{form: "{name: NAME, steps: [{create: PATH}, {delete: PATH}]}"},
+		{form: "{create: PATH, user: {name: admin}}"},
+		{form: "{name: NAME, namespace: {labels: {a: b}}, steps: [{create: PATH, expect: allowed}]}"},
+		{form: "{update: PATH}"},
 		{form: "{create: PATH, merge: {data: {x: z}}}"},
 		{form: "{name: NAME, steps: [{create: PATH, merge: {data: {x: z}}, expect: allowed}]}"},
 		{form: "{name: NAME, setup: [PATH], delete: PATH}"},
@@ -57,7 +57,7 @@ func TestDirectoryLosesNoObject(t *testing.T) {
 				if hasDirectory && !use.isOwnCase {
 					want = append(want, table+" "+name)
 				}
-				if hasDirectory || use.isSent {
+				if hasDirectory || use.isOwnCase {
 					unsent.Delete(name)
 				}
 			}
@@ -70,6 +70,18 @@ func TestDirectoryLosesNoObject(t *testing.T) {
 		writeTree(t, files)
 		if got, err := deniedByDirectories(); err != nil || !slices.Equal(got, want) {
 			t.Fatalf("got %q and %v, want %q for\n%s%s", got, err, want, files["first.yaml"], files["second.yaml"])
+		}
+	}
+}
+
+func TestNamespaceOfATableReplacesOnlyTheSameExpectation(t *testing.T) {
+	for expect, want := range map[string]string{"allowed": "denied a", "denied": "test a"} {
+		writeTree(t, map[string]string{
+			"denied/a.yaml": configMap("a"),
+			"test.yaml":     "{namespace: {labels: {a: b}}, cases: [{create: denied/, expect: " + expect + "}]}",
+		})
+		if got, err := deniedByDirectories(); err != nil || !slices.Equal(got, []string{want}) {
+			t.Errorf("expect: %s: got %q and %v, want %q", expect, got, err, want)
 		}
 	}
 }

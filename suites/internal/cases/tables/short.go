@@ -185,7 +185,6 @@ func (l *loader) fullStep(step *tree.Node) *tree.Node {
 	for _, field := range step.Fields {
 		switch field.Key {
 		case "create", "update", "raw", "apply":
-			l.markSent(l.requestOf(step, field.Key))
 			step = step.With(field.Key, l.objectOf(field.Value))
 		case "patch", "delete", "get", "connect":
 			step = step.With(field.Key, l.identityOf(field.Value))

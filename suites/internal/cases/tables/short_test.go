@@ -152,8 +152,8 @@ func TestFolders(t *testing.T) {
 		want []string
 	}{
 		{"crds", []string{"crds/used/test/good denied []", "crds/invalid/a-bad invalid [crd]",
-			"crds/invalid/a-valid-good invalid [crd]", "crds/used/invalid/old invalid []",
-			"crds/valid/good allowed [crd]"}},
+			"crds/invalid/a-valid-good invalid [crd]", "crds/used/invalid/good invalid []",
+			"crds/used/invalid/old invalid []", "crds/valid/good allowed [crd]"}},
 		{"crds/valid", []string{"crds/valid/good allowed [crd]"}},
 		{"crds/invalid/a/valid", []string{"crds/invalid/a/valid/good allowed [bad]"}},
 	} {

@@ -209,14 +209,15 @@ var folderExpectations = map[string]string{"valid": "allowed", "invalid": "inval
 	"denied": "denied"}
 
 // caseFolders generates a table for each directory below paths that has a name in
-// folderExpectations, such as denied/. It skips a directory if other tables already send all its
-// objects unchanged.
+// folderExpectations, such as denied/. It skips a directory if other tables replace all its cases.
 func (l *loader) caseFolders(paths []string) []*tableFile {
 	folders := map[string]bool{}
 	for name, file := range l.files {
 		for _, path := range paths {
 			folder := caseFolder(filepath.Clean(path), name)
-			if folder != "" && file != nil && !file.table && !l.sentByTables.HasAll(file.manifests...) {
+			isRejected := folderExpectations[filepath.Base(folder)] != "allowed"
+			needsCase := func(o *manifest.Object) bool { return !l.sentByTables.Has(folderCase{o, isRejected}) }
+			if folder != "" && file != nil && !file.table && slices.ContainsFunc(file.manifests, needsCase) {
 				folders[folder] = true
 			}
 		}
@@ -291,13 +292,13 @@ type loader struct {
 	errs     []error // in manifests
 
 	writtenKinds map[*manifest.Object]schema.GroupVersionKind
-	// sent has the objects that cases send unchanged. sentByTables is its state after the user's
-	// tables. It is empty until then, so only the tables of caseFolders skip its objects.
-	sent, sentByTables sets.Set[*manifest.Object]
+	// sent has the cases that tables have replaced. sentByTables is its state after the user's
+	// tables. It is empty until then, so only the tables of caseFolders skip them.
+	sent, sentByTables sets.Set[folderCase]
 }
 
 func newLoader(options Options) *loader {
-	l := &loader{options: options, files: map[string]*tableFile{}, sent: sets.New[*manifest.Object]()}
+	l := &loader{options: options, files: map[string]*tableFile{}, sent: sets.New[folderCase]()}
 	l.writtenKinds = map[*manifest.Object]schema.GroupVersionKind{}
 	l.dialect = &format.Dialect{
 		FileFields: []string{"manifests", "bind"}, CaseFields: stepFields, Cases: l.expandCases, FullForm: l.fullForms,

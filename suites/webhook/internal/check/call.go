@@ -237,8 +237,12 @@ var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|\b[0-9a-f-]{8,}\b|-?\d+`)
 func (c *Call) Values() sets.Set[string] {
 	var old Object
 	_ = utiljson.Unmarshal(c.Request.OldObject.Raw, &old) // a creation has none
+	return valuesIn(old, c.object())
+}
+
+func valuesIn(objects ...Object) sets.Set[string] {
 	values := sets.New[string]()
-	for _, o := range []Object{old, c.object()} {
+	for _, o := range objects {
 		for _, path := range edit.Leaves(o) {
 			values.Insert(fmt.Sprint(path.Get(o)))
 		}

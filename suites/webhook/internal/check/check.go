@@ -21,7 +21,8 @@
 //   - An observer is a check that evaluates the requests of all checks; see [Check.Observe].
 //   - A reader is a sample whose result depends on an object in its setup; see [Reader].
 //   - The key of a finding identifies it in a baseline. Its cause groups it with the other findings
-//     of the same bug, so that reports show them as one.
+//     of the same bug, so that reports show them as one. Its symptom tells it apart from another
+//     bug with the same key.
 package check
 
 import (
@@ -136,8 +137,11 @@ type Check struct {
 	// see [Summary.Tests].
 	Only Kinds
 	// IsKeyedByInput means that different inputs usually show different bugs, so the key of a
-	// finding includes its sample or its edited fields.
+	// finding includes its kind and its edited fields. If Scope is Samples, it names the sample.
 	IsKeyedByInput bool
+	// Generalize, if not nil, returns the final KeyPart and Field of a finding, after the check has
+	// seen all inputs. Findings that get the same key become one.
+	Generalize func(Finding) (keyPart, field string)
 	// Run makes the requests of the check and evaluates them. If a webhook gives no valid response
 	// to one of the requests, the input counts as not checked for that webhook.
 	Run Func
@@ -260,6 +264,10 @@ type Finding struct {
 	// Result, or else Path.
 	KeyPart string
 	Message string
+	// Reason is the message of the webhook or the API server that identifies the bug. Run appends it
+	// to Message. Findings with one key are kept apart if it differs in more than values, so a
+	// message that is only an example belongs in Message.
+	Reason string
 	// CausePart is the part of [Finding.Cause] that the check supplies. It must be equal for all
 	// findings that one bug explains, whatever their inputs and webhooks are, so it must not quote
 	// a webhook's message. The default is the step id of Result.
@@ -297,13 +305,19 @@ type Finding struct {
 	Input         Input
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
+	// Aliases are the keys of the findings that Run has dropped as duplicates of this one. [Numbered]
+	// sets them.
+	Aliases []string
+
+	symptom    symptom
+	duplicates []Finding
 }
 
 // Cause returns a string that is equal for all findings of one bug, so that reports can show them
 // as one. The findings may come from different checks, because a single patch operation, crash or
 // denial can break several rules.
 func (f Finding) Cause() string {
-	isNote := f.level() == reports.LevelNote
+	isNote := f.isNote()
 	switch {
 	case f.Result.IsUntrusted() && !isNote:
 		return CauseUntrusted
@@ -312,7 +326,7 @@ func (f Finding) Cause() string {
 	case f.Place() != "" && !isNote:
 		return CauseOfCrash(f.StackTraces)
 	case f.IsCrash() && !isNote:
-		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
+		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.crashSymptom().checksum())
 	case f.ShowsCase && f.Result.Denied():
 		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
 	case f.ShowsCase:
@@ -326,23 +340,20 @@ func CauseOfCrash(traces stacktrace.List) string { return "crash at " + traces.P
 
 func (f Finding) level() reports.Level { return cmp.Or(f.Level, f.Check.Level) }
 
-// outweighs reports whether f is a failure and other is not. Inputs can show one key at several
-// levels, and a milder finding must not hide a failure.
-func (f Finding) outweighs(other Finding) bool {
-	return f.level() == reports.LevelFailure && other.level() != reports.LevelFailure
+func (f Finding) isNote() bool { return f.level() == reports.LevelNote }
+
+// severity is higher for a worse level.
+func (f Finding) severity() int {
+	return slices.Index([]reports.Level{reports.LevelNote, reports.LevelWarning, reports.LevelFailure}, f.level())
 }
+
+// outweighs reports whether f has a worse level than other. Inputs can show one key at several
+// levels, and a milder finding must not hide a worse one.
+func (f Finding) outweighs(other Finding) bool { return f.severity() > other.severity() }
 
 // Place returns the location in the webhook's source code where the request crashed, or "" if it is
 // not known.
 func (f Finding) Place() string { return f.StackTraces.Place() }
-
-// Covers reports whether other, a finding of the same check, is a duplicate of f: it has the same
-// key and is not a crash at a different source location.
-func (f Finding) Covers(other Finding) bool { return f.Key == other.Key && f.hasPlaceOf(other) }
-
-func (f Finding) hasPlaceOf(other Finding) bool {
-	return other.Place() == "" || other.Place() == f.Place()
-}
 
 // IsCrash reports whether the finding is about a request that got no valid response.
 func (f Finding) IsCrash() bool { return f.Result != nil && f.Result.HasCrashed() }
@@ -389,7 +400,10 @@ func (p *Pass) Diff(from, to Object) []edit.Change {
 func (p *Pass) report(f Finding) {
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
 	f.NeedsWholeRun = f.NeedsWholeRun || p.origin.isReplay
-	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
+	if f.Message != "" && f.Reason != "" {
+		f.Message += ": "
+	}
+	f.Message = strings.TrimSuffix(f.Message+f.Reason, ": ") // the message of a webhook can be empty
 	if r := f.Result; r != nil {
 		f.KeyPart, f.CausePart = cmp.Or(f.KeyPart, r.ID), cmp.Or(f.CausePart, r.ID)
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
@@ -399,7 +413,7 @@ func (p *Pass) report(f Finding) {
 			f.StackTraces = c.StackTraces
 		}
 	}
-	f.KeyPart = cmp.Or(f.KeyPart, f.Path)
+	f.KeyPart, f.symptom = cmp.Or(f.KeyPart, f.Path), symptomOf(f)
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
 		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
 	}
@@ -411,8 +425,8 @@ func (p *Pass) report(f Finding) {
 }
 
 // KeyFor returns the key that the finding would have if its input had the given edits. A key
-// contains the paths of the edits, but not their values. If there are edits, the key names only the
-// kind of the sample, because adding a case can change which sample of that kind is varied.
+// contains the paths of the edits, but not their values. It names only the kind of the sample, so
+// that it stays the same if samples are added or renamed, unless the rule is about the sample itself.
 func (f Finding) KeyFor(edits edit.Edits) string {
 	words := []string{"", f.KeyPart}
 	if f.Webhook != nil {
@@ -420,7 +434,7 @@ func (f Finding) KeyFor(edits edit.Edits) string {
 	}
 	switch sample := f.Input.Sample; {
 	case sample == nil, !f.Check.IsKeyedByInput:
-	case len(edits) == 0:
+	case f.Check.Scope == Samples:
 		words = append(words, sample.String())
 	default:
 		words = append(words, fmt.Sprint(sample.Object["apiVersion"], " ", sample.Object["kind"]), edits.Paths())

@@ -1,94 +1,14 @@
 package check
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
-
-// withoutNested removes duplicates: findings with the same webhook, KeyPart and Cause whose edited
-// fields are equal or nested, such as spec and spec.size. It prefers to keep a finding that removes
-// a field, and among those the one with the innermost field.
-func withoutNested(findings []Finding) []Finding {
-	pathOf := func(f Finding) edit.Path {
-		if !f.Input.IsEdited() || !f.Check.IsKeyedByInput {
-			return nil
-		}
-		return f.Input.Edits[0].Path.Field()
-	}
-	var groups []Finding
-	for _, f := range slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
-		if a.Rank() == removes && b.Rank() == removes { // the innermost field is the most precise
-			return len(pathOf(b)) - len(pathOf(a))
-		}
-		return a.Rank() - b.Rank()
-	}) {
-		a := pathOf(f)
-		hasSameCause := func(g Finding) bool {
-			b := pathOf(g)
-			isNested := len(b) > 0 && (a.HasPrefix(b) || b.HasPrefix(a))
-			return isNested && g.Webhook == f.Webhook && g.KeyPart == f.KeyPart && g.Cause() == f.Cause()
-		}
-		if len(a) == 0 || !slices.ContainsFunc(groups, hasSameCause) {
-			groups = append(groups, f)
-		}
-	}
-	return groups
-}
-
-// MayBeReportedAs reports whether Run may drop f as a duplicate of the finding with the given key,
-// which begins with the id of a check. For example, Run drops a crash for a missing spec in favor
-// of the same crash for a missing spec.size.
-func (f Finding) MayBeReportedAs(key string) bool {
-	if !f.Input.IsEdited() || !f.Check.IsKeyedByInput || key == f.Check.ID+" "+f.KeyFor(f.Input.Edits) {
-		return false
-	}
-	field := f.Input.Edits[0].Path
-	if i := slices.IndexFunc(field, edit.IsIndex); i >= 0 { // any item of a list can stand for the others
-		field = field[:i]
-	}
-	for _, op := range []edit.Op{edit.Set, edit.Remove} {
-		own := f.Check.ID + " " + f.KeyFor(edit.Edits{{Op: op, Path: field}})
-		if strings.HasPrefix(key, own) || strings.HasPrefix(own, key) {
-			return true
-		}
-	}
-	return false
-}
-
-// Numbered returns the findings of a check with their keys made unique. If crashes at several
-// source locations share a key, the second gets the suffix #2, and so on. They are numbered in
-// source order, so the numbers stay the same when cases are reordered or lines are added to the
-// webhook.
-func Numbered(findings []Finding) []Finding {
-	sortKey := func(f Finding) string {
-		return numbers.ReplaceAllStringFunc(f.Place(), func(line string) string { return fmt.Sprintf("%9s", line) })
-	}
-	places := map[string][]string{}
-	for _, f := range findings {
-		places[f.Key] = append(places[f.Key], sortKey(f))
-	}
-	findings = slices.Clone(findings)
-	for i, f := range findings {
-		findings[i].Key = numberedKey(f.Key, 1+slices.Index(slices.Sorted(slices.Values(places[f.Key])), sortKey(f)))
-	}
-	return findings
-}
-
-// numberedKey returns the key for one of the crashes that share a key. The first has the number 1.
-func numberedKey(key string, number int) string {
-	if number == 1 {
-		return key
-	}
-	return fmt.Sprintf("%s#%d", key, number) // no space: " #" would start a comment in a YAML baseline
-}
 
 // The ranks of findings, by what their inputs do to a sample.
 const (
@@ -127,7 +47,7 @@ const (
 func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
 	for i, f := range Numbered(findings) {
-		if f.level() != reports.LevelNote && r.canShrink(f) && !shrunk.Has(f.Cause()) && len(shrunk) < maxShrunk {
+		if !f.isNote() && r.canShrink(f) && !shrunk.Has(f.Cause()) && len(shrunk) < maxShrunk {
 			r.progress("looking for the smallest object that breaks " + f.Check.ID)
 			shrunk.Insert(f.Cause())
 			r.shrink(&findings[i])
@@ -137,6 +57,7 @@ func (r *run) shrinkFirst(findings []Finding) {
 
 // shrink drops the edits and the fields of an input that a finding does not need.
 func (r *run) shrink(f *Finding) {
+	original := *f
 	if f.Input.IsBatch {
 		*f = r.narrow(*f)
 	}
@@ -147,8 +68,11 @@ func (r *run) shrink(f *Finding) {
 	s.dropEdits()
 	s.dropFields()
 	if found := s.find(s.smallest, rerunOptions{awaitsInformers: true, isShort: true}); found != nil {
-		found.Key = f.Key
 		*f = *found
+	}
+	f.Key, f.symptom, f.duplicates = original.Key, original.symptom, original.duplicates
+	if f.Check.Generalize != nil {
+		f.Field = original.Field
 	}
 }
 
@@ -157,7 +81,13 @@ func (r *run) shrink(f *Finding) {
 func (r *run) narrow(f Finding) Finding {
 	const maxNeeded = 4 // a finding that seems to need more edits is probably flaky
 	isSame := func(other Finding) bool {
-		return other.Check == f.Check && other.KeyPart == f.KeyPart && other.Webhook == f.Webhook && other.hasPlaceOf(f)
+		if other.Check != f.Check || other.KeyPart != f.KeyPart || other.Webhook != f.Webhook {
+			return false
+		}
+		if f.Check.IsKeyedByInput { // the message for a batch can have the errors of several edits
+			return other.hasPlaceOf(f) && !r.isSeenWithoutEdits(other)
+		}
+		return other.showsBugOf(f)
 	}
 	for size := len(f.Input.Edits); size > 1 && len(f.Input.Edits) <= maxNeeded*size; {
 		size = (size + 1) / 2
@@ -213,7 +143,7 @@ func (s *shrinker) dropFields() {
 	edit.Shrink(s.smallest.Sample.Object, func(smaller Object, removed edit.Path) bool {
 		in := s.smallest
 		in.Sample = new(*in.Sample)
-		in.Sample.Object, in.Sample.isShrunk = smaller, true
+		in.Sample.Object, in.Sample.unshrunk = smaller, s.finding.Input.Sample
 		return !in.Edits.Touch(removed...) && s.try(in)
 	})
 }
@@ -240,7 +170,7 @@ func (s *shrinker) try(in Input) bool {
 func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	f := s.finding
 	for _, other := range s.rerun(f, in, o).findings {
-		if other.Check == f.Check && other.KeyPart == f.KeyPart && other.isLike(f) && other.hasPlaceOf(f) {
+		if other.Check == f.Check && other.KeyPart == f.KeyPart && other.isLike(f) && other.showsBugOf(f) {
 			return &other
 		}
 	}

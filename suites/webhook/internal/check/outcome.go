@@ -101,6 +101,13 @@ func (o Outcome) HasFailed() bool {
 	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == failed })
 }
 
+// HasMoreThanNotes reports whether the outcome has a finding whose own level is not that of a note.
+func (o Outcome) HasMoreThanNotes() bool {
+	return slices.ContainsFunc(o.parts, func(p part) bool {
+		return p.state == failed && p.finding.Level != reports.LevelNote
+	})
+}
+
 // IsNotChecked reports whether a part of the outcome could not be checked.
 func (o Outcome) IsNotChecked() bool {
 	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == notChecked })

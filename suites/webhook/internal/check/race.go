@@ -44,7 +44,7 @@ func (r *run) withoutNeedlessEdits(f Finding) Finding {
 	if !f.Input.IsEdited() && !isPlainCrash {
 		return f
 	}
-	key := f.Check.ID + " " + f.KeyFor(nil)
+	key := f.idFor(nil)
 	if _, isTried := r.ofSamples[key]; !isTried {
 		r.ofSamples[key] = r.try(f, Input{Sample: f.Input.Sample})
 	}

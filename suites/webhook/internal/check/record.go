@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
@@ -59,6 +60,18 @@ func (r *Result) showsFailureOf(other *Result) bool {
 		slices.Contains([]string{"", r.failedStackTraces().Place()}, other.failedStackTraces().Place())
 }
 
+// crashSymptom returns the symptom of the call that got no valid response.
+func (r *Result) crashSymptom() symptom { return symptomOf(Finding{Result: r, Reason: r.Problem}) }
+
+// crashSymptom is equal for the findings of all checks about one crash. It is empty if the message
+// varies by itself.
+func (f Finding) crashSymptom() symptom {
+	if f.symptom.reason == "" {
+		return symptom{}
+	}
+	return f.Result.crashSymptom()
+}
+
 func (r *Result) failedStackTraces() stacktrace.List {
 	return cmp.Or(r.FailedCall(), &Call{}).StackTraces
 }
@@ -78,8 +91,9 @@ type waivedCalls struct {
 	count int
 }
 
-// maxWrong is the number of results that are kept for each failure.
-const maxWrong = 5
+// maxWrong is the number of results that are kept for each failure. Results with new messages are
+// kept up to maxMessages.
+const maxWrong, maxMessages = 5, 25
 
 func (a *callLog) add(r *Result) {
 	switch {
@@ -94,7 +108,9 @@ func (a *callLog) add(r *Result) {
 		}
 	case r.Assessment() == Wrong, r.Assessment() == OwnRequest:
 		differs := func(other *Result) bool { return !other.showsFailureOf(r) }
-		if alike := slices.DeleteFunc(slices.Clone(a.wrong), differs); len(alike) < maxWrong {
+		hasSameMessage := func(other *Result) bool { return other.crashSymptom().matches(r.crashSymptom()) }
+		alike := slices.DeleteFunc(slices.Clone(a.wrong), differs)
+		if len(alike) < maxWrong || (len(alike) < maxMessages && !slices.ContainsFunc(alike, hasSameMessage)) {
 			a.wrong = append(a.wrong, r)
 		}
 	}
@@ -110,13 +126,24 @@ func (r *run) readRecordedCalls() {
 			break
 		}
 		for _, result := range results {
-			if result.Input.Sample == nil {
-				result.Input = p.inputOf(result.Step)
-			}
+			result.Input = p.recordedInput(result)
 			p.Assess(result)
 			r.callLog.add(result)
 		}
 	}
+}
+
+// recordedInput returns the input under which a recorded result is reported. A sample that was
+// shrunk for another finding is a variation of its original.
+func (p *Pass) recordedInput(r *Result) Input {
+	switch sample := r.Input.Sample; {
+	case sample == nil:
+		return p.inputOf(r.Step)
+	case sample.unshrunk != nil:
+		edits := edit.Between(sample.unshrunk.Object, r.Input.Object())
+		return Input{Sample: sample.unshrunk, Edits: edits, IsBatch: len(edits) > 1 && r.ID == creationID}
+	}
+	return r.Input
 }
 
 // readLateStackTraces handles the stack traces that the webhook printed only after a step had
@@ -126,9 +153,7 @@ func (r *run) readLateStackTraces() {
 	var crashes []*Result
 	for _, late := range r.tested.LateStackTraces(r.ctx) {
 		late.assessment = "" // assess it again, now with the stack trace
-		if late.Input.Sample == nil {
-			late.Input = p.inputOf(late.Step)
-		}
+		late.Input = p.recordedInput(late)
 		switch {
 		case late.Broken == nil:
 			r.replay(late)
@@ -183,8 +208,7 @@ func (r *run) reportUnexplained() Summary {
 	for _, wrong := range r.callLog.wrong {
 		all := func(s *Summary) []Finding { return slices.Concat(s.Findings, s.Unconfirmed, s.Races) }
 		f := callWarning(rest.Check, wrong)
-		isReported := slices.ContainsFunc(rest.Findings, func(other Finding) bool { return other.Covers(f) })
-		if !isReported && !r.hasFinding(wrong, all) {
+		if !f.isCoveredBy(rest.Findings) && !r.hasFinding(wrong, all) {
 			rest.Findings = append(rest.Findings, f)
 		}
 	}
@@ -201,7 +225,8 @@ func (r *run) reportUnexplained() Summary {
 func (r *run) hasFinding(wrong *Result, findingsOf func(*Summary) []Finding) bool {
 	// A VariedReference finding is only a warning, so it must not stand in for a failure.
 	shows := func(f Finding) bool {
-		return f.Result != nil && f.Result.Assessment() != VariedReference && f.Result.showsFailureOf(wrong)
+		return f.Result != nil && f.Result.Assessment() != VariedReference && f.Result.showsFailureOf(wrong) &&
+			(f.Place() != "" || f.crashSymptom().matches(wrong.crashSymptom()))
 	}
 	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
 		return slices.ContainsFunc(findingsOf(r.summaries[c]), shows)
@@ -223,9 +248,7 @@ func (r *run) replay(wrong *Result) {
 	p := r.newPass(origin, wrong.Input, r.newAttempt())
 	p.observe(wrong)
 	p.findings = slices.DeleteFunc(p.findings, func(f Finding) bool { // an earlier replay has found it
-		return slices.ContainsFunc(r.summaries[f.Check].Unconfirmed, func(other Finding) bool {
-			return other.Covers(f)
-		})
+		return f.isCoveredBy(r.summaries[f.Check].Unconfirmed)
 	})
 	r.keepFindings(wrong.Input, p.attempt)
 }
@@ -245,7 +268,7 @@ func callFinding(c *Check, r *Result, message string) Finding {
 	key := h.String() + " " + string(r.Assessment())
 	return Finding{
 		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
-		Key: key, CausePart: key, StackTraces: r.failedStackTraces(),
+		Key: key, CausePart: key, StackTraces: r.failedStackTraces(), symptom: r.crashSymptom(),
 	}
 }
 

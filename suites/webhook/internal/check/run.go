@@ -19,7 +19,7 @@ type Options struct {
 	Checks  []*Check
 	Samples []*Sample
 	// Inputs is the approximate number of variations per sample. If there are several generated
-	// samples, only the Admitted samples get this number, and the others get half as many.
+	// samples, they get half as many.
 	Inputs int
 	// ExtraInputs are additional variations of the samples. They run before the generated
 	// variations.
@@ -75,22 +75,37 @@ type run struct {
 	ctx       context.Context
 	tested    UnderTest
 	summaries map[*Check]*Summary
-	seen      map[string][]Finding // the confirmed findings, by check id and key
+	seen      map[findingID][]Finding // the confirmed findings
 	// ofSamples caches the results of repeating a check on an unedited sample; see
-	// withoutNeedlessEdits. The map key is the check id and the key that the finding has without
-	// edits.
-	ofSamples map[string]tries
+	// withoutNeedlessEdits.
+	ofSamples map[findingID]tries
 	// kinds caches the results of unusableKind.
 	kinds      map[*Resource]*UnusableKind
 	callLog    callLog
 	statistics []string
 }
 
+// findingID identifies a finding during a run. Unlike the key, it tells unedited samples apart: what
+// one of them shows says nothing about the variations of another.
+type findingID struct {
+	check       *Check
+	key, sample string
+}
+
+// idFor returns the id that the finding would have if its input had the given edits.
+func (f Finding) idFor(edits edit.Edits) findingID {
+	id := findingID{check: f.Check, key: f.KeyFor(edits)}
+	if s := f.Input.Sample; s != nil && f.Check.IsKeyedByInput && len(edits) == 0 {
+		id.sample = fmt.Sprint(s.Object, s.User) // samples can share a name
+	}
+	return id
+}
+
 // Run runs checks. It returns their summaries in the same order, followed by one for CallsRule, and statistics on
 // what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
-	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: map[string][]Finding{}}
-	r.ofSamples, r.kinds = map[string]tries{}, map[*Resource]*UnusableKind{}
+	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: map[findingID][]Finding{}}
+	r.ofSamples, r.kinds = map[findingID]tries{}, map[*Resource]*UnusableKind{}
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
 	}
@@ -111,13 +126,14 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	r.dropReportedSkips()
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
-		summary.Findings = withoutNested(summary.Findings)
+		summary.Findings = withoutNested(withoutDuplicates(summary.Findings))
 		r.shrinkFirst(summary.Findings)
 	}
 	calls := r.reportUnexplained()
 	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
+		summary.Findings = withoutDuplicates(summary.Findings) // reportUnexplained may have added some
 		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, func(f Finding) bool {
 			return r.isSeen(f) || r.isKnownRace(f)
 		})
@@ -186,7 +202,7 @@ func (r *run) runInputs() {
 	for i, s := range r.Samples {
 		r.progress(fmt.Sprintf("planning variations: %d of %d samples", i, len(r.Samples)))
 		limit := r.Inputs
-		if s.Source != Admitted && generated > 1 {
+		if s.IsGenerated() && generated > 1 {
 			limit = (limit + 1) / 2
 		}
 		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
@@ -273,31 +289,38 @@ func (r *run) keepFindings(in Input, a *attempt) {
 // finding for the unedited sample, because then the edits of f are not what triggers the bug.
 func (r *run) isSeen(f Finding) bool {
 	repeatsSample := f.Input.Sample == nil && f.KeyPart == creationID // in a check that runs once
-	shows := func(other Finding) bool { return other.hasPlaceOf(f) && !f.outweighs(other) }
-	if slices.ContainsFunc(r.seen[f.Check.ID+" "+f.Key], shows) || (repeatsSample && r.isKnownRace(f)) {
-		return true
-	}
-	unedited := f.Check.ID + " " + f.KeyFor(nil)
+	return f.isShownBy(r.seen[f.idFor(f.Input.Edits)]) || (repeatsSample && r.isKnownRace(f)) || r.isSeenWithoutEdits(f)
+}
+
+// isSeenWithoutEdits reports whether f is already confirmed for its unedited sample.
+func (r *run) isSeenWithoutEdits(f Finding) bool {
+	unedited := f.idFor(nil)
 	t, isTried := r.ofSamples[unedited]
-	return slices.ContainsFunc(r.seen[unedited], shows) &&
+	return f.isShownBy(r.seen[unedited]) &&
 		(!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
+}
+
+// isShownBy reports whether one of the others shows the bug of f, at its level or a worse one.
+func (f Finding) isShownBy(others []Finding) bool {
+	return slices.ContainsFunc(others, func(other Finding) bool { return other.showsBugOf(f) && !f.outweighs(other) })
 }
 
 // confirm tries to reproduce each new finding by running its check again. Depending on the result,
 // it adds the finding to the Findings, Races or Unconfirmed of the check's summary.
 func (r *run) confirm(findings []Finding) {
-	var repeated []Finding // the findings of further runs of the check
-	var last *attempt      // the last of those runs
+	repeated := map[findingID][]Finding{} // the findings of further runs of the check
+	var last *attempt                     // the last of those runs
 	for _, f := range findings {
 		if r.isSeen(f) {
 			continue
 		}
 		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key && !f.outweighs(other) }
+		id := f.idFor(f.Input.Edits)
 		if f.IsCertain {
-			repeated = append(repeated, f)
+			repeated[id] = append(repeated[id], f)
 		}
 		effort, seen := Effort{Never: maxConfirmations, Always: 1}, Repetitions{}
-		if slices.ContainsFunc(repeated, isSame) { // the runs for an earlier finding count too
+		if slices.ContainsFunc(repeated[id], isSame) { // the runs for an earlier finding count too
 			seen = Repetitions{Runs: 1, Found: 1}
 		}
 		how := rerunOptions{awaitsInformers: true, isShort: true}
@@ -306,7 +329,10 @@ func (r *run) confirm(findings []Finding) {
 				return false
 			}
 			last, how.isShort = r.rerun(f, f.Input, how), false
-			repeated = append(repeated, last.findings...)
+			for _, other := range last.findings {
+				id := other.idFor(other.Input.Edits)
+				repeated[id] = append(repeated[id], other)
+			}
 			return slices.ContainsFunc(last.findings, isSame)
 		})
 		if r.err() != nil {
@@ -315,14 +341,14 @@ func (r *run) confirm(findings []Finding) {
 		switch {
 		case recurrence != Never:
 		case f.IsCrash() && r.tested.SkipReason(NeedWebhook).Reason != "": // the webhook is still down
-			repeated, recurrence = append(repeated, f), Always
+			repeated[id], recurrence = append(repeated[id], f), Always
 		case f.Result != nil:
 			seen = Repetitions{Runs: effort.Never, HasOtherCause: r.isChangedByController(f, last.latest[f.Result.ID])}
 			recurrence = seen.Recurrence(effort)
 		}
 		switch summary := r.summaries[f.Check]; recurrence {
 		case Always, Flaky:
-			r.addConfirmed(slices.DeleteFunc(slices.Clone(repeated), func(other Finding) bool { return !isSame(other) }))
+			r.addConfirmed(f, slices.DeleteFunc(slices.Clone(repeated[id]), f.outweighs))
 		case Unrelated:
 			summary.Races = append(summary.Races, f)
 		default:
@@ -331,21 +357,22 @@ func (r *run) confirm(findings []Finding) {
 	}
 }
 
-// addConfirmed adds confirmed findings to the summary of their check. Among findings with the same
-// key, it keeps the first failure or else the first, and any crash at a new source location.
-func (r *run) addConfirmed(findings []Finding) {
+// addConfirmed adds the repetitions of the finding first to the summary of their check, except those
+// whose bugs are known.
+func (r *run) addConfirmed(first Finding, findings []Finding) {
+	id, summary := first.idFor(first.Input.Edits), r.summaries[first.Check]
+	isSteady := slices.ContainsFunc(findings, func(f Finding) bool { return f.symptom.matches(first.symptom) })
 	for _, f := range findings {
-		key, summary := f.Check.ID+" "+f.Key, r.summaries[f.Check]
-		isReplaced := func(other Finding) bool { return f.Covers(other) && f.outweighs(other) }
-		r.seen[key] = slices.DeleteFunc(r.seen[key], isReplaced)
-		summary.Findings = slices.DeleteFunc(summary.Findings, isReplaced)
-		if slices.ContainsFunc(r.seen[key], func(other Finding) bool { return other.Covers(f) }) {
+		if !isSteady { // a message that varies by itself identifies no bug
+			f.symptom = symptom{}
+		}
+		if f.isShownBy(r.seen[id]) {
 			continue
 		}
-		r.seen[key] = append(r.seen[key], f)
+		r.seen[id] = append(r.seen[id], f)
 		summary.Findings = append(summary.Findings, f)
 		if r.OnConfirmed != nil {
-			f.Key = numberedKey(f.Key, len(r.seen[key]))
+			f.Key = numberedKey(f.Key, len(r.seen[id]))
 			r.OnConfirmed(f)
 		}
 	}

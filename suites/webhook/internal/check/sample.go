@@ -27,7 +27,7 @@ type Sample struct {
 	Position tree.Position
 	// IsFromCase means that one of the user's cases sends the object and checks the response.
 	IsFromCase bool
-	// Case is the id of the case that creates the object and expects it to be allowed or denied, or "".
+	// Case is the id of the case that expects the object to be allowed, or denied in a creation, or "".
 	Case string
 	// User creates the object. The default is [Environment.User].
 	User *User
@@ -40,9 +40,9 @@ type Sample struct {
 	// object.
 	Readers []Reader
 
-	// isShrunk means that fields were removed from the object to find a smaller input for a
-	// finding.
-	isShrunk bool
+	// unshrunk is set if fields were removed from the object to find a smaller input for a finding.
+	// It is the original sample.
+	unshrunk *Sample
 }
 
 // Source says where a sample comes from.
@@ -57,6 +57,7 @@ const (
 	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Similar     Source = "similar"      // like an admitted sample, so it is not varied
+	Updated     Source = "updated"      // a case reaches it by an update, but it cannot be created
 	Referenced  Source = "referenced"   // an object in the setup of other samples; see [References]
 )
 
@@ -108,7 +109,7 @@ func (s *Sample) IsGenerated() bool { return s.Source == Builtin || s.Source == 
 // mayBeInvalid reports whether an API server might reject the sample even without webhooks, for
 // example because it was generated from a schema or has been shrunk.
 func (s *Sample) mayBeInvalid() bool {
-	return s.isShrunk || slices.Contains([]Source{Denied, FromSchema, Similar}, s.Source)
+	return s.unshrunk != nil || slices.Contains([]Source{Denied, FromSchema, Similar, Updated}, s.Source)
 }
 
 // GroupBySetup returns the selected samples, in groups with equal setups.

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unicode"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -13,9 +12,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-// Variations returns about limit variations of p.Sample: first those that change its existing
-// fields, then those that add absent fields. The extra inputs of alone.go follow; their number also
-// depends on limit.
+// Variations returns variations of p.Sample: up to limit that change its existing fields, and at
+// least a third as many that add absent fields. The values of denied cases, whole statuses, and the
+// extra inputs of alone.go have their own limits. So neither a case nor a new field of the schema
+// displaces a change.
 func (p *Pass) Variations(limit int) []Input {
 	if !p.Sample.IsVaried() || limit <= 0 {
 		return nil
@@ -28,12 +28,20 @@ func (p *Pass) Variations(limit int) []Input {
 			}
 		}
 	}
-	total := limit + min(len(fromDenied), limit) // values from denied cases get a separate budget
-	changed := p.distinct(append(fromDenied, p.changes()...), total)
+	var changes, statuses []Input
+	for _, in := range p.changes() {
+		if slices.Equal(in.Edits[0].Path, edit.Path{"status"}) && !in.OnlyOmits() {
+			statuses = append(statuses, in)
+		} else {
+			changes = append(changes, in)
+		}
+	}
+	changes = slices.Concat(p.distinct(changes, limit), p.distinct(statuses, limit/3))
+	changed := slices.Concat(p.distinct(fromDenied, 2*limit), changes)
 	b := &batcher{Pass: p, probesLeft: limit}
-	added := b.inputs(max(limit/3, total-len(changed)))
+	added := b.inputs(max(limit/3, limit-len(changes)))
 	further := slices.Concat(b.failingAlone(added, limit), b.otherMembers(limit), b.withDottedNames(limit))
-	return slices.Concat(changed[:min(len(changed), total-len(added))], b.failed, added, further)
+	return slices.Concat(p.distinct(changed, len(changed)), b.failed, added, further)
 }
 
 // changes returns the variations from generate.InMutatedFields and generate.Variations, and one
@@ -223,6 +231,5 @@ func divide(all []generate.Addition, r *Result) [][]generate.Addition {
 
 // words returns the words in the reason for a rejection or a denial.
 func (r *Result) words() sets.Set[string] {
-	isSeparator := func(c rune) bool { return !unicode.In(c, unicode.L, unicode.N) }
 	return sets.New(strings.FieldsFunc(r.Reason(), isSeparator)...)
 }

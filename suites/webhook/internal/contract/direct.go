@@ -12,6 +12,7 @@ import (
 	"time"
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -70,58 +71,77 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 	}}
 }
 
-// typicalCalls sends dry runs for the samples to collect, for each admission webhook, one call with
-// a valid response. Each result contains just that call, whose review the checks can then send
-// directly. A webhook without such a call is left out.
-func typicalCalls(p *pass) []*check.Result {
-	var results []*check.Result
-	add := func(step check.Step) {
-		step.Mode = check.DryRun
-		r := p.Do(step)
-		for _, c := range r.Calls {
-			isKnown := slices.ContainsFunc(results, func(other *check.Result) bool { return other.Called(c.Webhook) })
-			if !isKnown && r.Broken == nil && !c.Webhook.IsConversion {
-				single := *r
-				single.Calls, single.Denial = []*check.Call{c}, nil
-				results = append(results, &single)
+// typicalCalls sends dry runs to collect, for each admission webhook, one call with a valid response
+// for each varied sample that reaches it. It uses later requests, and then the other samples, only for
+// a webhook that has no call yet. Each result contains just that call, whose review the checks can
+// then send directly.
+func typicalCalls(p *pass) map[*installation.Webhook][]*check.Result {
+	calls := map[*installation.Webhook][]*check.Result{}
+	collect := func(samples []*check.Sample, stepsOf func(*check.Sample) []check.Step) {
+		missing := sets.New(p.webhook.Manifests.Webhooks...).Difference(sets.KeySet(calls))
+		for i := 0; i < len(samples) && len(missing) > 0; i++ {
+			for h, r := range firstCalls(p, stepsOf(samples[i])) {
+				if missing.Has(h) {
+					calls[h] = append(calls[h], r)
+				}
 			}
 		}
 	}
-	isComplete := func() bool { return len(results) == len(p.webhook.Manifests.Webhooks) }
-	for _, s := range p.Samples {
-		if !isComplete() && s.Source != check.Denied {
-			add(s.Creation())
-		}
-	}
-	for _, s := range p.Samples {
-		if isComplete() {
-			break
-		}
-		add(s.Creation())
+	creation := func(s *check.Sample) []check.Step { return []check.Step{s.Creation()} }
+	allRequests := func(s *check.Sample) []check.Step {
+		steps := creation(s)
 		if old := p.Do(s.Creation()).Stored(); old != nil {
-			steps := []check.Step{check.Annotating(old), properties.Deleting(old)}
-			for _, step := range append(steps, properties.SubresourceSteps(p.Pass, old)...) {
-				add(s.Complete(step))
+			later := []check.Step{check.Annotating(old), properties.Deleting(old)}
+			for _, step := range append(later, properties.SubresourceSteps(p.Pass, old)...) {
+				steps = append(steps, s.Complete(step))
 			}
 		}
+		return steps
 	}
-	return results
+	varied := slices.DeleteFunc(slices.Clone(p.Samples), func(s *check.Sample) bool { return !s.IsVaried() })
+	collect(varied, creation)
+	collect(varied, allRequests)
+	collect(p.Samples, allRequests)
+	return calls
 }
 
-// forEachWebhook calls evaluate with each webhook's result from typicalCalls. Before each call, it
-// stores the objects that the request needs.
+// firstCalls sends steps as dry runs, and returns the first call of each webhook in a request without
+// a crash.
+func firstCalls(p *pass, steps []check.Step) map[*installation.Webhook]*check.Result {
+	first := map[*installation.Webhook]*check.Result{}
+	for _, step := range steps {
+		r := p.Do(step.InMode(check.DryRun))
+		for _, c := range r.Calls {
+			if first[c.Webhook] == nil && r.Broken == nil {
+				single := *r
+				single.Calls, single.Denial = []*check.Call{c}, nil
+				first[c.Webhook] = &single
+			}
+		}
+	}
+	return first
+}
+
+// forEachWebhook calls evaluate with each webhook's results from typicalCalls, until one breaks the
+// rule: a race shows in another way each time, so further findings would have no stable keys. Before
+// each call, it stores the objects that the request needs.
 func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
 	typical := typicalCalls(p)
 	return check.Each(p.webhook.Manifests.Webhooks, func(h *installation.Webhook) check.Outcome {
-		i := slices.IndexFunc(typical, func(r *check.Result) bool { return r.Called(h) })
-		switch {
-		case i >= 0:
-			p.webhook.Sender.Prepare(p.Context(), typical[i].Step)
-			return evaluate(typical[i]).For(h.Title())
-		case p.webhook.Reached(h):
+		if !p.webhook.Reached(h) {
+			return check.NotApplicable("no request reaches the webhook") // reported as a separate gap
+		}
+		if len(typical[h]) == 0 {
 			return withoutTypicalCall(p).For(h.Title())
 		}
-		return check.NotApplicable("no request reaches the webhook") // reported as a separate gap
+		var outcome check.Outcome
+		for _, r := range typical[h] {
+			if !outcome.HasMoreThanNotes() {
+				p.webhook.Sender.Prepare(p.Context(), r.Step)
+				outcome = check.Join(outcome, evaluate(r))
+			}
+		}
+		return outcome.For(h.Title())
 	})
 }
 
@@ -301,10 +321,6 @@ func withOtherNames(p *pass, typical *check.Result) []*check.Call {
 func toleratesUnknownFields(p *pass) check.Outcome {
 	const field = "gatehouseUnknown"
 	step := directStep{"unknown-fields", "review with unknown fields"}
-	isCustom := func(s *check.Sample) bool { return p.ResourceOf(s.Object).CRD != nil }
-	// Prefer the samples of built-in kinds, because only they also get an unknown field in the
-	// object.
-	p.Samples = append(slices.DeleteFunc(slices.Clone(p.Samples), isCustom), p.Samples...)
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
 		body, places := c.Review, []string{`{"`, `"request":{"`}

@@ -53,7 +53,7 @@ func answersOwnRequests(p *pass) check.Outcome {
 	if ending, last := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
 			Result: &check.Result{Step: step, LastOutput: last}, StackTraces: stacktrace.Find(output()),
-			KeyPart: "stored " + p.Sample.String(), Position: p.Sample.Position,
+			KeyPart: "stored " + check.KindItem(p.ResourceOf(p.Sample.Object)).Name, Position: p.Sample.Position,
 			Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect:  "The process ends again after each restart, so the webhook answers no review.",
 			Fix:     "Fix the controller in the webhook's process, or make the webhook deny the object.",
@@ -66,12 +66,12 @@ func answersOwnRequests(p *pass) check.Outcome {
 		if r.Denied() {
 			return check.Failed(check.Finding{
 				Result: r, Level: reports.LevelWarning, KeyPart: r.ID + " denied", IsCertain: true,
-				Message: "the webhook denies a write request that its own process sent: " + r.Reason(),
+				Message: "the webhook denies a write request that its own process sent", Reason: r.Reason(),
 			})
 		}
 		return check.Failed(check.Finding{
 			Result: r, IsCertain: true,
-			Message: "the webhook crashes for an API request that its own process sent: " + r.Problem,
+			Message: "the webhook crashes for an API request that its own process sent", Reason: r.Problem,
 		})
 	}))
 }

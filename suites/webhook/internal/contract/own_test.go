@@ -37,7 +37,7 @@ func ownRequestBugs() []Bug {
 				}
 			}},
 		{Rule: "own-requests", Name: "has a controller that ends the process",
-			Key: "stored example.com/v1 Widget small", Want: "the webhook's process ends", Serve: func(*Server) {},
+			Key: "stored example.com/v1 Widget", Want: "the webhook's process ends", Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if isReconciling(r) && !r.IsFixed {
 					r.AfterFunc(100*time.Millisecond, func() { os.Exit(2) })

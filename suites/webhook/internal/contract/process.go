@@ -270,10 +270,12 @@ func exitForCertificate(exit error) check.Finding {
 // shutsDownGracefully sends half of a review, asks the process to end, and then sends the rest.
 func shutsDownGracefully(p *pass) check.Outcome {
 	w := p.webhook
-	typical := typicalCalls(p)
-	if len(typical) == 0 {
+	calls := typicalCalls(p)
+	i := slices.IndexFunc(w.Manifests.Webhooks, func(h *installation.Webhook) bool { return len(calls[h]) > 0 })
+	if i < 0 {
 		return withoutTypicalCall(p)
 	}
+	typical := calls[w.Manifests.Webhooks[i]]
 	ctx, c := p.Context(), typical[0].Calls[0]
 	w.Sender.Prepare(ctx, typical[0].Step)
 	client := w.Forwarder.Client(c.Webhook)

@@ -43,7 +43,7 @@ func processBugs() []Bug {
 		{Rule: "availability.cert-rotation", Name: "crashes for a new certificate", Level: reports.LevelWarning,
 			Key: "validate.example.com error", Want: "exit status 2", Serve: exitsForCertificate(2)},
 		{Rule: "availability.graceful-shutdown", Name: "ends at once",
-			Key: "check.example.com", Want: "a review in progress",
+			Key: "validate.example.com", Want: "a review in progress",
 			Serve: func(s *Server) {
 				if !s.IsFixed {
 					s.Stop = func(*http.Server) {}

@@ -83,7 +83,7 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	}
 	f := check.Finding{
 		Result: r, Webhook: denied.Denial.Webhook, ShowsCase: true, Fix: fixForBypass(r, denied),
-		Message: "the webhook denies a value in a new object, but " + how + ": " + denied.Reason(),
+		Message: "the webhook denies a value in a new object, but " + how,
 	}
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
 		f.CausePart, f.Version = "version", version.Version
@@ -91,6 +91,9 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	if r.Called(f.Webhook) { // each validation may have to be fixed, not just a webhook rule
 		reason := crc32.ChecksumIEEE([]byte(denied.Denial.DenialKey()))
 		f.CausePart = fmt.Sprint(cmp.Or(f.CausePart, r.ID), " ", f.Webhook, " ", reason)
+		f.Reason = denied.Reason()
+	} else {
+		f.Message += ": " + denied.Reason()
 	}
 	if !p.IsFromDenied && p.IsEdited() {
 		if f.Webhook.Mutating && !r.Called(f.Webhook) {
@@ -98,6 +101,9 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 		}
 		f.KeyPart = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
 		f.Field, f.Fix = p.Edits[0].Path.Field().String(), f.Fix+onlyIfNew
+		if r.Called(f.Webhook) {
+			f.KeyPart += " " + f.Field
+		}
 	}
 	return check.Failed(f)
 }

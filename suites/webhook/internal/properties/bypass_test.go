@@ -26,7 +26,7 @@ func bypassBugs() []Bug {
 			Denied: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1), Fix: []string{"[widgets]", "[widgets, widgets/scale]"},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(2), "no quorum") }},
 		{Rule: "no-bypass", Name: "does not match another version",
-			Key: "validate.example.com create-in-v2 example.com/v1 Widget small", Want: "in version v2",
+			Key: "validate.example.com create-in-v2 example.com/v1 Widget", Want: "in version v2",
 			Denied:   red,
 			Replace:  slices.Concat(TwoVersions, []string{"sideEffects:", "matchPolicy: Exact\n  sideEffects:"}),
 			Fix:      []string{"Exact", "Equivalent"},
@@ -55,7 +55,7 @@ func bypassBugs() []Bug {
 			Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
 		{Rule: "no-bypass.generated", Name: "validates a value only in new objects",
 			Edit: "spec.size: -1",
-			Key:  "validate.example.com Widget update", Want: "the size is negative",
+			Key:  "validate.example.com Widget update spec.size", Want: "the size is negative",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && (r.Operation == "CREATE" || r.IsFixed), "the size is negative")
 			}},

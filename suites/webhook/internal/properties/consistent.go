@@ -1,8 +1,6 @@
 package properties
 
 import (
-	"fmt"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -76,8 +74,8 @@ func agree(a, b *check.Result, otherwise string) check.Outcome {
 		a, b = b, a
 	}
 	if a.Denied() && b.Allowed() {
-		message := fmt.Sprintf("the webhook denies this request, but allows it %s: %s", otherwise, a.Reason())
-		return check.Failed(check.Finding{Result: a, CausePart: otherwise, Message: message})
+		message := "the webhook denies this request, but allows it " + otherwise
+		return check.Failed(check.Finding{Result: a, CausePart: otherwise, Message: message, Reason: a.Reason()})
 	}
 	return check.Passed(a, b)
 }

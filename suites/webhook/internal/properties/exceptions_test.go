@@ -71,7 +71,7 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "answers", Name: "crashes only in the search for the setup of a sample",
 			IsIdleIfFixed: true,
-			Key:           "validate.example.com create-with-other-samples example.com/v1 Widget small",
+			Key:           "validate.example.com create-with-other-samples example.com/v1 Widget",
 			Want:          "the connection ends",
 			Validate: func(r *Review) {
 				path := "/apis/example.com/v1/namespaces/" + check.Namespace + "/shelves/top"
@@ -160,7 +160,7 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "removable", Name: "denies each deletion with the code 400, or only some",
-			Key: "validate.example.com delete example.com/v1 Widget small", Want: "each DELETE with the code 400",
+			Key: "validate.example.com delete example.com/v1 Widget", Want: "each DELETE with the code 400",
 			Validate: func(r *Review) {
 				if r.Object == nil && (!r.IsFixed || edit.Get(r.Old, "spec", "color") != nil) {
 					r.DenyWith(http.StatusBadRequest, "cannot decode")
@@ -176,7 +176,7 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "idempotent", Name: "adds a token each time, or replaces it",
-			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", Want: "spec.ports",
+			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget", Want: "spec.ports",
 			Mutate: func(r *Review) {
 				ports, _ := r.Get("spec", "ports").([]any)
 				if r.IsFixed {
@@ -195,16 +195,16 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "no-bypass.generated", Name: "validates in its mutating webhook, but lets updates pass",
 			Edit: "spec.size: -1",
-			Key:  "mutate.example.com Widget update", Want: "an update can make the same change",
+			Key:  "mutate.example.com Widget update spec.size", Want: "an update can make the same change",
 			Mutate: func(r *Review) {
 				r.DenyIf((r.Operation == "CREATE" || r.IsFixed) && r.Get("spec", "size") == int64(-1), "spec.size is negative")
 			}},
 		{Rule: "harmless-update", Name: "gets only updates, and denies all, or only invalid ones",
-			Key: "validate.example.com update-annotation example.com/v1 Widget small", Want: "only adds an annotation",
+			Key: "validate.example.com update-annotation example.com/v1 Widget", Want: "only adds an annotation",
 			Replace:  []string{"CREATE, UPDATE, DELETE", "UPDATE"},
 			Validate: func(r *Review) { r.DenyIf(!r.IsFixed || r.Get("spec", "size") == int64(-1), "spec.size is wrong") }},
 		{Rule: "harmless-update", Name: "denies the status only to its own service account", Level: reports.LevelNote,
-			Key: "validate.example.com status-by-account example.com/v1 Widget small", Want: "own service account may not",
+			Key: "validate.example.com status-by-account example.com/v1 Widget", Want: "own service account may not",
 			Replace: []string{"[widgets]", "[widgets, widgets/status]"},
 			Validate: func(r *Review) {
 				r.DenyIf(strings.HasPrefix(r.UserInfo.Username, "system:serviceaccount:") && !r.IsFixed, "only people")

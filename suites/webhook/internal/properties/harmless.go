@@ -54,7 +54,7 @@ func annotatingOlder(p *check.Pass) check.Step {
 // generated and the denying webhook was not called for its CREATE, the object may simply be
 // invalid, so the denial is not a finding.
 func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Outcome {
-	isWritten := !p.IsEdited() && p.Sample.Source == check.Admitted
+	isWritten := !p.IsEdited() && (p.Sample.Source == check.Admitted || p.Sample.Case != "" || p.Sample.Workload != nil)
 	switch {
 	case update.Denial == nil, isWritten, p.Created().Called(update.Denial.Webhook):
 		return allows(update, problem)
@@ -78,8 +78,8 @@ func harmlessUpdate(p *check.Pass) check.Outcome {
 		return notMatched("UPDATE")
 	case p.Edits.Touch("status"):
 		return check.NotApplicable("a new object has no status")
-	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
-		return NotAllowed(p)
+	case !isStorable(p):
+		return notStorable(p)
 	}
 	old := p.Created().Stored()
 	return check.Join(

@@ -18,18 +18,18 @@ func harmlessBugs() []Bug {
 				r.DenyIf(r.Operation == "UPDATE" && r.Get("spec", "lid") != nil && !r.IsFixed, "the lid cannot change")
 			}},
 		{Rule: "harmless-update", Name: "denies the status to all, or only to users",
-			Key: "validate.example.com status example.com/v1 Widget small", Want: "controller writes the status",
+			Key: "validate.example.com status example.com/v1 Widget", Want: "controller writes the status",
 			Replace: []string{"[widgets]", "[widgets, widgets/status]"},
 			Validate: func(r *Review) {
 				isController := r.UserInfo.Username == "system:serviceaccount:webhook:default"
 				r.DenyIf(r.SubResource == "status" && !(isController && r.IsFixed), "only the controller writes the status")
 			}},
 		{Rule: "harmless-update", Name: "takes a Scale for a widget without a color",
-			Key: "validate.example.com scale example.com/v1 Widget small", Want: "scaling to the same number",
+			Key: "validate.example.com scale example.com/v1 Widget", Want: "scaling to the same number",
 			Replace: []string{"[widgets]", "[widgets, widgets/scale]"}, Admitted: strings.Replace(Widget, "size", "replicas", 1),
 			Validate: func(r *Review) { r.DenyIf(r.SubResource == "scale" && !r.IsFixed, "the color is missing") }},
 		{Rule: "harmless-update", Name: "moves a field, and denies objects with both",
-			Key: "mutate.example.com apply example.com/v1 Widget small", Want: "of size and replicas",
+			Key: "mutate.example.com apply example.com/v1 Widget", Want: "of size and replicas",
 			Mutate: func(r *Review) {
 				if r.Get("spec", "size") != nil {
 					r.DenyIf(r.Get("spec", "replicas") != nil && r.Operation == "UPDATE" && !r.IsFixed, "set only one of size and replicas")
@@ -38,7 +38,7 @@ func harmlessBugs() []Bug {
 				}
 			}},
 		{Rule: "harmless-update", Name: "cannot decode a Binding, or denies it on purpose",
-			Key: "validate.example.com binding v1 Pod web", Want: "each request for binding with the code 400",
+			Key: "validate.example.com binding v1 Pod", Want: "each request for binding with the code 400",
 			Replace: []string{Widgets, strings.Replace(Pods, "[pods]", "[pods, pods/binding]", 1)}, Admitted: Pod,
 			Validate: func(r *Review) {
 				if r.Kind.Kind != "Pod" {

@@ -44,6 +44,9 @@ func idempotent(p *check.Pass) check.Outcome {
 	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of the webhook's own result"))
 	finding := func(problem string) check.Finding {
 		f := check.Finding{Result: second, Message: "the webhook " + problem}
+		if !second.Allowed() {
+			f.Reason = second.ReasonWithoutName()
+		}
 		if !getsOwnResult(p, first.Patcher().Webhook) {
 			f.Level = reports.LevelWarning
 			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these webhook " +
@@ -54,10 +57,9 @@ func idempotent(p *check.Pass) check.Outcome {
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
 	case second.Denied():
-		return check.Failed(finding("denies an object that it has allowed and changed before: " + second.Reason()))
+		return check.Failed(finding("denies an object that it has allowed and changed before"))
 	case isMadeInvalid(p, second):
-		problem := changesAgain + ", and then it is rejected: " + second.ReasonWithoutName()
-		return check.Failed(p.BlameRejection(finding(problem)))
+		return check.Failed(p.BlameRejection(finding(changesAgain + ", and then it is rejected")))
 	case second.Allowed():
 		changes := changedAgain(p, first, second)
 		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {

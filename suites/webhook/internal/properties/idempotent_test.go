@@ -14,14 +14,14 @@ import (
 func idempotentBugs() []Bug {
 	return []Bug{
 		{Rule: "idempotent", Name: "adds a port each time",
-			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", Want: `an item: {"name":"admin"}`,
+			Key: "mutate.example.com create-result spec.ports example.com/v1 Widget", Want: `an item: {"name":"admin"}`,
 			Mutate: func(r *Review) {
 				if ports, _ := r.Get("spec", "ports").([]any); len(ports) == 0 || !r.IsFixed {
 					r.Set(append(ports, object{"name": "admin"}), "spec", "ports")
 				}
 			}},
 		{Rule: "idempotent", Name: "adds a prefix each time, or sets the time",
-			Key: "mutate.example.com create-result spec.color example.com/v1 Widget small", Want: `to "dark-dark-`,
+			Key: "mutate.example.com create-result spec.color example.com/v1 Widget", Want: `to "dark-dark-`,
 			Mutate: func(r *Review) {
 				r.Set(time.Now().Format(time.RFC3339Nano), "metadata", "annotations", "seen")
 				if color, _ := r.Get("spec", "color").(string); !strings.HasPrefix(color, "dark-") || !r.IsFixed {
@@ -29,14 +29,14 @@ func idempotentBugs() []Bug {
 				}
 			}},
 		{Rule: "idempotent", Name: "inserts a letter each time",
-			Key: "mutate.example.com create-result spec.color example.com/v1 Widget small", Want: "spec.color changes",
+			Key: "mutate.example.com create-result spec.color example.com/v1 Widget", Want: "spec.color changes",
 			Mutate: func(r *Review) {
 				if color, _ := r.Get("spec", "color").(string); color == "green" || (color != "" && !r.IsFixed) {
 					r.Set(strings.Replace(color, "ee", "eee", 1), "spec", "color")
 				}
 			}},
 		{Rule: "idempotent", Name: "removes the tolerations of the API server, and counts that",
-			Key: "mutate.example.com create-result metadata.labels.seen v1 Pod web", Want: "seen",
+			Key: "mutate.example.com create-result metadata.labels.seen v1 Pod", Want: "seen",
 			Replace: ForPods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				r.Object = edit.Without(r.Object, "spec", "tolerations")
@@ -45,7 +45,7 @@ func idempotentBugs() []Bug {
 				}
 			}},
 		{Rule: "idempotent", Name: "adds a sidecar each time",
-			Key: "mutate.example.com create-result v1 Pod web", Want: "Duplicate value",
+			Key: "mutate.example.com create-result v1 Pod", Want: "Duplicate value",
 			Level:   reports.LevelWarning,
 			Replace: slices.Concat(ForPods, []string{"IfNeeded", "Never"}), Admitted: Pod,
 			Mutate: func(r *Review) {
@@ -55,7 +55,7 @@ func idempotentBugs() []Bug {
 				}
 			}},
 		{Rule: "idempotent", Name: "uses a name that is set later",
-			Key:      "mutate.example.com create-result spec.ports example.com/v1 Widget small-*",
+			Key:      "mutate.example.com create-result spec.ports example.com/v1 Widget",
 			Want:     "spec.ports gets an item",
 			Admitted: strings.Replace(Widget, "name: small", "generateName: small-", 1),
 			Mutate: func(r *Review) {
@@ -66,7 +66,7 @@ func idempotentBugs() []Bug {
 				}
 			}},
 		{Rule: "idempotent", Name: "changes the status, which is dropped, and a label",
-			Key: "mutate.example.com create-result metadata.labels.seen example.com/v1 Widget small", Want: "seen",
+			Key: "mutate.example.com create-result metadata.labels.seen example.com/v1 Widget", Want: "seen",
 			Mutate: func(r *Review) {
 				conditions, _ := r.Get("status", "conditions").([]any)
 				r.Set(append(conditions, object{"type": "Seen"}), "status", "conditions")
@@ -75,7 +75,7 @@ func idempotentBugs() []Bug {
 				}
 			}},
 		{Rule: "idempotent", Name: "denies its own label",
-			Key: "mutate.example.com create-result example.com/v1 Widget small", Want: "the label is reserved",
+			Key: "mutate.example.com create-result example.com/v1 Widget", Want: "the label is reserved",
 			Replace: []string{"IfNeeded", "Never"}, // or the sample is denied after the defaulter
 			Mutate: func(r *Review) {
 				r.DenyIf(r.Get("metadata", "labels", "seen") != nil && !r.IsFixed, "the label is reserved")

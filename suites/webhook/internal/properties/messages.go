@@ -104,9 +104,9 @@ func denialProblems(r *check.Result, c *check.Call) []check.Finding {
 			problem("message", `the denial has no message: users see only "denied the request without explanation"`),
 		}
 	case c.HasServerError():
-		return []check.Finding{
-			problem("code", "the webhook denies the request with code %d: %s", status.Code, status.Message),
-		}
+		f := problem("code", "the webhook denies the request with code %d", status.Code)
+		f.Reason = status.Message
+		return []check.Finding{f}
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 )
 
 func preservesChecks() []*check.Check {
+	fields := newLostFields()
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.preserves", Level: reports.LevelFailure,
@@ -31,7 +32,8 @@ func preservesChecks() []*check.Check {
 			Source: GoodPractices,
 		},
 		InGo:  "If the webhook encodes the whole object, it loses the fields that its types lack: update the types.",
-		Scope: check.Inputs, Run: ifPatched(preservesFields),
+		Scope: check.Inputs, Generalize: fields.generalize,
+		Run: func(p *check.Pass) check.Outcome { return preservesFields(p, fields) },
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelNote,
@@ -204,7 +206,16 @@ func ofZero(f check.Finding, change edit.Change) check.Finding {
 	return f
 }
 
-func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
+func preservesFields(p *check.Pass, fields *lostFields) check.Outcome {
+	if created := p.Created(); created.Allowed() && reachesMutating(created) {
+		fields.keep(p.ResourceOf(created.Body).Kind, created.Mutated)
+	}
+	evaluate := ifPatched(func(p *check.Pass, r *check.Result) check.Outcome { return removals(p, fields, r) })
+	return evaluate(p)
+}
+
+// removals returns a finding for each field of the user that the patches for r remove.
+func removals(p *check.Pass, fields *lostFields, r *check.Result) check.Outcome {
 	effect := effectOf(p, r)
 	isConverted := r.IsConvertedForPatch() && p.ResourceOf(r.Body).HasConversionWebhook()
 	return check.Join(check.Passed(r), check.Each(overwritten(p, r), func(change edit.Change) check.Outcome {
@@ -222,7 +233,15 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 			f.Level, f.KeyPart = reports.LevelNote, f.KeyPart+" invalid"
 			f.Fix = "Nothing, if the webhook corrects an invalid value on purpose."
 		}
-		return check.Failed(f)
+		if f.Level != "" {
+			return check.Failed(f)
+		}
+		return check.Each(change.Path.Leaves(change.Old), func(leaf edit.Path) check.Outcome {
+			lost := lostField{p.ResourceOf(r.Body).Kind, change.Path, leaf}
+			f.KeyPart, f.Webhook = lost.scope+" "+lost.path().String(), cmp.Or(f.Webhook, r.Patcher().Webhook)
+			fields.add(lost, f)
+			return check.Failed(f)
+		})
 	}))
 }
 

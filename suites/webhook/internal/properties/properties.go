@@ -86,6 +86,28 @@ func unlikeCase(p *check.Pass) check.Outcome {
 	})
 }
 
+// isStorable reports whether users can store the input: by a creation, or by the update of a case.
+// p.Created().Stored() is then the stored object.
+func isStorable(p *check.Pass) bool {
+	created := p.Created()
+	if p.Sample.Source == check.Updated && created.Denied() {
+		hasDefaults := !created.Denial.Webhook.Mutating
+		return hasDefaults && !p.Environment().HasFailed(p.Sample.Case)
+	}
+	return created.Allowed() && p.Sample.Source != check.Denied
+}
+
+// notStorable returns the outcome of a rule for stored objects if isStorable is false.
+func notStorable(p *check.Pass) check.Outcome {
+	if p.Sample.Source != check.Updated || p.Environment().HasFailed(p.Sample.Case) {
+		return NotAllowed(p)
+	}
+	return check.WentWrong(p.Created(), reports.Gap{
+		Key: "case-update", Reason: "Gatehouse cannot store the object that the update of the case gives",
+		Fix: "Add steps to the case that annotate and delete the object, and accept this gap in a baseline.",
+	})
+}
+
 // withoutPatch returns the outcome of a rule for patches if the creation of the input got none.
 func withoutPatch(p *check.Pass) check.Outcome {
 	if created := p.Created(); created.Denied() && created.Denial.Webhook.Mutating {
@@ -104,7 +126,7 @@ func notMatched(operations string) check.Outcome {
 // request. Otherwise the rule passes.
 func allows(r *check.Result, problem string) check.Outcome {
 	if r.Denied() {
-		return check.Failedf(r, "%s: %s", problem, r.Reason())
+		return check.Failed(check.Finding{Result: r, Message: problem, Reason: r.Reason()})
 	}
 	return check.Passed(r)
 }
@@ -146,9 +168,8 @@ func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outc
 	}
 	r := p.Do(step)
 	return check.Failed(check.Finding{
-		Result: r, ShowsCase: true,
-		Message: fmt.Sprintf("the webhook denies each %s with the code 400, so it probably cannot decode it: %s",
-			r.Title, r.Reason()),
+		Result: r, ShowsCase: true, Reason: r.Reason(),
+		Message: fmt.Sprintf("the webhook denies each %s with the code 400, so it probably cannot decode it", r.Title),
 		Fix: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
 			"request.oldObject, because request.object is null. Or remove these requests from the webhook rules.",
 	})

@@ -85,9 +85,8 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 	failed := func(webhook *installation.Webhook, problem, reason string) check.Outcome {
 		id := fmt.Sprint(r.Body["kind"], " ", problem)
 		return check.Failed(check.Finding{
-			Result: r, Webhook: webhook, KeyPart: id, CausePart: id,
-			Message: fmt.Sprintf("%s is allowed, but then the %s cannot be created: %s",
-				v.Input, r.Body["kind"], reason),
+			Result: r, Webhook: webhook, KeyPart: id, CausePart: id, Reason: reason,
+			Message: fmt.Sprintf("%s is allowed, but then the %s cannot be created", v.Input, r.Body["kind"]),
 		})
 	}
 	isDenied := r.Denied() && r.Denial.Webhook.Mutating

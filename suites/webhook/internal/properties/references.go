@@ -96,13 +96,13 @@ func asAdmitted(p *check.Pass, o object, others []object) object {
 func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
 	setup, old := s.Setup, p.Do(s.Creation()).Stored()
 	deletion := s.Complete(Deleting(old))
-	if p.Do(deletion).Denied() {
+	if afterCaches(p, deletion).Denied() {
 		return check.NotApplicable("the object cannot be deleted")
 	}
 	var removals []check.Step // the steps that are allowed while the setup exists
 	for _, step := range []check.Step{s.Complete(finalizing(p, old)), deletion} {
-		if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
-			removals = append(removals, step)
+		if r := afterCaches(p, step); r.Allowed() && len(r.Calls) > 0 {
+			removals = append(removals, r.Step)
 		}
 	}
 	protected := []object{}

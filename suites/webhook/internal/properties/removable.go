@@ -68,9 +68,21 @@ func correcting(p *check.Pass, old object) check.Step {
 	return check.Update("update-correct", "UPDATE that changes a variation back to the sample", old, base)
 }
 
+// afterCaches sends a step that removes an object. After a denial, it waits for the webhook's caches
+// and sends it again, because a webhook that has not seen the object yet would seem to protect it. To
+// save time, it does not wait for a variation, unless controllers must be able to delete it.
+func afterCaches(p *check.Pass, removal check.Step) *check.Result {
+	r := p.Do(removal)
+	if !r.Denied() || (p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences")) {
+		return r
+	}
+	removal.Timing = check.AfterCaches
+	return p.Do(removal)
+}
+
 // isProtected reports whether the deletion of an object is denied, so that nobody has to remove its finalizers.
 func isProtected(p *check.Pass, old object) bool {
-	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(Deleting(old)).Denied()
+	return p.Matches(p.ResourceOf(old), "", "DELETE") && afterCaches(p, Deleting(old)).Denied()
 }
 
 func removable(p *check.Pass) check.Outcome {
@@ -79,8 +91,8 @@ func removable(p *check.Pass) check.Outcome {
 		return notMatched("UPDATE or DELETE")
 	case p.Edits.Touch("status"):
 		return check.NotApplicable("a new object has no status")
-	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
-		return NotAllowed(p)
+	case !isStorable(p):
+		return notStorable(p)
 	}
 	old := p.Created().Stored()
 	return check.Join(finalizable(p, old), deletable(p, old))
@@ -91,7 +103,7 @@ func deletable(p *check.Pass, old object) check.Outcome {
 	if !p.Matches(p.ResourceOf(old), "", "DELETE") {
 		return notMatched("DELETE")
 	}
-	byUser := p.Do(Deleting(old))
+	byUser := afterCaches(p, Deleting(old))
 	if byUser.Denied() && byUser.Denial.HasServerError() {
 		return allows(byUser, "the webhook answers the deletion with an error")
 	}
@@ -100,19 +112,20 @@ func deletable(p *check.Pass, old object) check.Outcome {
 	}
 	// A webhook may protect objects from deletion. But if users can delete the sample, controllers
 	// must be able to delete it too, even with different owner references.
-	if (p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences")) || !p.Do(Deleting(p.Base().Stored())).Allowed() {
+	if (p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences")) ||
+		!afterCaches(p, Deleting(p.Base().Stored())).Allowed() {
 		return check.Passed(byUser)
 	}
 	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user with few permissions")
 	byAnyone.User = &check.User{Username: check.PlainUser}
 	isChosen := cmp.Or(p.Sample.User, p.Environment().User).Username != format.DefaultUser
-	if isChosen && p.Do(byAnyone).Denied() {
+	if isChosen && afterCaches(p, byAnyone).Denied() {
 		return check.NotApplicable("only some users may delete the object")
 	}
 	byCollector := Deleting(old).Named("delete-by-collector", "DELETE by the garbage collector")
 	byCollector.User = garbageCollector()
 	for _, step := range []check.Step{byCollector, deletingAll(old)} {
-		if r := p.Do(step); r.Denied() {
+		if r := afterCaches(p, step); r.Denied() {
 			return allows(r, "the webhook lets a user delete the sample, but denies this request of a controller")
 		}
 	}
@@ -138,8 +151,7 @@ func finalizable(p *check.Pass, old object) check.Outcome {
 	}
 	problem := "the object " + staysWith(own) + deniesRemoval
 	if own.Denied() && !others.Denied() {
-		message := problem + ": " + own.Reason()
-		return check.Failed(check.Finding{Result: own, Level: reports.LevelWarning, Message: message})
+		return check.Failed(check.Finding{Result: own, Level: reports.LevelWarning, Message: problem, Reason: own.Reason()})
 	}
 	return allowsIfValid(p, others, problem)
 }
@@ -167,10 +179,10 @@ func removableIfOlder(p *check.Pass) check.Outcome {
 }
 
 // failedForKind returns a finding for a denied request. Its key contains only the kind and the step
-// id, so all objects of a kind share one finding.
+// id.
 func failedForKind(p *check.Pass, r *check.Result, problem string) check.Outcome {
 	keyPart := p.ResourceOf(r.Old).Kind + " " + r.ID
-	return check.Failed(check.Finding{Result: r, KeyPart: keyPart, Message: problem + ": " + r.Reason()})
+	return check.Failed(check.Finding{Result: r, KeyPart: keyPart, Message: problem, Reason: r.Reason()})
 }
 
 func updatableIfOlder(p *check.Pass) check.Outcome {
@@ -240,11 +252,11 @@ func someAreDeletable(p *check.Pass) check.Outcome {
 	if !p.Created().Allowed() {
 		return NotAllowed(p)
 	}
-	r := p.Do(Deleting(p.Created().Stored()))
+	r := afterCaches(p, Deleting(p.Created().Stored()))
 	switch {
 	case r.Denied() && !p.Sample.IsVaried():
 		return check.NotApplicable("this kind of sample is not varied")
-	case !deniesEach(p, Deleting, (*check.Result).Denied):
+	case !r.Denied(), !deniesEach(p, Deleting, (*check.Result).Denied):
 		return check.Passed(r)
 	}
 	return check.Failed(check.Finding{

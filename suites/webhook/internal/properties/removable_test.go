@@ -1,9 +1,15 @@
 package properties_test
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -11,14 +17,26 @@ import (
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
+// cachesWidgetsSlowly imitates an informer that lags. It puts the uid of each widget into Server.Shared.
+func cachesWidgetsSlowly(s *Server) {
+	s.AwaitInformers = func(ctx context.Context) {
+		var widgets metav1.PartialObjectMetadataList
+		body, err := s.Client.RESTClient().Get().AbsPath("/apis/example.com/v1/widgets").DoRaw(ctx)
+		Must(errors.Join(err, json.Unmarshal(body, &widgets)))
+		for _, widget := range widgets.Items {
+			s.AfterFunc(700*time.Millisecond, func() { s.Shared.Store(string(widget.UID), nil) })
+		}
+	}
+}
+
 func removableBugs() []Bug {
 	return []Bug{
 		{Rule: "removable", Name: "does not let go of finalizers",
 			IsIdleIfFixed: true,
-			Key:           "validate.example.com finalize example.com/v1 Widget small", Want: "object is being deleted",
+			Key:           "validate.example.com finalize example.com/v1 Widget", Want: "object is being deleted",
 			Validate: func(r *Review) { r.DenyIf(r.IsDeleting() && !r.IsFixed, "the object is being deleted") }},
 		{Rule: "removable", Name: "adds its finalizer again",
-			Key: "mutate.example.com finalize example.com/v1 Widget small", Want: "adds a finalizer again",
+			Key: "mutate.example.com finalize example.com/v1 Widget", Want: "adds a finalizer again",
 			Mutate: func(r *Review) {
 				if r.Get("metadata", "finalizers") == nil && !(r.IsDeleting() && r.IsFixed) {
 					r.Set([]any{"example.com/own"}, "metadata", "finalizers")
@@ -26,13 +44,20 @@ func removableBugs() []Bug {
 			}},
 		{Rule: "removable", Name: "needs the name of a deleted object",
 			IsIdleIfFixed: true,
-			Key:           "validate.example.com delete-collection example.com/v1 Widget small",
+			Key:           "validate.example.com delete-collection example.com/v1 Widget",
 			Want:          "the name is missing",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Operation == "DELETE" && r.Name == "" && !r.IsFixed, "the name is missing")
 			}},
+		{Rule: "removable", Name: "looks for a deleted object in a slow cache",
+			Key: "validate.example.com delete-collection example.com/v1 Widget", Want: "not found",
+			Start: cachesWidgetsSlowly,
+			Validate: func(r *Review) {
+				_, isCached := r.Shared.Load(edit.UIDOf(r.Old))
+				r.DenyIf(r.Operation == "DELETE" && (!isCached || (r.Name == "" && !r.IsFixed)), "not found")
+			}},
 		{Rule: "removable", Name: "protects an object with code 500",
-			Key:  "validate.example.com delete example.com/v1 Widget small",
+			Key:  "validate.example.com delete example.com/v1 Widget",
 			Want: "answers the deletion with an error",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Operation == "DELETE", "it is protected")
@@ -69,15 +94,15 @@ func removableBugs() []Bug {
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "size") == int64(-1) && !mayFinalize(r), "negative") }},
 		{Rule: "removable", Name: "lets no other finalizer of an allowed object go",
 			Finalizer: ownFinalizer, IsIdleIfFixed: true,
-			Key: "validate.example.com finalize example.com/v1 Widget small", Want: "only with other finalizers",
+			Key: "validate.example.com finalize example.com/v1 Widget", Want: "only with other finalizers",
 			Validate: func(r *Review) { r.DenyIf(r.IsDeleting() && !mayFinalize(r), "it is being deleted") }},
 		{Rule: "removable", Name: "protects its finalizer from its own controller",
 			Finalizer: ownFinalizer, IsIdleIfFixed: true, Level: reports.LevelWarning,
-			Key: "validate.example.com finalize-own example.com/v1 Widget small", Want: "that the operator puts on it",
+			Key: "validate.example.com finalize-own example.com/v1 Widget", Want: "that the operator puts on it",
 			Validate: func(r *Review) { r.DenyIf(removesOwnFinalizer(r) && !r.IsFixed, "it is protected") }},
 		{Rule: "removable", Name: "restores its controller's finalizer",
 			Finalizer: ownFinalizer, IsIdleIfFixed: true, Level: reports.LevelWarning,
-			Key: "mutate.example.com finalize-own example.com/v1 Widget small", Want: "the operator's finalizer again",
+			Key: "mutate.example.com finalize-own example.com/v1 Widget", Want: "the operator's finalizer again",
 			Mutate: func(r *Review) {
 				if removesOwnFinalizer(r) && !r.IsFixed {
 					r.Set([]any{ownFinalizer}, "metadata", "finalizers")

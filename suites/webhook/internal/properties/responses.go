@@ -85,7 +85,7 @@ func hasValidResponse(_ *check.Pass, r *check.Result) check.Outcome {
 	case r.Defect == check.Untrusted, r.Defect == check.NotServed:
 		return check.Unanswered(r)
 	case r.Broken != nil:
-		return check.Failed(check.Finding{Result: r, Message: r.Problem, Fix: fixForBrokenCall(r)})
+		return check.Failed(check.Finding{Result: r, Reason: r.Problem, Fix: fixForBrokenCall(r)})
 	}
 	return check.Passed(r)
 }

@@ -20,6 +20,7 @@ import (
 )
 
 func roundTripChecks() []*check.Check {
+	fields := newLostFields()
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.round-trip", Level: reports.LevelFailure,
@@ -32,7 +33,8 @@ func roundTripChecks() []*check.Check {
 				"annotation, and restore it on the way back.",
 			Source: Versioning,
 		},
-		Scope: check.Inputs, Run: roundTrip,
+		Scope: check.Inputs, Generalize: fields.generalize,
+		Run: func(p *check.Pass) check.Outcome { return roundTrip(p, fields) },
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
@@ -140,7 +142,7 @@ func conversionFinding(r *check.Result) check.Finding {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
 			return check.Finding{
-				CausePart: "no response", Message: cmp.Or(r.Problem, problem),
+				CausePart: "no response", Reason: cmp.Or(r.Problem, problem),
 				Fix: "Convert such an object too. " + expectAbsentFields,
 			}
 		}
@@ -148,18 +150,18 @@ func conversionFinding(r *check.Result) check.Finding {
 		_ = json.Unmarshal([]byte(c.Evidence().Response), &review) // otherwise, the API server says what is wrong
 		if response := review.Response; response != nil && response.Result.Status == metav1.StatusFailure {
 			return check.Finding{
-				CausePart: "failure", Message: "the conversion fails: " + response.Result.Message,
+				CausePart: "failure", Message: "the conversion fails", Reason: response.Result.Message,
 				Fix: "Convert this value, or deny it in admission or in the schema.",
 			}
 		}
 	}
 	return check.Finding{
-		CausePart: "invalid response", Message: strings.ReplaceAll(r.Reason(), "Internal error occurred: ", ""),
+		CausePart: "invalid response", Reason: strings.ReplaceAll(r.Reason(), "Internal error occurred: ", ""),
 		Fix: "Answer with the uid of the review, and each object in the desired version, with its name and its uid.",
 	}
 }
 
-func roundTrip(p *check.Pass) check.Outcome {
+func roundTrip(p *check.Pass, fields *lostFields) check.Outcome {
 	return InOtherVersions(p, func(there *check.Result) check.Outcome {
 		if !there.Allowed() {
 			return withoutConversion(p, there)
@@ -167,19 +169,19 @@ func roundTrip(p *check.Pass) check.Outcome {
 		back := p.Convert(there.Object, p.ResourceOf(there.Old).Version)
 		switch {
 		case back.Code == 0:
-			return invalidRoundTrip(p, there, back)
+			return invalidRoundTrip(p, fields, there, back)
 		case !back.Allowed():
 			return withoutConversion(p, back)
 		}
 		lost, added := differences(p, there.Old, back.Object)
-		return check.Join(check.Passed(there, back), losses(p, there, *back, lost, added))
+		return check.Join(check.Passed(there, back), losses(p, fields, there, *back, lost, added))
 	})
 }
 
 // invalidRoundTrip evaluates a round trip whose intermediate object is invalid in the other
 // version, so that it cannot be stored for the way back. Its losses still matter: API servers do
 // not validate the result of a conversion, so users do read such objects.
-func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcome {
+func invalidRoundTrip(p *check.Pass, fields *lostFields, there, rejected *check.Result) check.Outcome {
 	var lost []edit.Change
 	for _, field := range rejected.InvalidFields() {
 		if old := field.Get(there.Old); !edit.IsZero(old) && edit.IsZero(field.Get(there.Object)) {
@@ -187,7 +189,7 @@ func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcom
 		}
 	}
 	if lost != nil { // the way back may fail without these fields
-		return losses(p, there, *there, lost, nil)
+		return losses(p, fields, there, *there, lost, nil)
 	}
 	back := p.ConvertDirectly(there.Object, p.ResourceOf(there.Old).Version)
 	var outcome check.Outcome
@@ -195,7 +197,7 @@ func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcom
 		schema := p.SchemaOf(there.Old)
 		lost, added := differences(p, there.Old, back.Object)
 		lost = slices.DeleteFunc(lost, func(c edit.Change) bool { return getsDefault(schema, c) })
-		outcome = check.Join(check.Passed(back), losses(p, there, *back, lost, added))
+		outcome = check.Join(check.Passed(back), losses(p, fields, there, *back, lost, added))
 	}
 	if outcome.HasFailed() || (back.Allowed() && p.IsEdited()) {
 		return outcome
@@ -219,10 +221,15 @@ func getsDefault(schema *edit.Schema, c edit.Change) bool {
 
 // losses returns a finding for each field that a round trip lost. there is the conversion to the
 // other version, and last is the last conversion that was made.
-func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.Change, added additions) check.Outcome {
+func losses(
+	p *check.Pass, fields *lostFields, there *check.Result, last check.Result, lost []edit.Change, added additions,
+) check.Outcome {
 	from, to := p.ResourceOf(there.Old).Version, there.Version
 	last.Old = there.Old
 	last.Step = last.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
+	versions := min(from, to) + "-" + max(from, to)
+	scope := converterOf(p).Name + " " + versions
+	fields.keep(scope, last.Object)
 	changes := p.Diff(there.Old, last.Object)
 	var findings []check.Finding
 	for _, value := range lost {
@@ -234,7 +241,10 @@ func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.C
 		f := l.finding(last.Title, p.ResourceOf(there.Object), p.SchemaOf(there.Object))
 		f.Result, f.Webhook, f.Version = &last, converterOf(p), to
 		f.CausePart = fmt.Sprint(converterOf(p).Name, " ", value.IsRemoval())
-		f.KeyPart = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.KeyPart)
+		f.KeyPart = versions + " " + f.KeyPart
+		if l.movedTo == nil {
+			fields.add(lostField{scope, l.whole.Path, l.Path}, f)
+		}
 		findings = append(findings, f)
 	}
 	return check.Each(worstByField(findings), check.Failed)
@@ -269,8 +279,10 @@ type loss struct {
 // finding describes the loss in the round trip with the given title. other and schema belong to the
 // other version. The level of a failure is "".
 func (l loss) finding(title string, other *check.Resource, schema *edit.Schema) check.Finding {
-	field := l.whole.Path.Field().String()
-	f := check.Finding{KeyPart: field, Field: field, Message: fmt.Sprintf("in the %s, %s", title, l.whole)}
+	field := lostField{whole: l.whole.Path, leaf: l.Path}.path().String()
+	f := check.Finding{
+		KeyPart: field, Field: l.whole.Path.Field().String(), Message: fmt.Sprintf("in the %s, %s", title, l.whole),
+	}
 	switch {
 	case edit.IsZero(l.Old) && l.Path[0] != "metadata":
 		return ofZero(f, l.Change)
@@ -334,7 +346,7 @@ func differences(p *check.Pass, original, converted object) (lost []edit.Change,
 	for _, change := range p.Diff(original, converted) {
 		leaves := append(edit.Leaves(change.Old), edit.Leaves(change.New)...)
 		isMetadata := change.Path[0] == "metadata"
-		if leaves == nil || isMetadata || (change.Old != nil && change.New != nil) {
+		if leaves == nil || (change.Old != nil && change.New != nil) {
 			leaves = []edit.Path{nil}
 		}
 		for _, path := range leaves {

@@ -53,7 +53,9 @@ func sampleChecks() []*check.Check {
 // admits returns a check that the samples from the given sources can be created.
 func admits(sources ...check.Source) check.Func {
 	return func(p *check.Pass) check.Outcome {
-		if !slices.Contains(sources, p.Sample.Source) || p.Sample.IsFromCase {
+		// A case checks its own object, but not the pod of that object.
+		isPodOfAllowedCase := p.Sample.Workload != nil && p.Sample.Workload.Case != ""
+		if !slices.Contains(sources, p.Sample.Source) || (p.Sample.IsFromCase && !isPodOfAllowedCase) {
 			return check.NotApplicable("there is no such sample")
 		}
 		r := p.Created()
@@ -69,12 +71,12 @@ func admits(sources ...check.Source) check.Func {
 		case r.Allowed():
 			return check.Passed(r)
 		case r.Denied():
-			f.Message = "the webhook denies the object: " + r.Reason()
+			f.Message, f.Reason = "the webhook denies the object", r.Reason()
 			if p.Sample.User == nil {
 				f.Fix = correctSample + " If only some users may create it, set user in gatehouse.yaml."
 			}
 		case r.Broken != nil:
-			f.Message = "the request fails: " + r.Problem
+			f.Message, f.Reason = "the request fails", r.Problem
 		case isMadeInvalid(p, r):
 			f = madeInvalid(p, r)
 			f.Position = p.Sample.Position
@@ -89,7 +91,7 @@ func admits(sources ...check.Source) check.Func {
 				Fix:    "Add the objects that the pod needs to the samples.",
 			}).For(p.Sample.String())
 		default:
-			f.Message = "the API server rejects the object: " + r.Reason()
+			f.Message, f.Reason = "the API server rejects the object", r.Reason()
 		}
 		return check.Failed(f)
 	}
@@ -126,7 +128,7 @@ func conditionsEvaluate(p *check.Pass) check.Outcome {
 		_, reason, _ := strings.Cut(r.Reason(), " is forbidden: ")
 		return check.Failed(check.Finding{
 			Result: r, Webhook: h, Position: h.Position, Path: h.Field() + ".matchConditions",
-			Message: "the API server rejects the request, because a match condition fails: " + reason,
+			Message: "the API server rejects the request, because a match condition fails", Reason: reason,
 		})
 	})
 }

@@ -121,8 +121,8 @@ func needsMadeUpStatus(p *check.Pass, r *check.Result) bool {
 }
 
 func madeInvalid(p *check.Pass, r *check.Result) check.Finding {
-	message := "the API server rejects the patched object: " + r.ReasonWithoutName()
-	f := p.BlameRejection(check.Finding{Result: r, Message: message})
+	const message = "the API server rejects the patched object"
+	f := p.BlameRejection(check.Finding{Result: r, Message: message, Reason: r.ReasonWithoutName()})
 	f.Fix = fixForRejection(r)
 	return f
 }
@@ -209,9 +209,8 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 		return check.Passed(r)
 	}
 	return check.Failed(check.Finding{
-		Result: r, Webhook: defaulterOf(p.Base(), r), CausePart: p.Edits.Paths(),
-		Message: fmt.Sprintf("%s denies the object with the mutating webhook's defaults: %s",
-			r.Denial.Webhook, r.Reason()),
+		Result: r, Webhook: defaulterOf(p.Base(), r), CausePart: p.Edits.Paths(), Reason: r.Reason(),
+		Message: fmt.Sprintf("%s denies the object with the mutating webhook's defaults", r.Denial.Webhook),
 	})
 }
 
@@ -292,17 +291,19 @@ func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 	if !r.Allowed() {
 		return failsWithoutName(p, r)
 	}
+	outcome := check.Passed(r)
 	for _, change := range p.Diff(withName.Mutated, r.Mutated) {
 		text, _ := change.Old.(string)
 		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
 		if isCopied && change.New == strings.ReplaceAll(text, name, "") {
-			return check.Failed(check.Finding{
-				Result: r, Webhook: withName.Changer(change.Path),
+			field := change.Path.Field().String()
+			outcome = check.Join(outcome, check.Failed(check.Finding{
+				Result: r, Webhook: withName.Changer(change.Path), KeyPart: r.ID + " " + field, Field: field,
 				Message: fmt.Sprintf("the webhook copies metadata.name to %s, but the name is still empty", change.Path),
-			})
+			}))
 		}
 	}
-	return check.Passed(r)
+	return outcome
 }
 
 // failsWithoutName evaluates r, a CREATE with generateName that is not allowed.
@@ -327,9 +328,9 @@ func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
 	for _, change := range Lasting(p, named.Mutated, r.Mutated, varying) {
 		if named.IsChanged() && !reflect.DeepEqual(change.Old, change.Path.Get(named.Sent)) {
 			return check.Failed(check.Finding{
-				Result: r, Webhook: named.Changer(change.Path),
+				Result: r, Webhook: named.Changer(change.Path), Reason: r.Reason(),
 				Message: fmt.Sprintf("the webhook makes %s from metadata.name, which is still empty, and %s denies "+
-					"the result: %s", change.Path, r.Denial.Webhook, r.Reason()),
+					"the result", change.Path, r.Denial.Webhook),
 			})
 		}
 	}

@@ -13,7 +13,7 @@ func validResultBugs() []Bug {
 	return []Bug{
 		{Rule: "valid-result", Name: "adds a field to a missing parent",
 			IsIdleIfFixed: true,
-			Key:           "mutate.example.com create example.com/v1 Widget small",
+			Key:           "mutate.example.com create example.com/v1 Widget",
 			Want:          "the API server rejects the patched object",
 			Mutate: func(r *Review) {
 				if r.Operation == "CREATE" && !r.IsFixed {
@@ -30,7 +30,7 @@ func validResultBugs() []Bug {
 				}
 			}},
 		{Rule: "valid-result.generated-name", Name: "copies a name that does not exist yet",
-			Key: "mutate.example.com create-generate-name", Want: "metadata.annotations.name",
+			Key: "mutate.example.com create-generate-name metadata.annotations.name", Want: "is still empty",
 			Mutate: func(r *Review) {
 				if r.Name != "" || !r.IsFixed {
 					r.Set("of "+r.Name, "metadata", "annotations", "name")

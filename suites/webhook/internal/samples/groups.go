@@ -1,8 +1,9 @@
 package samples
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -36,38 +37,58 @@ type caseGroup struct {
 
 // groupsOf groups the cases of all tables by namespace settings and setup. It omits cases that
 // create policies or CRDs themselves. reserved names the namespaces whose labels must not change.
+// The result does not depend on the order of the cases.
 func groupsOf(all []*tables.Table, reserved []string) []*caseGroup {
 	named := settingsByName(all, reserved)
-	var groups []*caseGroup
-	byContent := map[string]*caseGroup{}
+	type tableCase struct {
+		table *tables.Table
+		*format.LoadedCase
+	}
+	bySetup := map[string][]tableCase{}
 	for _, table := range all {
 		for _, c := range table.Cases {
-			s := groupOf(table, c, named, check.Namespace)
-			if s == nil {
-				continue
-			}
-			key, _ := json.Marshal([]any{s.Namespace, s.Objects, s.Labeled, s.Moved}) // no error for decoded JSON
-			group := byContent[string(key)]
-			if group == nil { // each group has its own namespace, because the labels differ
-				group = groupOf(table, c, named, fmt.Sprintf("%s-%d", check.Namespace, len(groups)+1))
-				groups, byContent[string(key)] = append(groups, group), group
-				continue
-			}
-			for _, sample := range groupOf(table, c, named, group.namespace()).Samples {
-				if !slices.ContainsFunc(group.Samples, func(other *check.Sample) bool {
-					return reflect.DeepEqual(sample.Object, other.Object) && reflect.DeepEqual(sample.User, other.User)
-				}) {
-					group.Samples = append(group.Samples, sample)
-				}
+			if s := groupOf(table, c, named, check.Namespace); s != nil {
+				key := fmt.Sprint(len(s.Objects), s.Objects, s.Namespace, s.Labeled, s.Moved)
+				bySetup[key] = append(bySetup[key], tableCase{table, c})
 			}
 		}
+	}
+	var groups []*caseGroup
+	for i, key := range slices.Sorted(maps.Keys(bySetup)) {
+		cases := bySetup[key]
+		slices.SortFunc(cases, func(a, b tableCase) int { return cmp.Compare(a.ID, b.ID) })
+		namespace := fmt.Sprintf("%s-%d", check.Namespace, i+1) // each group has its own, because the labels differ
+		group := groupOf(cases[0].table, cases[0].LoadedCase, named, namespace)
+		group.Samples = nil
+		for _, c := range cases {
+			for _, sample := range groupOf(c.table, c.LoadedCase, named, namespace).Samples {
+				group.merge(sample)
+			}
+		}
+		groups = append(groups, group)
 	}
 	return groups
 }
 
+// merge adds a sample, unless the group has its object with the same user and expectation. A sample
+// with an expectation replaces one without.
+func (s *caseGroup) merge(sample *check.Sample) {
+	i := slices.IndexFunc(s.Samples, func(other *check.Sample) bool {
+		expectsSame := (sample.Source == check.Denied) == (other.Source == check.Denied) ||
+			sample.Case == "" || other.Case == ""
+		return expectsSame && reflect.DeepEqual(sample.Object, other.Object) &&
+			reflect.DeepEqual(sample.User, other.User)
+	})
+	if i < 0 {
+		s.Samples = append(s.Samples, sample)
+	} else if s.Samples[i].Case == "" {
+		s.Samples[i] = sample
+	}
+}
+
 // settingsByName chooses the labels and annotations for each namespace that cases name explicitly.
 // They stay the same during all checks. A namespace gets none if it is reserved, or if any case
-// uses it without labels and annotations. Otherwise it gets those of the first case that names it.
+// uses it without labels and annotations. Otherwise it gets those that sort first.
 func settingsByName(all []*tables.Table, reserved []string) map[string]format.Namespace {
 	named := map[string]format.Namespace{}
 	for _, name := range reserved {
@@ -78,7 +99,9 @@ func settingsByName(all []*tables.Table, reserved []string) map[string]format.Na
 		for _, c := range table.Cases {
 			settings, _ := c.ResolveNamespace(vars) // the case reports an error
 			for _, name := range c.OtherNamespaces(vars) {
-				if _, isKnown := named[name]; !isKnown || isEmpty(settings) {
+				known, isKnown := named[name]
+				sortsFirst := !isEmpty(known) && fmt.Sprint(settings) < fmt.Sprint(known)
+				if !isKnown || isEmpty(settings) || sortsFirst {
 					named[name] = settings
 				}
 			}
@@ -113,23 +136,28 @@ func groupOf(
 	own.SetAnnotations(settings.Annotations)
 	s := &caseGroup{Namespace: own.Object, Objects: tables.Objects(table.Manifests)}
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
+	stored := slices.Clone(setup) // the latest state of an object comes first
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
 		if err != nil { // it refers to the response of another step
+			stored = nil
 			continue
 		}
-		for _, object := range []format.Object{step.Create, step.Update} {
-			if object != nil && step.Subresource == "" {
-				s.add(c, object, step, shared)
+		if object := writtenBy(step, stored); object != nil {
+			sample := s.add(object, step, shared)
+			if source, isExpected := sourceOf(step); isExpected {
+				sample.Source, sample.Case = source, c.ID
 			}
+			if !step.Expect.Fails() && !step.DryRun {
+				stored = slices.Insert(stored, 0, object)
+			}
+		} else if (step.Patch != nil || step.Apply != nil) && step.Subresource == "" && !step.Expect.Fails() {
+			stored = nil // only the API server knows the result
 		}
 		for _, object := range setup {
 			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
 				changed = append(changed, object)
-				s.add(c, object, step, shared)
-			}
-			if isSameAs(object)(step.Patch) && step.Merge != nil && step.Subresource == "" && !step.Expect.Fails() {
-				s.add(c, edit.Merged(object, step.Merge), step, shared)
+				s.add(object, step, shared)
 			}
 		}
 	}
@@ -148,6 +176,33 @@ func groupOf(
 		}
 	}
 	return s
+}
+
+// writtenBy returns the object that a step creates or updates, or that its merge patch makes of a
+// stored one. It returns nil for other steps.
+func writtenBy(step format.Step, stored []format.Object) format.Object {
+	switch patched := slices.IndexFunc(stored, func(o format.Object) bool { return isSameAs(o)(step.Patch) }); {
+	case step.Subresource != "":
+		return nil
+	case step.Create != nil:
+		return step.Create
+	case patched >= 0 && step.Merge != nil && !step.Expect.Fails():
+		return edit.Merged(stored[patched], step.Merge)
+	}
+	return step.Update
+}
+
+// sourceOf returns what a step expects of the object that it writes. isExpected is false if the step
+// says nothing about the object itself, as for a denied update. Sampler.chooseSeeds changes the
+// source of an object that can be created.
+func sourceOf(step format.Step) (source check.Source, isExpected bool) {
+	switch {
+	case step.Expect.Fails():
+		return check.Denied, step.Create != nil && step.Expect.Denied != nil
+	case step.Create == nil:
+		return check.Updated, true
+	}
+	return check.Similar, true
 }
 
 // moveFrom moves the group's objects and samples from a namespace to s.Namespace.
@@ -169,7 +224,7 @@ func (s *caseGroup) moveFrom(namespace string) {
 
 // add adds the object of a step as a sample. If the table's shared setup contains an object with
 // the same name, the sample gets the suffix "-copy", so that creating it does not conflict.
-func (s *caseGroup) add(c *format.LoadedCase, object format.Object, step format.Step, shared []format.Object) {
+func (s *caseGroup) add(object format.Object, step format.Step, shared []format.Object) *check.Sample {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")
 	if step.Namespace != nil {
@@ -179,13 +234,8 @@ func (s *caseGroup) add(c *format.LoadedCase, object format.Object, step format.
 		u.SetName(u.GetName() + "-copy")
 	}
 	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info(), IsFromCase: true}
-	if step.Create != nil && step.Expect.Denied != nil {
-		sample.Source = check.Denied
-	}
-	if sample.Source == check.Denied || (step.Create != nil && !step.Expect.Fails()) {
-		sample.Case = c.ID
-	}
 	s.Samples = append(s.Samples, sample)
+	return sample
 }
 
 func isSameAs(a format.Object) func(format.Object) bool {

@@ -1,9 +1,11 @@
 package samples
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -31,16 +33,23 @@ cases:
 		labeled, moved []string
 	}
 	groups := groupsOf(loaded.Tables, []string{"system"})
-	for i, want := range []place{
-		{namespace: groups[0].namespace(), moved: []string{"shop"}},
-		{namespace: "shop"},
-		{namespace: "bank", labeled: []string{"bank"}},
-		{namespace: groups[3].namespace(), moved: []string{"bank"}},
-		{namespace: groups[4].namespace(), moved: []string{"system"}},
+	slices.Reverse(loaded.Tables[0].Cases)
+	if reversed := groupsOf(loaded.Tables, []string{"system"}); !reflect.DeepEqual(reversed, groups) {
+		t.Error("the groups depend on the order of the cases")
+	}
+	for name, want := range map[string]place{ // no namespace means that of the group
+		"before-plain": {moved: []string{"shop"}},
+		"plain":        {namespace: "shop"},
+		"first":        {namespace: "bank", labeled: []string{"bank"}},
+		"second":       {moved: []string{"bank"}},
+		"reserved":     {moved: []string{"system"}},
 	} {
-		namespace := format.Object(groups[i].Samples[0].Object).Unstructured().GetNamespace()
-		if got := (place{namespace, groups[i].Labeled, groups[i].Moved}); !reflect.DeepEqual(got, want) {
-			t.Errorf("group %d: got %+v, want %+v", i, got, want)
+		hasCase := func(g *caseGroup) bool { return filepath.Base(g.Samples[0].Case) == name }
+		g := groups[slices.IndexFunc(groups, hasCase)]
+		want.namespace = cmp.Or(want.namespace, g.namespace())
+		namespace := format.Object(g.Samples[0].Object).Unstructured().GetNamespace()
+		if got := (place{namespace, g.Labeled, g.Moved}); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
 }

@@ -38,7 +38,8 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 		}
 	}
 	for _, sample := range written {
-		if sample.Source != check.Admitted || !s.createsPods(sample.Object) {
+		isAllowed := sample.Source == check.Admitted || (sample.Source == check.Similar && sample.Case != "")
+		if !isAllowed || !s.createsPods(sample.Object) {
 			continue
 		}
 		workload := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Stored()

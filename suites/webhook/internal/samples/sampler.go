@@ -9,7 +9,6 @@ package samples
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"reflect"
@@ -43,6 +42,7 @@ type Sampler struct {
 	namespaces namespaces
 	moved      sets.Set[string]
 	unserved   sets.Set[string]
+	similar    sets.Set[string]
 }
 
 // NewSampler returns a sampler for a running program.
@@ -66,7 +66,7 @@ func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
 	set := Set{
 		Usable: s.usable, Moved: sets.List(s.moved), Unserved: sets.List(s.unserved),
-		namespaces: maps.Clone(s.namespaces),
+		Similar: sets.List(s.similar), namespaces: maps.Clone(s.namespaces),
 	}
 	for _, sample := range s.written {
 		set.Written = append(set.Written, *sample)
@@ -85,7 +85,7 @@ type group struct {
 
 func (s *Sampler) collect(ctx context.Context) error {
 	s.sender.Clear(ctx)
-	s.unserved = sets.New[string]()
+	s.unserved, s.similar = sets.New[string](), sets.New[string]()
 	lasting := s.storedWebhooks()
 	written, err := s.writtenGroup(ctx)
 	if err == nil && len(written.added) > 0 { // the added webhooks may match more samples
@@ -97,7 +97,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 	groups := append([]group{written}, s.caseGroups(ctx)...)
 	s.usable = nil
 	for _, g := range groups {
-		s.usable = append(s.usable, g.samples...)
+		s.usable = append(s.usable, byContent(g.samples)...)
 	}
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
@@ -117,6 +117,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 		return err
 	}
 	s.resolvePods(ctx, written.samples)
+	s.choosePods(ctx, groups)
 	s.moveDeniedSamples(ctx)
 	s.stopVaryingBarePods(ctx)
 	return nil
@@ -161,40 +162,11 @@ func (s *Sampler) caseGroups(ctx context.Context) (groups []group) {
 	return groups
 }
 
-// chooseSeeds completes the setup of each sample, and decides which objects from cases get
-// variations: those that are allowed and exercise something new (see traits).
-func (s *Sampler) chooseSeeds(ctx context.Context, groups []group) {
-	seen := sets.New[string]()
-	for i, g := range groups {
-		results := s.resolve(ctx, g.samples)
-		for _, sample := range g.samples {
-			r := results[sample]
-			if r == nil || !r.Allowed() || !s.mayReach(r) {
-				continue
-			}
-			own := traits(r)
-			if kind := sample.Object["kind"]; g.mayHavePolicyFor(kind) { // only this setup can show a bypass
-				own = append(own, fmt.Sprint(kind, " in group ", i))
-			}
-			if !seen.HasAll(own...) {
-				sample.Source = check.Admitted
-				seen.Insert(own...)
-			}
-		}
-	}
-}
-
 // mayHavePolicyFor reports whether the group's setup may contain a policy for a kind. It assumes so
 // if there is a setup, and a case expects that an object of the kind is denied.
 func (g group) mayHavePolicyFor(kind any) bool {
 	isDenied := func(s *check.Sample) bool { return s.Source == check.Denied && s.Object["kind"] == kind }
 	return len(g.setup) > 0 && slices.ContainsFunc(g.samples, isDenied)
-}
-
-// mayReach reports whether variations of a created object can reach a webhook: either the CREATE
-// reached one, or the webhooks match only other requests for the resource, such as UPDATE.
-func (s *Sampler) mayReach(created *check.Result) bool {
-	return created.HasReached() || !s.project.Matches(s.api.ResourceOf(created.Body), "", "CREATE")
 }
 
 // moveDeniedSamples moves a generated custom resource to the webhook's own namespace if the

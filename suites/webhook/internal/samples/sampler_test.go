@@ -69,7 +69,7 @@ func TestRoles(t *testing.T) {
 			t.Errorf("the project's sample has changed to %+v", *p.Written[i])
 		}
 	}
-	if setup := set.Usable[0].Setup; len(setup) != 3 || edit.NameOf(setup[0]) != "setup" {
+	if setup := set.Written[0].Setup; len(setup) != 3 || edit.NameOf(setup[0]) != "setup" {
 		t.Errorf("got the setup %v, want the Secret, the PriorityClass and the Pod", setup)
 	}
 }

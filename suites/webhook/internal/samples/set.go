@@ -19,6 +19,8 @@ type Set struct {
 	// Unserved lists the kind and the name of each object that was left out of a setup, because the
 	// API server does not serve its kind.
 	Unserved []string
+	// Similar has the ids of the allowed cases that get no variations, because a similar case does.
+	Similar []string
 
 	namespaces namespaces
 }

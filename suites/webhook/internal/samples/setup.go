@@ -34,7 +34,7 @@ func (s *Sampler) isNamed(object Object) bool {
 // placeWritten assigns a namespace and a Role to each of the author's samples. It returns the
 // objects that no webhook matches, which become the setup of the other samples.
 func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
-	home := "" // the namespace chosen for the first sample that specifies none
+	home := "" // of the namespaces chosen for the samples that specify none, the first by name
 	for _, sample := range s.written {
 		sample.Role, sample.Rejection = OnlySetup, nil
 		if !s.isNamed(sample.Object) {
@@ -43,7 +43,7 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 		r := s.api.ResourceOf(sample.Object)
 		namespace := s.project.NamespaceFor(r, sample.Object)
 		if r.IsNamespaced && edit.Get(sample.Object, "metadata", "namespace") == nil {
-			home = cmp.Or(home, namespace)
+			home = min(cmp.Or(home, namespace), namespace)
 		}
 		sample.Role, sample.Object = Usable, s.api.InNamespace(sample.Object, namespace)
 	}
@@ -375,8 +375,7 @@ func (s *Sampler) sendPrepared(ctx context.Context, step check.Step) *check.Resu
 }
 
 // traits describes what a create request exercises: the fields of its object, the webhooks that it
-// reached, and the fields that they changed. The object of a case gets no variations if earlier
-// samples already have all of its traits.
+// reached, and the fields that they changed.
 func traits(r *check.Result) (all []string) {
 	add := func(trait ...any) { all = append(all, fmt.Sprint(r.Body["apiVersion"], r.Body["kind"], trait)) }
 	for _, path := range edit.Leaves(r.Body) {
