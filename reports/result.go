@@ -102,7 +102,8 @@ type KindCounts struct {
 	Kind string `json:"kind"`
 	// Wildcard means that the webhook rules match the kind only with a wildcard.
 	Wildcard bool `json:"wildcard,omitempty"`
-	// Samples counts the user's samples, without the objects of cases.
+	// Samples counts the user's samples, without the objects of cases. A workload counts as a Pod if
+	// the webhooks get only its pods.
 	Samples int `json:"samples"`
 	// Allowed counts the allowed requests, with or without a change.
 	Allowed int `json:"allowed"`

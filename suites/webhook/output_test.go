@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 
 	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
@@ -137,6 +140,31 @@ func TestBypassesOfTwoDenialsAreTwoEntries(t *testing.T) {
 	o := answering(t, onlyCreations, map[string]string{})
 	o.Focus, o.Inputs = "no-bypass", 40
 	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL": 1, "^WARN": 1, "the shape is empty": 1})
+}
+
+func TestWriteOfBothRulesIsOneEntry(t *testing.T) {
+	t.Parallel()
+	const inDryRuns, declared = "contract.no-side-effects", "contract.no-side-effects.declared"
+	write := func(ctx context.Context, client kubernetes.Interface, _ admission.Request) error {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{GenerateName: "record-"}}
+		_, err := client.CoreV1().Secrets("default").Create(ctx, secret, metav1.CreateOptions{})
+		return err
+	}
+	for accepted, want := range map[string]map[string]int{
+		"":        {"^FAIL": 1, "^WARN": 0, "^failed: 1 failure;": 1},
+		inDryRuns: {"^FAIL": 0, "^WARN " + declared: 1, "^passed: 1 warning, 1 accepted": 1},
+		declared:  {"^FAIL": 1, "^WARN": 0, "^failed: 1 failure, 1 accepted": 1},
+	} {
+		t.Run(accepted, func(t *testing.T) {
+			t.Parallel()
+			o := asking(t, write, map[string]string{
+				"gatehouse.yaml": onlySamples,
+				"baseline.yaml":  "- key: " + accepted + " colors.example.com POST/secrets",
+			})
+			o.Focus, o.Baseline = "no-side-effects", filepath.Join(filepath.Dir(o.ConfigFile), "baseline.yaml")
+			wantMatches(t, text(checkWithClock(t, o, newFakeClock())), want)
+		})
+	}
 }
 
 func TestGapOfAKindDoesNotRepeatAnInvalidPatch(t *testing.T) {

@@ -81,7 +81,7 @@ func (j *job) announceManySamples() {
 	const many = 10
 	counts, most := map[string]int{}, ""
 	for _, s := range j.webhook.Written {
-		r := j.webhook.ResourceOf(s.Object)
+		r := j.webhook.ReviewedResource(s.Object)
 		if r == nil || (!j.webhook.Names(r) && !r.HasConversionWebhook()) {
 			continue
 		}

@@ -124,6 +124,9 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Item = check.WebhookItem(f.Webhook)
 		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
 	}
+	if f.Check.ID == properties.SamplesRule && f.Level == reports.LevelNote { // one line can then name several samples
+		finding.Item = cmp.Or(f.Input.Sample.Workload, f.Input.Sample).Item()
+	}
 	config := manifest.Position{File: j.webhook.Config.ManifestsFrom}
 	finding.Position = cmp.Or(finding.Position, config)
 	if finding.Position.IsGenerated() {

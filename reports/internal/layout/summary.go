@@ -68,6 +68,16 @@ func (g GapGroup) Heading(limit int) string {
 	return g.Counts() + ": " + reports.Some(names, limit)
 }
 
+// Summary returns one line with the items, the reason and the fix.
+func (g GapGroup) Summary() string {
+	const maxNames = 2
+	text := g.Heading(maxNames) + ": " + Cut(g.Reason, MaxMessage)
+	if g.Fix != "" {
+		text += "; fix: " + g.Fix
+	}
+	return text
+}
+
 // Counts counts the items by their kinds, as in "2 webhooks, 1 rule".
 func (g GapGroup) Counts() string { return countsOf(reports.Result{Checked: g.Items}) }
 

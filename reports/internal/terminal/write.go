@@ -77,12 +77,13 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	} else if s != nil && s.Prominent {
 		p.sectionSummary(s)
 	}
-	p.gaps(r, problems)
+	following, gaps := p.groupGaps(r, problems)
+	p.gaps(following, gaps, r.Strict)
 	p.kinds(r.Kinds)
 	p.notes(notes)
 	p.effort(r)
 	if r.Conformance == nil {
-		p.recap(layout.ByCause(problems))
+		p.recap(layout.ByCause(problems), following, gaps)
 	} else {
 		p.causes(layout.ByCause(problems), layout.Interruptions(r))
 	}
@@ -118,17 +119,49 @@ func (p *writer) causes(problems []layout.Entry, interruptions string) {
 	}
 }
 
-// recap repeats the failures and warnings with one line for each, if there are more than maxUnlisted.
-func (p *writer) recap(problems []layout.Entry) {
+// recap repeats the failures, the warnings and the open gaps with one line for each, if there are more
+// than maxUnlisted failures and warnings. The gaps are those of groupGaps.
+func (p *writer) recap(problems []layout.Entry, following, gaps []layout.GapGroup) {
 	if len(problems) <= maxUnlisted {
 		return
 	}
-	p.Line(p.Paint(layout.SGRBold, "In short:"))
-	for _, e := range problems[:min(len(problems), maxCauses)] {
-		p.Line("  " + strings.ToLower(e.Label) + " " + e.Summary())
+	var ofProblems, ofGaps []string
+	for _, e := range problems {
+		ofProblems = append(ofProblems, strings.ToLower(e.Label)+" "+e.Summary())
 	}
-	if len(problems) > maxCauses {
-		p.Line(fmt.Sprintf("  and %d more", len(problems)-maxCauses))
+	for _, g := range following {
+		ofGaps = append(ofGaps, "gap "+g.Counts()+", "+becauseOfFindings+": fix those first")
+	}
+	for _, g := range gaps {
+		if g.Accepted == "" {
+			ofGaps = append(ofGaps, "gap "+g.Summary())
+		}
+	}
+	p.Line(p.Paint(layout.SGRBold, "In short:"))
+	p.list(ofProblems)
+	p.list(ofGaps)
+}
+
+// list writes up to maxCauses different lines. It counts equal ones instead of repeating them.
+func (p *writer) list(lines []string) {
+	var distinct []string
+	counts := map[string]int{}
+	for _, line := range lines {
+		if counts[line] == 0 {
+			distinct = append(distinct, line)
+		}
+		counts[line]++
+	}
+	more := len(lines)
+	for _, line := range distinct[:min(len(distinct), maxCauses)] {
+		more -= counts[line]
+		if counts[line] > 1 {
+			line += fmt.Sprintf(" (%d times)", counts[line])
+		}
+		p.Line("  " + line)
+	}
+	if more > 0 {
+		p.Line(fmt.Sprintf("  and %d more", more))
 	}
 }
 
@@ -252,9 +285,9 @@ func (p *writer) facts(indent int, facts ...reports.Fact) {
 	}
 }
 
-// gaps writes the gaps. Those that only follow from the problems above share one line, unless the
-// baseline hides a finding, which may be their cause.
-func (p *writer) gaps(r reports.Report, problems []layout.Entry) {
+// groupGaps returns the gaps of a report. Those that only follow from the problems share one group,
+// unless the baseline hides a finding, which may be their cause.
+func (p *writer) groupGaps(r reports.Report, problems []layout.Entry) (following, others []layout.GapGroup) {
 	isAccepted := func(f reports.Finding) bool { return f.Accepted != "" }
 	mayJoin := !p.All && len(problems) > 0 && !slices.ContainsFunc(r.Findings, isAccepted)
 	var own, joined []reports.Gap
@@ -265,16 +298,24 @@ func (p *writer) gaps(r reports.Report, problems []layout.Entry) {
 			own = append(own, gap)
 		}
 	}
-	for _, g := range layout.GapGroups(joined) {
-		p.heading(notChecked, r.Strict, g.Counts()+", because of the findings above")
+	return layout.GapGroups(joined), layout.GapGroups(own)
+}
+
+// gaps writes the results of groupGaps.
+func (p *writer) gaps(following, others []layout.GapGroup, isStrict bool) {
+	for _, g := range following {
+		p.heading(notChecked, isStrict, g.Counts()+", "+becauseOfFindings)
 		p.Line("")
 	}
-	for _, g := range layout.GapGroups(own) {
-		p.gap(g, r.Strict)
+	for _, g := range others {
+		p.gap(g, isStrict)
 	}
 }
 
-const notChecked = "NOT CHECKED"
+const (
+	notChecked        = "NOT CHECKED"
+	becauseOfFindings = "because of the findings above"
+)
 
 func (p *writer) gap(g layout.GapGroup, isStrict bool) {
 	if g.Accepted != "" && !p.All {

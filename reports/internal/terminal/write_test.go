@@ -258,3 +258,25 @@ func TestGapKeepsItsReasonIfItsFindingIsHidden(t *testing.T) {
 		}
 	}
 }
+
+func TestRecapHasTheGapsAndNoEqualLines(t *testing.T) {
+	item := func(name string) []reports.Item { return []reports.Item{{Kind: reports.KindWebhook, Name: name}} }
+	run := reports.Result{Gaps: []reports.Gap{
+		{Items: item("a"), Reason: "no request", Fix: "Add a case."},
+		{Items: item("b"), Reason: "no request", Fix: "Add a case."},
+		{Items: item("c"), Reason: "no response", FromFinding: true},
+		{Items: item("d"), Reason: "a stub", Accepted: "later"},
+	}}
+	for _, message := range []string{"nil map", "other", "nil map", "nil map"} {
+		run.Add(reports.Rule{ID: "a", Level: reports.LevelFailure}, reports.Finding{Message: message})
+	}
+	const want = `In short:
+  fail a: nil map (3 times)
+  fail a: other
+  gap 1 webhook, because of the findings above: fix those first
+  gap 2 webhooks: a, b: no request; fix: Add a case.
+failed: `
+	if got := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(got, want) {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

@@ -134,6 +134,14 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	return pairs, isReordered
 }
 
+// HasItemLike reports whether a list has an item that is equal to the given one, or has its name.
+func HasItemLike(list []any, item any) bool {
+	name := Path{"name"}.Get(item)
+	return slices.ContainsFunc(list, func(other any) bool {
+		return reflect.DeepEqual(item, other) || (name != nil && reflect.DeepEqual(name, Path{"name"}.Get(other)))
+	})
+}
+
 // keepsValues reports whether the value to could be the result of defaulting the value from: all
 // non-zero fields are unchanged. If at least one field is unchanged, strings may also grow or
 // change their case, as when nginx becomes nginx:latest.

@@ -376,11 +376,7 @@ func omitsParent(sample Object, inSample edit.Path, variation Object, inVariatio
 func appending(list edit.Path, object Object, items []any) (edits edit.Edits) {
 	existing, _ := list.Get(object).([]any)
 	for _, item := range items {
-		name := edit.Path{"name"}.Get(item)
-		isSame := func(other any) bool {
-			return reflect.DeepEqual(item, other) || (name != nil && reflect.DeepEqual(name, edit.Path{"name"}.Get(other)))
-		}
-		if !slices.ContainsFunc(existing, isSame) {
+		if !edit.HasItemLike(existing, item) {
 			edits = append(edits, edit.Edit{Op: edit.Append, Path: list, Value: item})
 		}
 	}

@@ -104,13 +104,13 @@ func (c *Call) Evidence() reports.Call {
 func (c *Call) Warnings() []string { return c.Redactor.Texts(c.Response.Warnings) }
 
 // Status returns the status of the response with a redacted message, or the zero value if the
-// response has no status.
+// response has no status. As for API servers, the reason stands in for an empty message.
 func (c *Call) Status() metav1.Status {
 	if c.Response.Result == nil {
 		return metav1.Status{}
 	}
 	status := *c.Response.Result
-	status.Message = c.Redactor.Text(status.Message)
+	status.Message = c.Redactor.Text(cmp.Or(status.Message, string(status.Reason)))
 	return status
 }
 

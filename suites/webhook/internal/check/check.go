@@ -94,6 +94,9 @@ type Environment struct {
 	AddedFinalizers func(context.Context, *Sample) []string
 	// IsNamed reports whether a webhook rule names a resource, in its version and without a wildcard.
 	IsNamed func(*Resource) bool
+	// GetsOnlyPodsOf reports whether a resource is a workload of which the webhooks get only the
+	// pods.
+	GetsOnlyPodsOf func(*Resource) bool
 	// HasFailed reports whether the case with an id ran and failed.
 	HasFailed func(id string) bool
 	// Managers returns the field managers that the webhook's process has used in its writes.
@@ -139,6 +142,9 @@ type Check struct {
 	// IsKeyedByInput means that different inputs usually show different bugs, so the key of a
 	// finding includes its kind and its edited fields. If Scope is Samples, it names the sample.
 	IsKeyedByInput bool
+	// ImpliedBy, if not nil, is a check whose bugs break this rule too. A finding has the Cause of
+	// the one with the same key in that check, if there is one.
+	ImpliedBy *Check
 	// Generalize, if not nil, returns the final KeyPart and Field of a finding, after the check has
 	// seen all inputs. Findings that get the same key become one.
 	Generalize func(Finding) (keyPart, field string)
@@ -311,6 +317,7 @@ type Finding struct {
 
 	symptom    symptom
 	duplicates []Finding
+	impliedBy  *Finding // see Check.ImpliedBy
 }
 
 // Cause returns a string that is equal for all findings of one bug, so that reports can show them
@@ -319,6 +326,8 @@ type Finding struct {
 func (f Finding) Cause() string {
 	isNote := f.isNote()
 	switch {
+	case f.impliedBy != nil:
+		return f.impliedBy.Cause()
 	case f.Result.IsUntrusted() && !isNote:
 		return CauseUntrusted
 	case f.Operation != nil && !isNote:

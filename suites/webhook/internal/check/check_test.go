@@ -39,7 +39,10 @@ func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &f.schema }
 func (f *fake) Count(*check.Result, check.Input)        {}
 func (f *fake) SkipReason(check.Need) reports.Gap       { return f.lacks }
 func (f *fake) Environment() check.Environment {
-	return check.Environment{Managers: func() sets.Set[string] { return sets.New("controller") }}
+	return check.Environment{
+		Managers:       func() sets.Set[string] { return sets.New("controller") },
+		GetsOnlyPodsOf: func(*check.Resource) bool { return false },
+	}
 }
 func (f *fake) TakeRecordedCalls() []*check.Result              { return nil }
 func (f *fake) LateStackTraces(context.Context) []*check.Result { return nil }

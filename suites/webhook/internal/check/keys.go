@@ -34,6 +34,18 @@ func (f Finding) isCoveredBy(others []Finding) bool {
 	return slices.ContainsFunc(others, func(other Finding) bool { return other.Covers(f) })
 }
 
+// withCausesOf returns the findings of a check, linked to those with the same keys among the
+// findings of [Check.ImpliedBy].
+func withCausesOf(stricter, findings []Finding) []Finding {
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		if at := slices.IndexFunc(stricter, func(other Finding) bool { return other.Key == f.Key }); at >= 0 {
+			findings[i].impliedBy = new(stricter[at])
+		}
+	}
+	return findings
+}
+
 // withoutNested moves each finding that repeats others into their duplicates. It prefers to keep the
 // finding for an unedited sample, then one that removes a field, and among those the one with the
 // innermost field.

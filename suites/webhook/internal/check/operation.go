@@ -280,6 +280,20 @@ func (p *Pass) BlameRejection(f Finding) Finding {
 	})
 }
 
+// WithoutFaultyOperations sends a control request for f, a result of [Pass.BlameRejection]. The
+// patches lack the blamed operation, and those that write an invalid field.
+func (p *Pass) WithoutFaultyOperations(f Finding) *Result {
+	step, invalid := f.Result.Step, f.Result.InvalidFields()
+	step.WithoutOperations = []string{}
+	for _, o := range f.Result.Operations() {
+		isBlamed := f.Operation != nil && o.target() == f.Operation.target()
+		if isBlamed || slices.ContainsFunc(invalid, o.changes) || slices.ContainsFunc(invalid, o.WritesNull) {
+			step.WithoutOperations = append(step.WithoutOperations, o.target())
+		}
+	}
+	return p.Control(step, 0)
+}
+
 func (r *Result) patchesApply() bool {
 	return !slices.ContainsFunc(r.Operations(), func(o Operation) bool { return o.Err != nil })
 }

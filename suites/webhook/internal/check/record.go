@@ -107,7 +107,9 @@ func (a *callLog) add(r *Result) {
 			a.waived[i].count++
 		}
 	case r.Assessment() == Wrong, r.Assessment() == OwnRequest:
-		differs := func(other *Result) bool { return !other.showsFailureOf(r) }
+		differs := func(other *Result) bool { // those for generated objects may be only notes
+			return !other.showsFailureOf(r) || other.IsFromSchema() != r.IsFromSchema()
+		}
 		hasSameMessage := func(other *Result) bool { return other.crashSymptom().matches(r.crashSymptom()) }
 		alike := slices.DeleteFunc(slices.Clone(a.wrong), differs)
 		if len(alike) < maxWrong || (len(alike) < maxMessages && !slices.ContainsFunc(alike, hasSameMessage)) {
@@ -198,7 +200,9 @@ func (r *run) reportUnexplained() Summary {
 	replaysLeft := maxReplays
 	for i := 0; i < len(r.callLog.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
 		wrong := r.callLog.wrong[i]
-		confirmed := func(s *Summary) []Finding { return s.Findings }
+		confirmed := func(s *Summary) []Finding { // a note must not stand in for a failure
+			return slices.DeleteFunc(slices.Clone(s.Findings), Finding.isNote)
+		}
 		if wrong.Assessment() == Wrong && replaysLeft > 0 && !r.hasFinding(wrong, confirmed) {
 			replaysLeft--
 			r.replay(wrong)

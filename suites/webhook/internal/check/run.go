@@ -137,6 +137,9 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, func(f Finding) bool {
 			return r.isSeen(f) || r.isKnownRace(f)
 		})
+		if stricter := r.summaries[c.ImpliedBy]; stricter != nil {
+			summary.Findings = withCausesOf(stricter.Findings, summary.Findings)
+		}
 		skipReason := tested.SkipReason(c.Needs)
 		if skipReason.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
 			summary.SkipReason = skipReason

@@ -319,6 +319,11 @@ func (r *Result) Changer(field edit.Path) *installation.Webhook {
 // IsChanged reports whether a webhook has changed the object.
 func (r *Result) IsChanged() bool { return r.Patcher() != nil }
 
+// HasChanges is like IsChanged, but ignores patches without an effect; see [Call.Changes].
+func (r *Result) HasChanges() bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return len(c.Changes()) > 0 })
+}
+
 // Deciding returns the call that explains the result best, or nil if no webhook was called.
 func (r *Result) Deciding() *Call {
 	reviews := slices.DeleteFunc(slices.Clone(r.Calls), func(c *Call) bool { return c.Webhook.IsConversion && r.Allowed() })
@@ -337,6 +342,12 @@ func (r *Result) IsConvertedForPatch() bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool {
 		return c.Response.Patch != nil && c.Request.RequestKind != nil && *c.Request.RequestKind != c.Request.Kind
 	})
+}
+
+// IsFromSchema reports whether the request is for an object that Gatehouse generated from the schema
+// of a custom resource, or for a variation of it.
+func (r *Result) IsFromSchema() bool {
+	return r.Input.Sample != nil && r.Input.Sample.Source == FromSchema
 }
 
 // HasReached reports whether a webhook received the request.
@@ -382,9 +393,12 @@ func (r *Result) Stored() Object {
 	return object
 }
 
+// IsPod reports whether an object is a Pod.
+func IsPod(object Object) bool { return object["apiVersion"] == "v1" && object["kind"] == "Pod" }
+
 // AsInCluster returns an object as webhooks get it in a cluster, where pods have a token volume.
 func AsInCluster(object Object) Object {
-	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
+	if IsPod(object) {
 		return workloads.WithToken(object, nil)
 	}
 	return object

@@ -15,9 +15,10 @@ import (
 // Variations returns variations of p.Sample: up to limit that change its existing fields, and at
 // least a third as many that add absent fields. The values of denied cases, whole statuses, and the
 // extra inputs of alone.go have their own limits. So neither a case nor a new field of the schema
-// displaces a change.
+// displaces a change. A workload has no variations if the webhooks get only its pod, which is a
+// sample of its own.
 func (p *Pass) Variations(limit int) []Input {
-	if !p.Sample.IsVaried() || limit <= 0 {
+	if !p.Sample.IsVaried() || limit <= 0 || p.Environment().GetsOnlyPodsOf(p.ResourceOf(p.Sample.Object)) {
 		return nil
 	}
 	var fromDenied []Input

@@ -55,11 +55,14 @@ type withoutServer struct {
 }
 
 func (w *withoutServer) ResourceOf(object) *check.Resource  { return w.resource }
-func (w *withoutServer) Environment() check.Environment     { return check.Environment{} }
 func (w *withoutServer) TakeRecordedCalls() []*check.Result { return nil }
 func (w *withoutServer) SkipReason(check.Need) reports.Gap  { return reports.Gap{} }
 func (w *withoutServer) Err() error                         { return nil }
 func (w *withoutServer) Count(*check.Result, check.Input)   {}
+
+func (w *withoutServer) Environment() check.Environment {
+	return check.Environment{GetsOnlyPodsOf: func(*check.Resource) bool { return false }}
+}
 
 func (w *withoutServer) LateStackTraces(context.Context) []*check.Result { return nil }
 

@@ -63,8 +63,8 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,
 			Statement: "The webhook answers a review of 3 MiB.",
 			Effect:    "Requests for very large objects {fail}.",
-			Fix: "Accept request bodies of at least 4 MiB: a review may contain an object and its old version, and " +
-				"etcd stores up to 1.5 MiB for each.",
+			Fix: "Accept request bodies of at least 3 MiB, as kube-apiserver does: a review may contain an object " +
+				"and its old version, and etcd stores up to 1.5 MiB for each.",
 			Source: "k8s.io/apiserver pkg/server/config.go",
 		},
 		Run: on(w, acceptsLargeReviews),
@@ -350,9 +350,11 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 }
 
 func acceptsLargeReviews(p *pass) check.Outcome {
+	const size = 3 << 20 // bytes; many webhooks copy this limit from kube-apiserver
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
-		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
+		padding := bytes.Repeat([]byte(" "), max(size-len(c.Review), 0))
+		review := slices.Concat(c.Review[:1], padding, c.Review[1:])
 		sent := p.webhook.Forwarder.Post(p.Context(), c, review)
 		sent.Review = c.Review
 		if sent.Problem() != "" || (c.Response.Allowed && !sent.Response.Allowed) {

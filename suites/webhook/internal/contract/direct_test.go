@@ -65,8 +65,11 @@ func directBugs() []Bug {
 				defer lock.(*sync.Mutex).Unlock()
 				time.Sleep(10 * time.Millisecond)
 			}},
-		{Rule: "endpoint.large-objects", Name: "reads at most 1 MiB",
+		{Rule: "endpoint.large-objects", Name: "reads less than 3 MiB, or exactly that much",
 			Key: "validate.example.com large", Want: "does not accept a review of 3 MiB",
-			Validate: func(r *Review) { r.CrashIf(len(r.Body) > 1<<20) }},
+			Validate: func(r *Review) {
+				r.CrashIf(len(r.Body) == 3<<20)
+				r.DenyIf(len(r.Body) > 3<<20, "the body is too large")
+			}},
 	}
 }

@@ -24,7 +24,7 @@ import (
 
 func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 	const source = "k8s.io/api admissionregistration/v1 MutatingWebhook.sideEffects"
-	return []*check.Check{{
+	inDryRuns := &check.Check{
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects", Level: reports.LevelFailure,
 			Statement: "The webhook writes nothing during a dry run. The finding is a warning if it writes " +
@@ -34,7 +34,8 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 			Source: source,
 		},
 		Needs: check.NeedProxy, Run: on(w, dryRunsWriteNothing),
-	}, {
+	}
+	return []*check.Check{inDryRuns, {
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects.declared", Level: reports.LevelWarning,
 			Statement: "A webhook with sideEffects None writes nothing.",
@@ -42,7 +43,7 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 			Fix:       "Do not write anything during a review. Or declare sideEffects: NoneOnDryRun.",
 			Source:    source,
 		},
-		Needs: check.NeedProxy, Run: on(w, declaresWrites),
+		Needs: check.NeedProxy, ImpliedBy: inDryRuns, Run: on(w, declaresWrites),
 	}}
 }
 

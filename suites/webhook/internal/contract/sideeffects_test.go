@@ -151,6 +151,23 @@ func TestWriteIsBlamedOnItsWebhook(t *testing.T) {
 	}
 }
 
+func TestOnlyTheSameWriteHasTheSameCause(t *testing.T) {
+	t.Parallel()
+	summaries := Bug{
+		Mutate:   func(r *Review) { r.WriteIf(true) },
+		Validate: func(r *Review) { r.WriteIf(!*r.DryRun) },
+	}.RunChecks(t, Options{Checks: func(id string) bool { return strings.Contains(id, "no-side-effects") }})
+	inDryRuns, declared := WithoutNotes(summaries[0].Findings), summaries[1].Findings
+	if len(inDryRuns) != 1 || len(declared) != 2 {
+		t.Fatalf("got\n%s%s", Describe(inDryRuns), Describe(declared))
+	}
+	for _, f := range declared {
+		if (f.Cause() == inDryRuns[0].Cause()) != f.Webhook.Mutating {
+			t.Errorf("%s has the cause %q", f.Key, f.Cause())
+		}
+	}
+}
+
 // TestControllerDoesNotHideAWrite has a controller whose requests make the webhook write in each
 // pause of the check.
 func TestControllerDoesNotHideAWrite(t *testing.T) {

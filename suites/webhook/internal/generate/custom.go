@@ -102,7 +102,7 @@ func decode(raw *apiextensionsv1.JSON) (any, bool) {
 
 func objectOf(s *Schema, depth int) Object {
 	out := Object{}
-	for _, name := range requiredFields(s) {
+	for _, name := range slices.Concat(requiredFields(s), table().Implied) {
 		if field, ok := s.Properties[name]; ok {
 			out[name] = valueOf(name, &field, depth+1)
 		}

@@ -19,6 +19,7 @@ type values struct {
 	Strings    []namedValues
 	References []string
 	Conditions []string
+	Implied    []string
 	Metadata   []edit.Edits
 	Pod        []edit.Edits
 	Kinds      map[string][]edit.Edits

@@ -11,6 +11,7 @@ strings:
 - {names: [memory, storage, size], values: [64Mi, "0"]}
 - {names: [url], values: ["https://gatehouse.example.com/path"]}
 - {names: [timezone], values: [Etc/UTC]}
+- {names: [transitiontime], values: ["2020-01-31T12:00:00Z"]}
 
 # Suffixes of the names of fields that refer to another object. A suffix also matches in the plural
 # or before "name": "secret" matches imagePullSecrets and secretName.
@@ -18,6 +19,9 @@ references: [ref, reference, secret, configmap, claim, serviceaccount, class]
 
 # Condition types that variations set to True in status.conditions.
 conditions: [Ready, Complete]
+
+# Fields that a generated struct gets even if they are optional, because controllers always set them.
+implied: [lastTransitionTime]
 
 # Variations of the metadata, for objects of every kind.
 metadata:

@@ -115,7 +115,11 @@ func (p *Program) readContainer(ctx context.Context, workload *installation.Work
 		if secret.IsOptional { // its presence can change how the program works
 			isLeftToProcess = p.project.Manifests.MayWriteSecrets()
 		}
-		if (len(data) == 0 && !isLeftToProcess) || (len(data[corev1.TLSCertKey]) == 0 && isRequested(secret)) {
+		switch {
+		case isRequested(secret) && len(data[corev1.TLSCertKey]) == 0:
+			p.ownSecrets = append(p.ownSecrets, secret)
+		case len(data) == 0 && !isLeftToProcess: // unlike cert-manager, a Job or a script can use any keys
+			secret.Keys = append(secret.Keys, commonKeys()...)
 			p.ownSecrets = append(p.ownSecrets, secret)
 		}
 	}
@@ -185,6 +189,10 @@ func (p *Program) writeOwnSecrets(ctx context.Context) error {
 	}
 	return err
 }
+
+// commonKeys returns the names under which programs read a certificate and its key even if their
+// manifests do not say so. kube-webhook-certgen writes the first pair.
+func commonKeys() []string { return []string{"cert", "key", "cert.pem", "key.pem"} }
 
 // newSecret returns an empty Secret in the namespace of the program.
 func (p *Program) newSecret(name string) Object {

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -94,6 +97,12 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 
 func (p *Program) differencesFromPod() []string {
 	differences := slices.Clone(p.info.Container.Omitted)
+	for _, secret := range p.ownSecrets {
+		keys := sets.New(secret.Keys...).Insert(corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
+		differences = append(differences, fmt.Sprintf("the Secret %s has the certificate as %s; for another file "+
+			"name, give its volume items such as {key: tls.crt, path: server.crt}",
+			secret.Name, strings.Join(sets.List(keys), ", ")))
+	}
 	if p.info.Images != nil {
 		return append(differences,
 			"Gatehouse lets it reach only the API server; in its manifests, turn off features that need other hosts")

@@ -13,10 +13,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
@@ -169,6 +171,19 @@ func (p *Project) NamesExactly(r *check.Resource) bool {
 		exact.MatchPolicy = new(admissionregistrationv1.Exact)
 		return exact.Names(r)
 	})
+}
+
+// GetsOnlyPodsOf reports whether a resource is a workload, such as a Deployment, that no webhook of
+// the program names, while one of them gets new pods.
+func (p *Project) GetsOnlyPodsOf(r *check.Resource) bool {
+	isNamed := slices.ContainsFunc(p.ServedSelections(), func(s Selection) bool { return s.Names(r) })
+	return workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && !isNamed && p.GetsNewPods()
+}
+
+// GetsNewPods reports whether a webhook of the program matches the creation of pods.
+func (p *Project) GetsNewPods() bool {
+	pods := corev1.SchemeGroupVersion.WithResource("pods")
+	return slices.ContainsFunc(p.ServedSelections(), func(s Selection) bool { return s.MatchesResource(pods, "CREATE") })
 }
 
 // NewNamespace returns a namespace with the labels that the selectors ask for. If they exclude each

@@ -1,9 +1,11 @@
 package properties_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -50,9 +52,52 @@ func idempotentBugs() []Bug {
 			Replace: slices.Concat(ForPods, []string{"IfNeeded", "Never"}), Admitted: Pod,
 			Mutate: func(r *Review) {
 				containers := r.Get("spec", "containers").([]any)
-				if edit.Get(containers[len(containers)-1], "name") != "logs" || !r.IsFixed {
-					r.Set(append(containers, object{"name": "logs", "image": "logs"}), "spec", "containers")
+				if !edit.HasItemLike(containers, sidecar()) || !r.IsFixed {
+					r.Set(append(containers, sidecar()), "spec", "containers")
 				}
+			}},
+		{Rule: "idempotent", Name: "looks for its sidecar only at the end",
+			Key: "mutate.example.com create-result-with-peers v1 Pod", Want: "Duplicate value",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) {
+				containers, _ := r.Get("spec", "containers").([]any)
+				searched := containers
+				if !r.IsFixed {
+					searched = containers[max(len(containers)-1, 0):]
+				}
+				if !edit.HasItemLike(searched, sidecar()) {
+					r.Set(append(containers, sidecar()), "spec", "containers")
+				}
+			}},
+		{Rule: "idempotent", Name: "looks for its native sidecar only at the start, or moves it there",
+			Key: "mutate.example.com create-result-with-peers v1 Pod", Want: "Duplicate value",
+			Level:   reports.LevelWarning,
+			Replace: slices.Concat(ForPods, []string{"IfNeeded", "Never"}), Admitted: Pod,
+			Mutate: func(r *Review) {
+				containers, _ := r.Get("spec", "initContainers").([]any)
+				i := slices.IndexFunc(containers, func(c any) bool { return edit.Get(c, "name") == "logs" })
+				own := any(sidecar())
+				if i == 0 || (i > 0 && r.IsFixed) {
+					own = containers[i]
+					containers = slices.Delete(containers, i, i+1)
+				}
+				r.Set(slices.Insert(containers, 0, own), "spec", "initContainers")
+			}},
+		{Rule: "idempotent", Name: "adds a variable to all containers unless the first one has it",
+			Key: "mutate.example.com create-result-with-peers spec.containers.env v1 Pod", Want: `"name":"AGENT"`,
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) {
+				variable := object{"name": "AGENT", "value": "on"}
+				changeContainersOnce(r, func(c object) bool { return edit.HasItemLike(itemsOf(c["env"]), variable) },
+					func(c object) { c["env"] = append(itemsOf(c["env"]), variable) })
+			}},
+		{Rule: "idempotent", Name: "extends an option of all containers unless the first one has it",
+			Key: "mutate.example.com create-result-with-peers spec.containers.workingDir v1 Pod", Want: ":agent:agent",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) {
+				dir := func(c object) string { return fmt.Sprint(cmp.Or(c["workingDir"], "/")) }
+				changeContainersOnce(r, func(c object) bool { return strings.HasSuffix(dir(c), ":agent") },
+					func(c object) { c["workingDir"] = dir(c) + ":agent" })
 			}},
 		{Rule: "idempotent", Name: "uses a name that is set later",
 			Key:      "mutate.example.com create-result spec.ports example.com/v1 Widget",
@@ -81,5 +126,58 @@ func idempotentBugs() []Bug {
 				r.DenyIf(r.Get("metadata", "labels", "seen") != nil && !r.IsFixed, "the label is reserved")
 				r.Set("yes", "metadata", "labels", "seen")
 			}},
+	}
+}
+
+func sidecar() object { return object{"name": "logs", "image": "logs"} }
+
+func itemsOf(list any) []any {
+	items, _ := list.([]any)
+	return items
+}
+
+// changeContainersOnce changes each container that lacks the change. The faulty webhook asks only the
+// first container.
+func changeContainersOnce(r *Review, hasChange func(container object) bool, change func(container object)) {
+	containers := itemsOf(r.Get("spec", "containers"))
+	isDone := len(containers) > 0 && hasChange(containers[0].(object))
+	for _, c := range containers {
+		if r.IsFixed {
+			isDone = hasChange(c.(object))
+		}
+		if !isDone {
+			change(c.(object))
+		}
+	}
+}
+
+func TestInjectorMayReactToOtherContainers(t *testing.T) {
+	t.Parallel()
+	for name, react := range map[string]func(r *Review, own object, others []any){
+		"denies them": func(r *Review, _ object, others []any) { r.DenyIf(len(others) > 1, "too many containers") },
+		"repeats a flag for each": func(_ *Review, own object, others []any) {
+			var args []any
+			for _, c := range others {
+				args = append(args, "--follow", edit.Get(c, "name"))
+			}
+			own["args"] = args
+		},
+		"adds a volume for the first": func(r *Review, _ object, others []any) {
+			volumes, volume := itemsOf(r.Get("spec", "volumes")), object{"name": edit.Get(others[0], "name")}
+			if !edit.HasItemLike(volumes, volume) {
+				r.Get("spec").(object)["volumes"] = append(volumes, volume)
+			}
+		},
+	} {
+		f := Bug{Rule: "idempotent", Replace: ForPods, Admitted: Pod, Mutate: func(r *Review) {
+			containers := itemsOf(r.Get("spec", "containers"))
+			if !edit.HasItemLike(containers, sidecar()) {
+				containers = append(containers, sidecar())
+				r.Get("spec").(object)["containers"] = containers
+			}
+			i := slices.IndexFunc(containers, func(c any) bool { return edit.Get(c, "name") == "logs" })
+			react(r, containers[i].(object), slices.Delete(slices.Clone(containers), i, i+1))
+		}}
+		t.Run(name, func(t *testing.T) { f.ExpectFixed(t, Options{}) })
 	}
 }

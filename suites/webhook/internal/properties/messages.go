@@ -99,7 +99,7 @@ func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
 func denialProblems(r *check.Result, c *check.Call) []check.Finding {
 	switch status := c.Status(); {
 	case c != r.Denial:
-	case strings.TrimSpace(status.Message) == "" && status.Reason == "":
+	case strings.TrimSpace(status.Message) == "":
 		return []check.Finding{
 			problem("message", `the denial has no message: users see only "denied the request without explanation"`),
 		}

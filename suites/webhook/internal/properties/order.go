@@ -25,8 +25,9 @@ func orderChecks() []*check.Check {
 			ID: "contract.order.result", Level: reports.LevelWarning,
 			Statement: "The final object does not depend on whether another webhook is called before or after.",
 			Effect:    "What other webhooks add later, such as a container, does not get the changes of this webhook.",
-			Fix: "Set reinvocationPolicy: IfNeeded. Check each container, instead of a label or an annotation that " +
-				"says that the object is complete.",
+			Fix: "Set reinvocationPolicy: IfNeeded, which needs an idempotent webhook, because it then gets its own " +
+				"result. Check each container, instead of a label or an annotation that says that the object is " +
+				"complete.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
 		Scope: check.Samples, Run: inBothOrders(sameInAnyOrder),
@@ -48,7 +49,8 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 		if !created.Allowed() {
 			return NotAllowed(p)
 		}
-		metadata, containers := peerMetadata(), peerContainers(p, created)
+		spec := podSpecPath(p.ResourceOf(created.Body))
+		metadata, containers := peerMetadata(), peerContainers(created, spec, "initContainers", "containers")
 		before := afterPeer(p, slices.Concat(metadata, containers))
 		var note check.Outcome
 		if !isComparable(before) && !before.HasCrashed() && len(containers) > 0 {
@@ -103,10 +105,10 @@ func peerMetadata() edit.Edits {
 	}
 }
 
-// peerContainers returns the container and the init container that the simulated webhook adds, or
+// peerContainers returns the edits with which the simulated webhook adds two containers to the pod
+// spec at a path: one at the start of the list first, and one at the end of the list last. It returns
 // nil if the object has no pod spec.
-func peerContainers(p *check.Pass, created *check.Result) edit.Edits {
-	spec := podSpecPath(p.ResourceOf(created.Body))
+func peerContainers(created *check.Result, spec edit.Path, first, last string) edit.Edits {
 	model := changedContainer(created, spec)
 	if model == nil {
 		return nil
@@ -122,8 +124,8 @@ func peerContainers(p *check.Pass, created *check.Result) edit.Edits {
 		}
 	}
 	return edit.Edits{
-		{Op: edit.Append, Path: spec.Child("containers"), Value: edit.With(added, "peer", "name")},
-		{Op: edit.Prepend, Path: spec.Child("initContainers"), Value: edit.With(added, "peer-first", "name")},
+		{Op: edit.Append, Path: spec.Child(last), Value: edit.With(added, "peer", "name")},
+		{Op: edit.Prepend, Path: spec.Child(first), Value: edit.With(added, "peer-first", "name")},
 	}
 }
 

@@ -30,7 +30,8 @@ func All() []*check.Check {
 	const admission = check.Mutating | check.Validating
 	return slices.Concat(
 		responseChecks(),
-		check.Only(check.Mutating, slices.Concat(validResultChecks(), idempotentChecks(), preservesChecks())...),
+		check.Only(check.Mutating, slices.Concat(validResultChecks(), podSecurityChecks())...),
+		check.Only(check.Mutating, slices.Concat(idempotentChecks(), preservesChecks())...),
 		sampleChecks(),
 		check.Only(check.Conversion, roundTripChecks()...),
 		check.Only(admission, slices.Concat(bypassChecks(), harmlessChecks(), removableChecks())...),

@@ -11,8 +11,8 @@ import (
 )
 
 func bugs() []Bug {
-	return slices.Concat(responseBugs(), validResultBugs(), idempotentBugs(), preservesBugs(), orderBugs(),
-		consistentBugs(), harmlessBugs(), removableBugs(), bypassBugs(), roundTripBugs(), sampleBugs(),
+	return slices.Concat(responseBugs(), validResultBugs(), podSecurityBugs(), idempotentBugs(), preservesBugs(),
+		orderBugs(), consistentBugs(), harmlessBugs(), removableBugs(), bypassBugs(), roundTripBugs(), sampleBugs(),
 		messageBugs(), referenceBugs(), nearlyWaivedBugs())
 }
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -13,7 +15,7 @@ import (
 const SamplesRule = "contract.samples.admitted"
 
 const correctSample = "Make the webhook allow the object, or correct the sample. If it needs other objects, put " +
-	"them before it in the samples."
+	"them before it in the samples. They may need a status, such as one that says that they are ready."
 
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/REFERENCE.md"
@@ -30,10 +32,11 @@ func sampleChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: SamplesRule, Level: reports.LevelFailure,
-			Statement: "The samples, and the pods of their workloads, can be created.",
-			Effect:    "Users cannot create an object that the webhook must allow.",
-			Fix:       correctSample,
-			Source:    source,
+			Statement: "The samples, and the pods of their workloads, can be created. A note names each sample " +
+				"whose pod the mutating webhooks get, but do not change.",
+			Effect: "Users cannot create an object that the webhook must allow.",
+			Fix:    correctSample,
+			Source: source,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
 		Run: admits(check.Admitted, check.WorkloadPod),
@@ -69,7 +72,7 @@ func admits(sources ...check.Source) check.Func {
 				return check.Passed(converted)
 			})
 		case r.Allowed():
-			return check.Passed(r)
+			return check.Join(check.Passed(r), noteUnchangedPod(p, r))
 		case r.Denied():
 			f.Message, f.Reason = "the webhook denies the object", r.Reason()
 			if p.Sample.User == nil {
@@ -95,6 +98,36 @@ func admits(sources ...check.Source) check.Func {
 		}
 		return check.Failed(f)
 	}
+}
+
+// noteUnchangedPod returns a note if r, the allowed creation of a sample's pod, reaches a mutating
+// webhook and nothing changes the pod. Such a sample tests no injection.
+func noteUnchangedPod(p *check.Pass, r *check.Result) check.Outcome {
+	isOfSample := p.Sample.Source != check.OwnPod && !p.Sample.IsFromCase
+	if !isOfSample || !check.IsPod(r.Body) || !reachesMutating(r) || r.HasChanges() {
+		return check.Join()
+	}
+	later := p.Sample.Creation()
+	later.Timing = check.AfterCaches // the webhook may read the setup from a cache
+	if len(later.Setup) > 0 && p.DoUnobserved(later).HasChanges() {
+		return check.Join()
+	}
+	var said []string
+	for _, c := range r.Calls {
+		if c.Webhook.Mutating {
+			said = slices.Concat(said, []string{c.Status().Message}, c.Warnings())
+		}
+	}
+	message := "no webhook changes its pod"
+	if texts := sets.New(said...).Delete(""); len(texts) > 0 {
+		message += "; the webhook says: " + strings.Join(sets.List(texts), "; ")
+	}
+	return check.Failed(check.Finding{
+		Result: r, Level: reports.LevelNote, KeyPart: "unchanged", Position: p.Sample.Position, IsCertain: true,
+		Message: message, Effect: "The sample does not test what the webhook adds to pods.",
+		Fix: "If the webhook should change the pod, give the sample the annotation or the label that it needs, " +
+			"and add the objects that it refers to.",
+	})
 }
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.

@@ -22,8 +22,8 @@ func validResultChecks() []*check.Check {
 			ID: "contract.valid-result", Level: reports.LevelFailure,
 			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A " +
 				"finding is a warning if the patch only fills an empty object with zero values, or if it needs a " +
-				"status or a denied object that Gatehouse has made up. It is a note if the object has no spec and " +
-				"an empty spec is also invalid.",
+				"status that Gatehouse has made up. It is a note if the object has no spec and an empty spec is " +
+				"also invalid, or if Gatehouse generated it from the schema and a validating webhook denies it anyway.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Fix: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
@@ -55,13 +55,14 @@ func validResultChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
-			Statement: "A mutating webhook does not use metadata.name if the API server generates the name.",
+			Statement: "A mutating webhook does not use metadata.name if the API server generates the name. It may " +
+				"deny objects without a name, except for pods.",
 			Effect: "Objects with a generated name, such as the pods of a Deployment, get an incomplete value, " +
 				"or are denied.",
 			Fix:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
-		Scope: check.Samples, Run: ifPatched(generatedName),
+		Scope: check.Samples, Run: generatedName,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.references", Level: reports.LevelWarning,
@@ -77,7 +78,7 @@ func validResultChecks() []*check.Check {
 }
 
 func validResult(p *check.Pass, r *check.Result) check.Outcome {
-	if !reachesMutating(r) || r.ID == ownResult {
+	if !reachesMutating(r) || isForIdempotent(p, r) {
 		return notChanged()
 	}
 	if !isMadeInvalid(p, r) {
@@ -88,25 +89,27 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	case needsSpec(p, r):
 		f.Level, f.KeyPart = reports.LevelNote, r.ID+" no-spec"
 		f.Fix = "Make spec required in the schema."
+	case isMadeUpAndDenied(p, f):
+		f.Level, f.KeyPart = reports.LevelNote, cmp.Or(f.KeyPart, r.ID)+" denied"
+		f.Message = "a patch makes a generated object invalid, which the validating webhook denies anyway"
+		f.Effect = "Users who omit these fields get an error about the patch, not that of the validating webhook."
 	case hasOnlyInvalidZeros(p, r):
 		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" zeros"
 		f.Fix = "Omit empty fields from the patch. If they must be set, make them required in the schema."
 	case needsMadeUpStatus(p, r):
 		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" generated"
 		f.Effect = "If a controller writes such a status, its request fails."
-	case isMadeUpAndDenied(p, r):
-		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" denied"
-		f.Effect = "Users who omit these fields get an error about the patch, not that of the validating webhook."
 	}
 	return check.Failed(f)
 }
 
-// isMadeUpAndDenied reports whether the sample was generated from a schema, and a validating
-// webhook denies the request when the mutating webhooks are skipped. Then there is no evidence that
-// the request would succeed with a correct patch.
-func isMadeUpAndDenied(p *check.Pass, r *check.Result) bool {
-	sample := r.Input.Sample // the pass of a check without inputs has none
-	return sample != nil && sample.Source == check.FromSchema && p.Control(r.Step, check.MutatingWebhooks).Denied()
+// isMadeUpAndDenied reports whether the request of a finding has an object that was generated from a
+// schema, and would probably fail with a correct patch too: a validating webhook denies it without
+// the patch, and the other operations of the patch, such as defaults, do not make it allowed.
+func isMadeUpAndDenied(p *check.Pass, f check.Finding) bool {
+	r := f.Result
+	return r.IsFromSchema() && p.Control(r.Step, check.MutatingWebhooks).Denied() &&
+		!p.WithoutFaultyOperations(f).Allowed()
 }
 
 // needsMadeUpStatus reports whether the patched object is rejected only with a status that
@@ -281,7 +284,15 @@ func withGeneratedName(p *check.Pass, step check.Step) *check.Result {
 	return p.Do(step.Named("create-generated-name", "CREATE with a name that looks generated"))
 }
 
-func generatedName(p *check.Pass, created *check.Result) check.Outcome {
+func generatedName(p *check.Pass) check.Outcome {
+	created := p.Created()
+	mayDenyPod := check.IsPod(created.Body) && reachesMutating(created)
+	if !created.IsChanged() && !mayDenyPod {
+		return withoutPatch(p)
+	}
+	if !created.Allowed() || created.Mutated == nil {
+		return NotAllowed(p)
+	}
 	name, _ := edit.Get(created.Stored(), "metadata", "name").(string)
 	withName := p.Do(check.Creation(edit.With(p.Sample.Object, name, "metadata", "name")))
 	r := p.Do(creationWithPrefix(p, "gh-")) // short, because many webhooks limit the length of names
@@ -308,12 +319,16 @@ func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 
 // failsWithoutName evaluates r, a CREATE with generateName that is not allowed.
 func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
-	if r.Denied() && r.Denial.Webhook.Mutating {
+	demandsName := r.Denied() && r.Denial.Webhook.Mutating
+	if demandsName && !check.IsPod(r.Body) {
 		return check.NotApplicable("the mutating webhook demands a name")
 	}
 	named := withGeneratedName(p, r.Step)
 	if !named.Allowed() {
 		return check.NotApplicable("such a name is not allowed")
+	}
+	if demandsName {
+		return allows(r, "the webhook denies a pod whose name is still empty, as it is for the pods of a Deployment")
 	}
 	if isMadeInvalid(p, r) {
 		return check.NotApplicable("contract.valid-result reports the request")

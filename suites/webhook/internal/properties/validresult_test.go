@@ -3,6 +3,7 @@ package properties_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -44,6 +45,10 @@ func validResultBugs() []Bug {
 				account := r.Get("metadata", "annotations", "account")
 				r.DenyIf(account != nil && account != "of-"+edit.NameOf(r.Object), "unknown account")
 			}},
+		{Rule: "valid-result.generated-name", Name: "denies pods without a name",
+			Key: "mutate.example.com create-generate-name", Want: "denies a pod whose name is still empty",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) { r.DenyIf(r.Name == "" && !r.IsFixed, "cannot configure the agent") }},
 		{Rule: "valid-result", Name: "fills an empty object with a zero", Level: reports.LevelWarning,
 			Edit: "spec.lid: {}",
 			Key:  "mutate.example.com create zeros example.com/v1 Widget spec.lid", Want: "spec.lid.weight",
@@ -119,25 +124,69 @@ func TestGeneratedStatusIsAWarning(t *testing.T) {
 	}
 }
 
-func TestGeneratedObjectThatIsDeniedIsAWarning(t *testing.T) {
+// TestPatchForAnObjectThatIsDeniedAnyway has a defaulter that gives a widget without a color an
+// invalid one. The widget in v2 is generated from the schema.
+func TestPatchForAnObjectThatIsDeniedAnyway(t *testing.T) {
 	t.Parallel()
-	for want, needsColor := range map[reports.Level]bool{reports.LevelWarning: true, "": false} {
+	const failure = ""
+	for name, test := range map[string]struct {
+		// needs is the field without which the validator denies a widget.
+		needs, sample, edit string
+		want                reports.Level
+	}{
+		"generated and denied":           {needs: "color", want: reports.LevelNote},
+		"generated and allowed":          {want: failure},
+		"denied only without a default":  {needs: "size", want: failure},
+		"a sample that is denied anyway": {needs: "color", sample: "{size: 3}", want: failure},
+		"a variation that is denied anyway, with a zero value": {
+			needs: "color", sample: "{size: 3, color: green}", edit: "-spec.color", want: reports.LevelWarning,
+		},
+	} {
 		f := Bug{
-			Rule: "valid-result", Bare: "the validator of the project needs a default", Admitted: Widget,
-			Replace: []string{"served: false", "served: true"},
+			Rule: "valid-result", Bare: "the validator of the project needs a default", Edit: test.edit,
+			Replace: TwoVersions,
 			Mutate: func(r *Review) {
 				if r.Get("spec") != nil && r.Get("spec", "color") == nil {
 					r.Set("", "spec", "color")
+					r.Set(int64(1), "spec", "size")
 				}
 			},
-			Validate: func(r *Review) { r.DenyIf(needsColor && r.Get("spec", "color") == nil, "no color") },
+			Validate: func(r *Review) { r.DenyIf(test.needs != "" && r.Get("spec", test.needs) == nil, "incomplete") },
+		}
+		if test.sample != "" {
+			f.Replace, f.Admitted = nil, strings.Replace(Widget, "{size: 3, color: green}", test.sample, 1)
 		}
 		withTLS := func(id string) bool { return id == "contract.valid-result" || id == "contract.endpoint.tls" }
-		f.RunChecks(t, Options{Checks: withTLS}) // its requests have no input
-		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
-			t.Errorf("want the level %q for\n%s", want, Describe(found))
+		summaries := f.RunChecks(t, Options{Checks: withTLS}) // its requests have no input
+		if found := summaries[1].Findings; len(found) == 0 || found[0].Level != test.want {
+			t.Errorf("%s: want the level %q for\n%s", name, test.want, Describe(found))
 		}
 	}
+}
+
+// TestConditionHasItsTime has a defaulter that encodes an absent time as null, as Go does.
+func TestConditionHasItsTime(t *testing.T) {
+	t.Parallel()
+	f := Bug{
+		Rule: "valid-result",
+		Replace: []string{
+			"resources: [widgets]", "resources: [widgets, widgets/status]",
+			"status: {type: string}", "status: {type: string}, lastTransitionTime: {type: string}",
+		},
+		Mutate: func(r *Review) {
+			conditions, _ := r.Get("status", "conditions").([]any)
+			for i, condition := range conditions {
+				text, _ := edit.Get(condition, "lastTransitionTime").(string)
+				if _, err := time.Parse(time.RFC3339, text); err != nil || !r.IsFixed {
+					r.Set(nil, "status", "conditions", edit.Index(i), "lastTransitionTime")
+				}
+			}
+		},
+	}
+	if found := WithoutNotes(f.Run(t, Options{}).Findings); len(found) == 0 {
+		t.Error("got no finding for a patch that breaks each condition")
+	}
+	f.ExpectFixed(t, Options{IsWhole: true})
 }
 
 func setAccount(r *Review) {

@@ -13,7 +13,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // This file derives pods from workloads, as their controllers do.
@@ -21,9 +20,7 @@ import (
 // pods returns the pods that controllers create for the workloads in the manifests and in
 // the samples. It returns nil if the program serves no webhook for pods.
 func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*check.Sample) {
-	resource := s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"})
-	isForPods := func(selection project.Selection) bool { return selection.Matches(resource, "", "CREATE") }
-	if !slices.ContainsFunc(s.project.ServedSelections(), isForPods) {
+	if !s.project.GetsNewPods() {
 		return nil
 	}
 	for _, own := range s.project.Manifests.Workloads {

@@ -184,7 +184,7 @@ func (w *Webhook) Environment() check.Environment {
 		AddedFinalizers: w.Sender.AddedFinalizers,
 		HasFailed:       func(id string) bool { return w.Cases.ResultOf(id).Outcome == reports.Fail },
 		Managers:        w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
-		User: w.API.User(), IsNamed: w.NamesExactly,
+		User: w.API.User(), IsNamed: w.NamesExactly, GetsOnlyPodsOf: w.GetsOnlyPodsOf,
 	}
 }
 
