@@ -71,6 +71,19 @@ func TestNoteNamesTheSamplesThatAreNotInjected(t *testing.T) {
 	})
 }
 
+func TestInjectedTemplateGetsNoNote(t *testing.T) {
+	t.Parallel()
+	o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
+		if r.Kind.Kind == "Pod" {
+			return admission.Allowed("")
+		}
+		return admission.Patched("", jsonpatch.NewOperation("add", "/spec/template/spec/subdomain", "agent"))
+	}, map[string]string{"gatehouse.yaml": onlySamples, "blue.yaml": deploymentWith("web", "basic")},
+		"Validating", "Mutating", `[""]`, `["", apps]`, "configmaps", "pods, deployments")
+	o.Inputs = webhook.NoInputs
+	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"^Deployment v1 +1 +1 +1": 1, "^NOTE": 0})
+}
+
 func TestDenialOfUnnamedPods(t *testing.T) {
 	t.Parallel()
 	for sample, want := range map[string]string{

@@ -36,11 +36,11 @@ func (f Finding) isCoveredBy(others []Finding) bool {
 
 // withCausesOf returns the findings of a check, linked to those with the same keys among the
 // findings of [Check.ImpliedBy].
-func withCausesOf(stricter, findings []Finding) []Finding {
+func withCausesOf(implying, findings []Finding) []Finding {
 	findings = slices.Clone(findings)
 	for i, f := range findings {
-		if at := slices.IndexFunc(stricter, func(other Finding) bool { return other.Key == f.Key }); at >= 0 {
-			findings[i].impliedBy = new(stricter[at])
+		if at := slices.IndexFunc(implying, func(other Finding) bool { return other.Key == f.Key }); at >= 0 {
+			findings[i].impliedBy = new(implying[at])
 		}
 	}
 	return findings

@@ -280,18 +280,34 @@ func (p *Pass) BlameRejection(f Finding) Finding {
 	})
 }
 
-// WithoutFaultyOperations sends a control request for f, a result of [Pass.BlameRejection]. The
-// patches lack the blamed operation, and those that write an invalid field.
+// WithoutFaultyOperations returns a control for f, a result of [Pass.BlameRejection], in which the
+// patches lack the operations that the API server rejects. It can take several requests, because one
+// error can hide another. The API server rejects the control too if some operations remain unknown.
 func (p *Pass) WithoutFaultyOperations(f Finding) *Result {
-	step, invalid := f.Result.Step, f.Result.InvalidFields()
-	step.WithoutOperations = []string{}
-	for _, o := range f.Result.Operations() {
-		isBlamed := f.Operation != nil && o.target() == f.Operation.target()
-		if isBlamed || slices.ContainsFunc(invalid, o.changes) || slices.ContainsFunc(invalid, o.WritesNull) {
-			step.WithoutOperations = append(step.WithoutOperations, o.target())
+	r, step, faulty := f.Result, f.Result.Step, sets.New[string]()
+	if f.Operation != nil {
+		faulty.Insert(f.Operation.target())
+	}
+	for r.Rejected() {
+		faulty.Insert(r.faultyTargets()...)
+		if len(faulty) == len(step.WithoutOperations) {
+			break
+		}
+		step.WithoutOperations = sets.List(faulty)
+		r = p.Control(step, 0)
+	}
+	return r
+}
+
+// faultyTargets returns the targets of the operations that do not apply, or write an invalid field.
+func (r *Result) faultyTargets() (targets []string) {
+	invalid := r.InvalidFields()
+	for _, o := range r.Operations() {
+		if o.Err != nil || slices.ContainsFunc(invalid, o.changes) || slices.ContainsFunc(invalid, o.WritesNull) {
+			targets = append(targets, o.target())
 		}
 	}
-	return p.Control(step, 0)
+	return targets
 }
 
 func (r *Result) patchesApply() bool {

@@ -107,7 +107,8 @@ func (a *callLog) add(r *Result) {
 			a.waived[i].count++
 		}
 	case r.Assessment() == Wrong, r.Assessment() == OwnRequest:
-		differs := func(other *Result) bool { // those for generated objects may be only notes
+		// A rejected patch for a generated object may be only a note, so it must not displace others.
+		differs := func(other *Result) bool {
 			return !other.showsFailureOf(r) || other.IsFromSchema() != r.IsFromSchema()
 		}
 		hasSameMessage := func(other *Result) bool { return other.crashSymptom().matches(r.crashSymptom()) }

@@ -137,8 +137,8 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, func(f Finding) bool {
 			return r.isSeen(f) || r.isKnownRace(f)
 		})
-		if stricter := r.summaries[c.ImpliedBy]; stricter != nil {
-			summary.Findings = withCausesOf(stricter.Findings, summary.Findings)
+		if implying := r.summaries[c.ImpliedBy]; implying != nil {
+			summary.Findings = withCausesOf(implying.Findings, summary.Findings)
 		}
 		skipReason := tested.SkipReason(c.Needs)
 		if skipReason.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {

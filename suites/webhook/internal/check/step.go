@@ -319,8 +319,8 @@ func (r *Result) Changer(field edit.Path) *installation.Webhook {
 // IsChanged reports whether a webhook has changed the object.
 func (r *Result) IsChanged() bool { return r.Patcher() != nil }
 
-// HasChanges is like IsChanged, but ignores patches without an effect; see [Call.Changes].
-func (r *Result) HasChanges() bool {
+// HasEffectivePatch is like IsChanged, but ignores a patch that changes no value; see [Call.Changes].
+func (r *Result) HasEffectivePatch() bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return len(c.Changes()) > 0 })
 }
 

@@ -99,8 +99,8 @@ func (p *Program) differencesFromPod() []string {
 	differences := slices.Clone(p.info.Container.Omitted)
 	for _, secret := range p.ownSecrets {
 		keys := sets.New(secret.Keys...).Insert(corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
-		differences = append(differences, fmt.Sprintf("the Secret %s has the certificate as %s; for another file "+
-			"name, give its volume items such as {key: tls.crt, path: server.crt}",
+		differences = append(differences, fmt.Sprintf("the Secret %s has the keys %s; for other file names, give "+
+			"its volume items such as [{key: tls.crt, path: server.crt}, {key: tls.key, path: server.key}]",
 			secret.Name, strings.Join(sets.List(keys), ", ")))
 	}
 	if p.info.Images != nil {

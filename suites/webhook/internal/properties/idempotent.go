@@ -63,7 +63,8 @@ func idempotent(p *check.Pass) check.Outcome {
 		if len(changes) > 0 {
 			return forEachChange(repetition(p, second, changesAgain), changes)
 		}
-		return check.Join(check.Passed(first), amongPeers(p, "containers"), amongPeers(p, "initContainers"))
+		return check.Join(check.Passed(first), recognizesOwnParts(p, "containers"),
+			recognizesOwnParts(p, "initContainers"))
 	case second.Rejected():
 		return check.NotCheckedf("the API server rejects the patched object when Gatehouse creates it again: %s",
 			second.ReasonWithoutName())
@@ -97,9 +98,9 @@ func forEachChange(general check.Finding, changes []edit.Change) check.Outcome {
 	})
 }
 
-// amongPeers sends the webhooks their result for the input, with another webhook's containers at both
-// ends of a list in the pod spec. They may change or deny those, but must recognize their own parts.
-func amongPeers(p *check.Pass, list string) check.Outcome {
+// recognizesOwnParts sends the webhooks their result for the input, with another webhook's containers
+// at both ends of a list in the pod spec. They may change or deny those, but must add nothing again.
+func recognizesOwnParts(p *check.Pass, list string) check.Outcome {
 	first := p.Created()
 	spec := podSpecPath(p.ResourceOf(first.Body))
 	peers := peerContainers(first, spec, list, list)
@@ -115,48 +116,48 @@ func amongPeers(p *check.Pass, list string) check.Outcome {
 	f := repetition(p, r, "adds its own parts again if another webhook has added containers")
 	f.Fix = "Look for each part by its name before you add it. Other webhooks can add containers before and " +
 		"after yours."
-	switch {
-	case r.Allowed():
-		atOnce := check.Creation(peers.Apply(first.Body)).Named("create-with-peers", "CREATE with more "+list)
-		return forEachChange(f, onlyIn(p, r, p.Do(atOnce), changes))
-	case isMadeInvalid(p, r):
+	if isMadeInvalid(p, r) {
 		return check.Failed(p.BlameRejection(f))
 	}
-	return check.Join()
-}
-
-// onlyIn returns those changes of r that are not in the result of a control, whose object had the
-// other containers from the start. A webhook may repeat something for each container, such as a flag
-// of its sidecar.
-func onlyIn(p *check.Pass, r, control *check.Result, changes []edit.Change) []edit.Change {
-	if !control.Allowed() {
-		return changes
-	}
-	extra := p.Diff(control.Mutated, r.Mutated)
-	return slices.DeleteFunc(changes, func(c edit.Change) bool {
-		return !slices.ContainsFunc(extra, func(other edit.Change) bool {
-			return slices.Equal(other.Path.Field(), c.Path.Field()) && reflect.DeepEqual(other.New, c.New)
+	// The control has the other containers from the start. It shows what the webhook repeats for each
+	// container, such as a flag of its sidecar, and whether it denies them.
+	control := p.Do(check.Creation(peers.Apply(first.Body)).Named("create-with-peers", "CREATE with more "+list))
+	switch {
+	case control.Allowed():
+		changes = slices.DeleteFunc(changes, func(c edit.Change) bool {
+			return totalLength(c, r.Mutated) <= totalLength(c, control.Mutated)
 		})
-	})
+	case !r.Allowed():
+		return check.Join()
+	}
+	return forEachChange(f, changes)
 }
 
-// addedAgain returns the changes for a request of amongPeers that add what the object already has:
-// a list item that is equal to an existing one or has its name, or a part of a string.
-func addedAgain(p *check.Pass, r *check.Result) []edit.Change {
+// addedAgain returns the changes for a request of recognizesOwnParts that add what the object already
+// has.
+func addedAgain(p *check.Pass, r *check.Result) (changes []edit.Change) {
 	if r.Mutated == nil {
 		return nil
 	}
-	return slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(c edit.Change) bool {
-		if items, isItem := c.Path[:len(c.Path)-1].Get(r.Sent).([]any); isItem && c.Old == nil {
-			return !edit.HasItemLike(items, c.New)
+	for _, c := range p.Diff(r.Sent, r.Mutated) {
+		if repeatsItem(c, r.Sent) || repeatsWords(c) {
+			changes = append(changes, c)
 		}
-		return !repeatsText(c)
-	})
+	}
+	return changes
 }
 
-// repeatsText reports whether a change extends a string by words that it already has, such as an
+// repeatsItem reports whether a change of an object adds a list item that is equal to an existing
+// one, or has its name.
+func repeatsItem(c edit.Change, o object) bool {
+	list := c.Path[:len(c.Path)-1]
+	items, _ := list.Get(o).([]any)
+	return c.Old == nil && edit.HasItemLike(items, c.New)
+}
+
+// repeatsWords reports whether a change extends a string by words that it already has, such as an
 // option in JAVA_TOOL_OPTIONS.
-func repeatsText(c edit.Change) bool {
+func repeatsWords(c edit.Change) bool {
 	old, _ := c.Old.(string)
 	text, _ := c.New.(string)
 	added, isExtended := strings.CutPrefix(text, old)
@@ -164,7 +165,23 @@ func repeatsText(c edit.Change) bool {
 		added, isExtended = strings.CutSuffix(text, old)
 	}
 	words := strings.Trim(added, " ,:;")
-	return isExtended && words != "" && words != added && strings.Contains(old, words)
+	hasSeparator := words != added
+	return isExtended && hasSeparator && words != "" && strings.Contains(old, words)
+}
+
+// totalLength returns the length that the list or the string which c extends has in an object. For a
+// field in a list item, such as env in a container, it is the sum for all items.
+func totalLength(c edit.Change, o object) (length int) {
+	field := c.Path
+	if c.Old == nil {
+		field = field[:len(field)-1]
+	}
+	for _, path := range field.InAllItems(o) {
+		items, _ := path.Get(o).([]any)
+		text, _ := path.Get(o).(string)
+		length += len(items) + len(text)
+	}
+	return length
 }
 
 // fieldOf returns the field to name in a finding about c. For an added or removed entry, it returns

@@ -86,10 +86,15 @@ func idempotentBugs() []Bug {
 		{Rule: "idempotent", Name: "adds a variable to all containers unless the first one has it",
 			Key: "mutate.example.com create-result-with-peers spec.containers.env v1 Pod", Want: `"name":"AGENT"`,
 			Replace: ForPods, Admitted: Pod,
-			Mutate: func(r *Review) {
-				variable := object{"name": "AGENT", "value": "on"}
-				changeContainersOnce(r, func(c object) bool { return edit.HasItemLike(itemsOf(c["env"]), variable) },
-					func(c object) { c["env"] = append(itemsOf(c["env"]), variable) })
+			Mutate: addVariable},
+		{Rule: "idempotent", Name: "adds a variable again, which its validator denies",
+			Key: "mutate.example.com create-result-with-peers spec.containers.env v1 Pod", Want: "duplicate variable",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: addVariable,
+			Validate: func(r *Review) {
+				for _, c := range itemsOf(r.Get("spec", "containers")) {
+					r.DenyIf(strings.Count(fmt.Sprint(c), "name:AGENT") > 1, "duplicate variable")
+				}
 			}},
 		{Rule: "idempotent", Name: "extends an option of all containers unless the first one has it",
 			Key: "mutate.example.com create-result-with-peers spec.containers.workingDir v1 Pod", Want: ":agent:agent",
@@ -136,6 +141,12 @@ func itemsOf(list any) []any {
 	return items
 }
 
+func addVariable(r *Review) {
+	variable := object{"name": "AGENT", "value": "on"}
+	changeContainersOnce(r, func(c object) bool { return edit.HasItemLike(itemsOf(c["env"]), variable) },
+		func(c object) { c["env"] = append(itemsOf(c["env"]), variable) })
+}
+
 // changeContainersOnce changes each container that lacks the change. The faulty webhook asks only the
 // first container.
 func changeContainersOnce(r *Review, hasChange func(container object) bool, change func(container object)) {
@@ -162,6 +173,16 @@ func TestInjectorMayReactToOtherContainers(t *testing.T) {
 			}
 			own["args"] = args
 		},
+		"mounts a volume for each": func(_ *Review, own object, others []any) {
+			mounts := itemsOf(own["volumeMounts"])
+			for _, c := range others {
+				name := edit.Get(c, "name")
+				if !slices.ContainsFunc(mounts, func(m any) bool { return edit.Get(m, "subPath") == name }) {
+					mounts = append(mounts, object{"name": "logs", "subPath": name, "mountPath": fmt.Sprint("/", len(mounts))})
+				}
+			}
+			own["volumeMounts"] = mounts
+		},
 		"adds a volume for the first": func(r *Review, _ object, others []any) {
 			volumes, volume := itemsOf(r.Get("spec", "volumes")), object{"name": edit.Get(others[0], "name")}
 			if !edit.HasItemLike(volumes, volume) {
@@ -169,7 +190,8 @@ func TestInjectorMayReactToOtherContainers(t *testing.T) {
 			}
 		},
 	} {
-		f := Bug{Rule: "idempotent", Replace: ForPods, Admitted: Pod, Mutate: func(r *Review) {
+		sample := strings.Replace(Pod, "spec: {", "spec: {volumes: [{name: logs}], ", 1)
+		f := Bug{Rule: "idempotent", Replace: ForPods, Admitted: sample, Mutate: func(r *Review) {
 			containers := itemsOf(r.Get("spec", "containers"))
 			if !edit.HasItemLike(containers, sidecar()) {
 				containers = append(containers, sidecar())

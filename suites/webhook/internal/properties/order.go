@@ -106,9 +106,9 @@ func peerMetadata() edit.Edits {
 }
 
 // peerContainers returns the edits with which the simulated webhook adds two containers to the pod
-// spec at a path: one at the start of the list first, and one at the end of the list last. It returns
-// nil if the object has no pod spec.
-func peerContainers(created *check.Result, spec edit.Path, first, last string) edit.Edits {
+// spec at a path. prependTo and appendTo are the names of their lists. It returns nil if the object
+// has no pod spec.
+func peerContainers(created *check.Result, spec edit.Path, prependTo, appendTo string) edit.Edits {
 	model := changedContainer(created, spec)
 	if model == nil {
 		return nil
@@ -124,8 +124,8 @@ func peerContainers(created *check.Result, spec edit.Path, first, last string) e
 		}
 	}
 	return edit.Edits{
-		{Op: edit.Append, Path: spec.Child(last), Value: edit.With(added, "peer", "name")},
-		{Op: edit.Prepend, Path: spec.Child(first), Value: edit.With(added, "peer-first", "name")},
+		{Op: edit.Append, Path: spec.Child(appendTo), Value: edit.With(added, "peer", "name")},
+		{Op: edit.Prepend, Path: spec.Child(prependTo), Value: edit.With(added, "peer-first", "name")},
 	}
 }
 

@@ -3,6 +3,7 @@ package properties
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -61,7 +62,7 @@ func keepsRestricted(r *check.Result) check.Outcome {
 	}
 	note := check.Finding{
 		Result: r, Level: reports.LevelNote, KeyPart: "not-restricted", Reason: r.ReasonWithoutName(),
-		Message: "Gatehouse could not try the sample with the level restricted",
+		Message: "Gatehouse could not check whether the patch keeps the level restricted",
 		Effect:  "The patch may break that level.", Fix: "Add an allowed sample that meets the level restricted.",
 	}
 	if !r.Allowed() || r.Mutated == nil {
@@ -75,35 +76,31 @@ func keepsRestricted(r *check.Result) check.Outcome {
 }
 
 // keepsLevel returns a finding for each violation of a level that the object of an allowed request
-// met before the patches.
+// met before the patches, and for each webhook that causes it.
 func keepsLevel(r *check.Result) check.Outcome {
 	if !r.IsChanged() {
 		return notChanged()
 	}
-	before := violationsOf(r.Sent)
-	return check.Join(check.Passed(r), check.Each(violationsOf(r.Mutated), func(v violation) check.Outcome {
+	atStart, atEnd := violationsOf(r.Sent), violationsOf(r.Mutated)
+	breaksLevel := func(v violation) bool {
 		isInLevel := func(other violation) bool { return podsecurity.CompareLevels(other.level, v.level) <= 0 }
-		if slices.ContainsFunc(before, isInLevel) {
-			return check.Join()
-		}
-		h := violatorOf(r, v)
-		field, _, _ := strings.Cut(string(v.id), "_") // as in capabilities_restricted
-		return check.Failed(check.Finding{
-			Result: r, Webhook: h, KeyPart: string(v.id), CausePart: h.String(), Field: field,
-			Message: fmt.Sprintf("the patch breaks the Pod Security level %s: %s", v.level, v.description),
-		})
-	}))
-}
-
-// violatorOf returns the first webhook after whose patch the object has a violation.
-func violatorOf(r *check.Result, v violation) *installation.Webhook {
-	isSame := func(other violation) bool { return other.id == v.id }
-	for _, c := range r.Calls {
-		if len(c.Changes()) > 0 && slices.ContainsFunc(violationsOf(c.Patched()), isSame) {
-			return c.Webhook
-		}
+		isSame := func(other violation) bool { return other.id == v.id }
+		return !slices.ContainsFunc(atStart, isInLevel) && slices.ContainsFunc(atEnd, isSame)
 	}
-	return r.Patcher().Webhook
+	outcome, previous := check.Passed(r), atStart
+	for _, c := range r.Calls {
+		if len(c.Changes()) == 0 {
+			continue
+		}
+		current := violationsOf(c.Patched())
+		for _, v := range current {
+			if breaksLevel(v) && !slices.Contains(previous, v) {
+				outcome = check.Join(outcome, check.Failed(v.finding(r, c.Webhook)))
+			}
+		}
+		previous = current
+	}
+	return outcome
 }
 
 // violation is a control of the Pod Security Standards that a pod does not meet.
@@ -113,6 +110,14 @@ type violation struct {
 	level podsecurity.Level
 	// description is the text of the PodSecurity admission plugin, which names the field.
 	description string
+}
+
+func (v violation) finding(r *check.Result, h *installation.Webhook) check.Finding {
+	field, _, _ := strings.Cut(string(v.id), "_") // as in capabilities_restricted
+	return check.Finding{
+		Result: r, Webhook: h, KeyPart: string(v.id), CausePart: h.String(), Field: field,
+		Message: fmt.Sprintf("the patch breaks the Pod Security level %s: %s", v.level, v.description),
+	}
 }
 
 // violationsOf returns the violations of a pod or a workload, first those of the level baseline. It
@@ -132,30 +137,31 @@ func violationsOf(workload object) (all []violation) {
 }
 
 // hardened returns a pod or a workload with the settings of the level restricted. spec is the path
-// of its pod spec. Where it can, it sets them for the whole pod, so that added containers inherit them.
+// of its pod spec.
 func hardened(workload object, spec edit.Path) object {
 	var edits edit.Edits
 	remove := func(path edit.Path) { edits = append(edits, edit.Edit{Op: edit.Remove, Path: path}) }
 	set := func(path edit.Path, value any) {
 		edits = append(edits, edit.Edit{Op: edit.Set, Path: path, Value: value})
 	}
-	secure := func(parent edit.Path, settings object) {
-		path := parent.Child("securityContext")
-		own, _ := path.Get(workload).(object)
-		maps.Copy(settings, harmlessSettings(own))
-		set(path, settings)
-	}
 	for _, name := range []string{"hostNetwork", "hostPID", "hostIPC"} {
 		remove(spec.Child(name))
 	}
-	secure(spec, object{"runAsNonRoot": true, "seccompProfile": object{"type": "RuntimeDefault"}})
-	containers := slices.Concat(itemsAt(spec.Child("initContainers"), workload), itemsAt(spec.Child("containers"), workload))
-	for _, container := range containers {
-		secure(container, object{"allowPrivilegeEscalation": false, "capabilities": object{"drop": []any{"ALL"}}})
+	ofPod := harmlessSettings(spec, workload)
+	for _, container := range containersOf(spec, workload) {
+		settings := harmlessSettings(container, workload)
+		settings["allowPrivilegeEscalation"], settings["capabilities"] = false, object{"drop": []any{"ALL"}}
+		for name, value := range inheritedSettings() {
+			if settings[name] == nil {
+				ofPod[name] = value
+			}
+		}
+		set(container.Child("securityContext"), settings)
 		for _, port := range itemsAt(container.Child("ports"), workload) {
 			remove(port.Child("hostPort"))
 		}
 	}
+	set(spec.Child("securityContext"), ofPod)
 	for _, volume := range itemsAt(spec.Child("volumes"), workload) {
 		if isForbiddenVolume(volume.Get(workload)) {
 			set(volume, object{"name": volume.Child("name").Get(workload), "emptyDir": object{}})
@@ -164,13 +170,21 @@ func hardened(workload object, spec edit.Path) object {
 	return edits.Apply(workload)
 }
 
-// harmlessSettings returns the fields of a security context that the level restricted allows, and
-// that a webhook may need, such as the user.
-func harmlessSettings(context object) object {
-	kept := object{}
+// inheritedSettings returns the settings of the level restricted that a container can inherit from
+// its pod. If a sample lacks them, its pod gets them, so an added container need not have its own.
+func inheritedSettings() object {
+	return object{"runAsNonRoot": true, "seccompProfile": object{"type": "RuntimeDefault"}}
+}
+
+// harmlessSettings returns the fields in the security context of a pod spec or a container that the
+// level restricted allows, and that a webhook may need, such as the user.
+func harmlessSettings(parent edit.Path, workload object) object {
+	own, _ := parent.Child("securityContext").Get(workload).(object)
+	kept := inheritedSettings()
+	maps.DeleteFunc(kept, func(name string, value any) bool { return !reflect.DeepEqual(own[name], value) })
 	for _, name := range []string{"runAsUser", "runAsGroup", "fsGroup", "readOnlyRootFilesystem"} {
-		if !edit.IsZero(context[name]) {
-			kept[name] = context[name]
+		if !edit.IsZero(own[name]) {
+			kept[name] = own[name]
 		}
 	}
 	return kept
@@ -182,11 +196,10 @@ func isForbiddenVolume(volume any) bool {
 	return len(violationsOf(pod)) > 0
 }
 
-// itemsAt returns the paths of the items of a list in an object.
-func itemsAt(list edit.Path, o object) (paths []edit.Path) {
-	items, _ := list.Get(o).([]any)
-	for i := range items {
-		paths = append(paths, list.Child(edit.Index(i)))
-	}
-	return paths
+// containersOf returns the paths of the containers and the init containers in a pod spec.
+func containersOf(spec edit.Path, workload object) []edit.Path {
+	return slices.Concat(itemsAt(spec.Child("initContainers"), workload), itemsAt(spec.Child("containers"), workload))
 }
+
+// itemsAt returns the paths of the items of a list in an object.
+func itemsAt(list edit.Path, o object) []edit.Path { return list.Child(edit.Index(0)).InAllItems(o) }

@@ -68,7 +68,10 @@ func TestPodSecurity(t *testing.T) {
 		"both levels":       {Pod, with(netAdmin), []string{"capabilities_baseline", "capabilities_restricted"}},
 		"a privileged pod":  {privileged, with(dropping("all")), []string{"capabilities_restricted"}},
 		"nothing inherited": {restricted, with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"}},
-		"a template":        {deployment, with(dropping("all")), []string{"capabilities_restricted"}},
+		"nothing inherited after hardening": {
+			strings.Replace(restricted, "[ALL]", "[]", 1), with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"},
+		},
+		"a template": {deployment, with(dropping("all")), []string{"capabilities_restricted"}},
 		"copied settings": {privileged, func(r *Review) {
 			inject(r, r.Get("spec", "initContainers", edit.Index(0), "securityContext"))
 		}, nil},
@@ -95,5 +98,24 @@ func TestPodSecurity(t *testing.T) {
 			t.Errorf("%s: checked: %t; findings (-want +got):\n%s%s", name, summary.IsChecked(), diff,
 				Describe(summary.Findings))
 		}
+	}
+}
+
+// TestEachWebhookIsBlamedForItsContainer registers Validate as a second mutating webhook.
+func TestEachWebhookIsBlamedForItsContainer(t *testing.T) {
+	t.Parallel()
+	f := Bug{
+		Rule: "valid-result.pod-security", Admitted: Pod,
+		Replace: []string{
+			Widgets, Pods,
+			"ValidatingWebhookConfiguration\nmetadata: {name: test", "MutatingWebhookConfiguration\nmetadata: {name: second",
+		},
+		Mutate: func(r *Review) { inject(r, dropping("all")) },
+		Validate: func(r *Review) {
+			r.Set([]any{object{"name": "first", "image": "a", "securityContext": dropping("all")}}, "spec", "initContainers")
+		},
+	}
+	if found := f.Run(t, Options{}).Findings; len(found) != 2 || found[0].Webhook == found[1].Webhook {
+		t.Errorf("got\n%swant a finding for each webhook", Describe(found))
 	}
 }

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
@@ -104,12 +105,15 @@ func admits(sources ...check.Source) check.Func {
 // webhook and nothing changes the pod. Such a sample tests no injection.
 func noteUnchangedPod(p *check.Pass, r *check.Result) check.Outcome {
 	isOfSample := p.Sample.Source != check.OwnPod && !p.Sample.IsFromCase
-	if !isOfSample || !check.IsPod(r.Body) || !reachesMutating(r) || r.HasChanges() {
+	if !isOfSample || !check.IsPod(r.Body) || !reachesMutating(r) || r.HasEffectivePatch() {
 		return check.Join()
 	}
 	later := p.Sample.Creation()
 	later.Timing = check.AfterCaches // the webhook may read the setup from a cache
-	if len(later.Setup) > 0 && p.DoUnobserved(later).HasChanges() {
+	if len(later.Setup) > 0 && p.DoUnobserved(later).HasEffectivePatch() {
+		return check.Join()
+	}
+	if workload := p.Sample.Workload; workload != nil && isTemplateChanged(p, workload) {
 		return check.Join()
 	}
 	var said []string
@@ -128,6 +132,12 @@ func noteUnchangedPod(p *check.Pass, r *check.Result) check.Outcome {
 		Fix: "If the webhook should change the pod, give the sample the annotation or the label that it needs, " +
 			"and add the objects that it refers to.",
 	})
+}
+
+// isTemplateChanged reports whether a webhook changes the pod spec in a workload.
+func isTemplateChanged(p *check.Pass, workload *check.Sample) bool {
+	r, spec := p.DoUnobserved(workload.Creation()), podSpecPath(p.ResourceOf(workload.Object))
+	return r.HasEffectivePatch() && !reflect.DeepEqual(spec.Get(r.Sent), spec.Get(r.Mutated))
 }
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.

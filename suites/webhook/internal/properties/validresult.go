@@ -105,11 +105,11 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 
 // isMadeUpAndDenied reports whether the request of a finding has an object that was generated from a
 // schema, and would probably fail with a correct patch too: a validating webhook denies it without
-// the patch, and the other operations of the patch, such as defaults, do not make it allowed.
+// the patch, and also with the other operations of the patch, such as defaults.
 func isMadeUpAndDenied(p *check.Pass, f check.Finding) bool {
 	r := f.Result
 	return r.IsFromSchema() && p.Control(r.Step, check.MutatingWebhooks).Denied() &&
-		!p.WithoutFaultyOperations(f).Allowed()
+		p.WithoutFaultyOperations(f).Denied()
 }
 
 // needsMadeUpStatus reports whether the patched object is rejected only with a status that
@@ -273,6 +273,9 @@ func hasZero(value any) bool {
 // creationWithPrefix returns the step that creates the sample with generateName.
 func creationWithPrefix(p *check.Pass, prefix string) check.Step {
 	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), prefix, "metadata", "generateName")
+	if check.IsPod(unnamed) && edit.NameOf(p.Sample.Object) != "" { // a StatefulSet always names its pods
+		unnamed = edit.Without(unnamed, "metadata", "ownerReferences")
+	}
 	return check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName")
 }
 

@@ -164,6 +164,28 @@ func TestPatchForAnObjectThatIsDeniedAnyway(t *testing.T) {
 	}
 }
 
+// TestSeveralFaultyOperations has a defaulter that sets the size, and then two labels without their
+// parent.
+func TestSeveralFaultyOperations(t *testing.T) {
+	t.Parallel()
+	for needs, want := range map[string]reports.Level{"color": reports.LevelNote, "size": ""} {
+		f := Bug{
+			Rule: "valid-result", Bare: "the validator of the project needs a default", Replace: TwoVersions,
+			Mutate: func(r *Review) {
+				if r.Get("spec") != nil && r.Get("spec", "size") == nil {
+					r.Response.Patch = []byte(`[{"op": "add", "path": "/spec/size", "value": 1},
+						{"op": "add", "path": "/metadata/labels/a", "value": "a"},
+						{"op": "add", "path": "/metadata/labels/b", "value": "b"}]`)
+				}
+			},
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", needs) == nil, "incomplete") },
+		}
+		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
+			t.Errorf("the validator needs %s: want the level %q for\n%s", needs, want, Describe(found))
+		}
+	}
+}
+
 // TestConditionHasItsTime has a defaulter that encodes an absent time as null, as Go does.
 func TestConditionHasItsTime(t *testing.T) {
 	t.Parallel()
@@ -204,6 +226,14 @@ func TestWebhookMayDemandAName(t *testing.T) {
 		}},
 		"in the validator": {
 			Mutate: setAccount, Validate: func(r *Review) { r.DenyIf(r.Get("metadata", "generateName") != nil, "set a name") },
+		},
+		"for the pods of a StatefulSet": {
+			Replace: ForPods,
+			Admitted: "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {selector: {matchLabels: {a: b}}, " +
+				"template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}",
+			Mutate: func(r *Review) {
+				r.DenyIf(r.Name == "" && r.Get("metadata", "ownerReferences") != nil, "the ordinal is missing")
+			},
 		},
 		"a certain one": {
 			Bare: "the generated widget for v2 has another name", Mutate: setAccount,

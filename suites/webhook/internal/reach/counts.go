@@ -89,7 +89,7 @@ func (n *Counts) addToKind(r *check.Result) {
 		k.Denied++
 	case r.Allowed() || isConnected:
 		k.Allowed++
-		if r.HasChanges() {
+		if r.HasEffectivePatch() {
 			k.Changed++
 		}
 		if slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook.IsConversion }) {
