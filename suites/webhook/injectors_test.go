@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -102,27 +101,27 @@ func TestDenialOfUnnamedPods(t *testing.T) {
 // TestCertificateUnderOtherNames hides the names from Gatehouse, as if they were compiled in.
 func TestCertificateUnderOtherNames(t *testing.T) {
 	t.Parallel()
-	const advice = "give its volume items such as"
-	const items = "{secretName: certs, items: [{key: tls.crt, path: server.crt}, {key: tls.key, path: server.key}]}"
+	const passed, advice = "passed: ", "give the volume items such as"
+	const items = "{secretName: certs, items: [{key: server.crt, path: server.crt}, {key: server.key, path: server.key}]}"
 	for name, test := range map[string]struct {
 		certificate, key string
 		replacements     []string
-		starts           bool
+		want             string
 	}{
-		"kube-webhook-certgen": {"cert", "key", nil, true},
-		"PEM files":            {"cert.pem", "key.pem", nil, true},
-		"other names":          {"server.crt", "server.key", nil, false},
-		"with items":           {"server.crt", "server.key", []string{"{secretName: certs}", items}, true},
-		"cert-manager":         {"cert", "key", withoutCRD("kind: Certificate, spec: {secretName: certs}"), false},
+		"kube-webhook-certgen": {"cert", "key", nil, passed},
+		"PEM files":            {"cert.pem", "key.pem", nil, passed},
+		"other names":          {"server.crt", "server.key", nil, advice},
+		"with items":           {"server.crt", "server.key", []string{"{secretName: certs}", items}, passed},
+		"cert-manager":         {"cert", "key", withoutCRD("kind: Certificate, spec: {secretName: certs}"), "no such file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := operatorProject(t, append(test.replacements, "cert.pem", "./"+test.certificate, "key.pem", "./"+test.key)...)
 			o.Focus, o.Inputs = "contract.samples", 1
 			report, err := webhook.Check(t.Context(), o)
-			hasStarted := report.Verdict == reports.VerdictPassed
-			if hasStarted != test.starts || strings.Contains(fmt.Sprint(err), advice) == test.starts {
-				t.Errorf("got the error %v and\n%s", err, text(report))
+			got := fmt.Sprint(text(report), err)
+			if !strings.Contains(got, test.want) || strings.Contains(got, advice) != (test.want == advice) {
+				t.Errorf("want %q in\n%s", test.want, got)
 			}
 		})
 	}

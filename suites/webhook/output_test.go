@@ -234,6 +234,15 @@ func TestNullInAPatch(t *testing.T) {
 	})
 }
 
+func TestRenamedItemIsNotAReplacedList(t *testing.T) {
+	t.Parallel()
+	o := agentProject(t, namedStruct, "pods", "{name: a}")
+	o.Inputs, o.Handler = webhook.NoInputs, reviewing(func(context.Context, admission.Request) admission.Response {
+		return admission.Patched("", jsonpatch.NewOperation("replace", "/spec/containers/0/name", "Upper"))
+	})
+	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"the faulty operation": 1, "replaces all of": 0})
+}
+
 func TestLongObjectIsCutAroundItsEdit(t *testing.T) {
 	t.Parallel()
 	const labels = "{a: a, b: b, c: c, d: d, e: e, f: f, g: g, h: h, i: i, j: j}"

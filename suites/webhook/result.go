@@ -160,11 +160,12 @@ func writtenByProgram(h *installation.Webhook) string {
 // fixFor returns the fix for a faulty JSON patch operation, or "" if the rule's general fix
 // applies.
 func fixFor(o check.Operation) string {
+	_, isText := o.Value.(string) // a patch that is a diff renames list items, which looks like a removal
 	switch {
 	case o.Err != nil:
 		return fmt.Sprintf("Check whether the object has what the operation on %s needs. If a map or a list is "+
 			"absent, add it first.", o.Pointer)
-	case o.Replaces():
+	case o.Replaces() && !isText:
 		return fmt.Sprintf("The operation replaces all of %s. If that exists, add single entries to it: a key "+
 			"to a map, and /- to a list.", o.Pointer)
 	}

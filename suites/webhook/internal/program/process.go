@@ -98,10 +98,6 @@ func (p *Program) readContainer(ctx context.Context, workload *installation.Work
 	index, ports := p.project.Manifests.ServerContainer(workload)
 	container := &workload.Template.Spec.Containers[index]
 	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
-	isRequested := func(secret pod.MountedSecret) bool {
-		fills := func(c installation.Certificate) bool { return c.SecretName == secret.Name }
-		return slices.ContainsFunc(p.project.Manifests.Certificates, fills)
-	}
 	read, secrets := pod.Read, pod.Secrets(own, container)
 	if p.project.Config.Run.Image {
 		read = pod.ReadForImage
@@ -116,7 +112,7 @@ func (p *Program) readContainer(ctx context.Context, workload *installation.Work
 			isLeftToProcess = p.project.Manifests.MayWriteSecrets()
 		}
 		switch {
-		case isRequested(secret) && len(data[corev1.TLSCertKey]) == 0:
+		case p.isFromCertManager(secret) && len(data[corev1.TLSCertKey]) == 0:
 			p.ownSecrets = append(p.ownSecrets, secret)
 		case len(data) == 0 && !isLeftToProcess: // unlike cert-manager, a Job or a script can use any keys
 			secret.Keys = append(secret.Keys, commonKeys()...)
@@ -128,12 +124,18 @@ func (p *Program) readContainer(ctx context.Context, workload *installation.Work
 	}
 	p.info.Container = *read(ctx, own, container, ports, source)
 	for _, secret := range p.ownSecrets {
-		if !isRequested(secret) {
+		if !p.isFromCertManager(secret) {
 			p.omit("Gatehouse put a certificate into the Secret " +
 				secret.Name + "; the manifests do not fill it, so in a cluster another program must fill it")
 		}
 	}
 	return nil
+}
+
+// isFromCertManager reports whether a Certificate in the manifests asks cert-manager to fill a Secret.
+func (p *Program) isFromCertManager(secret pod.MountedSecret) bool {
+	fills := func(c installation.Certificate) bool { return c.SecretName == secret.Name }
+	return slices.ContainsFunc(p.project.Manifests.Certificates, fills)
 }
 
 // createPod stores a Pod of a workload with the phase Running, and a ReplicaSet for a Deployment,

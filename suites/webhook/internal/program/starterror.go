@@ -98,9 +98,13 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 func (p *Program) differencesFromPod() []string {
 	differences := slices.Clone(p.info.Container.Omitted)
 	for _, secret := range p.ownSecrets {
+		if p.isFromCertManager(secret) { // it has the same keys in a cluster
+			continue
+		}
 		keys := sets.New(secret.Keys...).Insert(corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
-		differences = append(differences, fmt.Sprintf("the Secret %s has the keys %s; for other file names, give "+
-			"its volume items such as [{key: tls.crt, path: server.crt}, {key: tls.key, path: server.key}]",
+		differences = append(differences, fmt.Sprintf("the Secret %s has the keys %s; if the program reads "+
+			"others, give the volume items such as [{key: server.crt, path: server.crt}, {key: server.key, path: "+
+			"server.key}]",
 			secret.Name, strings.Join(sets.List(keys), ", ")))
 	}
 	if p.info.Images != nil {

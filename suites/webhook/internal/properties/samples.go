@@ -16,7 +16,7 @@ import (
 const SamplesRule = "contract.samples.admitted"
 
 const correctSample = "Make the webhook allow the object, or correct the sample. If it needs other objects, put " +
-	"them before it in the samples. They may need a status, such as one that says that they are ready."
+	"them before it in the samples. Such an object may need a status: write it into its sample."
 
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/REFERENCE.md"
