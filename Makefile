@@ -106,9 +106,10 @@ test-race: ## Run the quick tests of concurrent code with the race detector, whi
 	CGO_ENABLED=1 $(GO) test -short -race -timeout 20m $(TESTFLAGS) $(CONCURRENT:%=./%)
 
 .PHONY: lint
-lint: ## Check gofmt, go.mod, go vet and staticcheck.
+lint: ## Check gofmt, the style, go.mod, go vet and staticcheck.
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; fi
+	$(GO) test ./hack/style
 	$(GO) mod tidy -diff
 	$(GO) -C hack/tools mod tidy -diff
 	$(GO) vet ./...

@@ -116,7 +116,8 @@ func TestCertificateUnderOtherNames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := operatorProject(t, append(test.replacements, "cert.pem", "./"+test.certificate, "key.pem", "./"+test.key)...)
+			files := []string{"cert.pem", "./" + test.certificate, "key.pem", "./" + test.key}
+			o := operatorProject(t, append(test.replacements, files...)...)
 			o.Focus, o.Inputs = "contract.samples", 1
 			report, err := webhook.Check(t.Context(), o)
 			got := fmt.Sprint(text(report), err)

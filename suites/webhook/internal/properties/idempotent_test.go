@@ -178,7 +178,8 @@ func TestInjectorMayReactToOtherContainers(t *testing.T) {
 			for _, c := range others {
 				name := edit.Get(c, "name")
 				if !slices.ContainsFunc(mounts, func(m any) bool { return edit.Get(m, "subPath") == name }) {
-					mounts = append(mounts, object{"name": "logs", "subPath": name, "mountPath": fmt.Sprint("/", len(mounts))})
+					path := fmt.Sprint("/", len(mounts))
+					mounts = append(mounts, object{"name": "logs", "subPath": name, "mountPath": path})
 				}
 			}
 			own["volumeMounts"] = mounts

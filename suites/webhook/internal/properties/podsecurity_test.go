@@ -59,6 +59,7 @@ func TestPodSecurity(t *testing.T) {
 	)
 	with := func(context any) func(*Review) { return func(r *Review) { inject(r, context) } }
 	netAdmin := edit.With(dropping("ALL"), []any{"NET_ADMIN"}, "capabilities", "add")
+	withUser := strings.Replace(Pod, "spec: {", "spec: {securityContext: {runAsUser: 7}, ", 1)
 	for name, test := range map[string]struct {
 		sample string
 		mutate func(*Review)
@@ -69,13 +70,14 @@ func TestPodSecurity(t *testing.T) {
 		"a privileged pod":  {privileged, with(dropping("all")), []string{"capabilities_restricted"}},
 		"nothing inherited": {restricted, with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"}},
 		"nothing inherited after hardening": {
-			strings.Replace(restricted, "[ALL]", "[]", 1), with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"},
+			strings.Replace(restricted, "[ALL]", "[]", 1), with(dropping("ALL")),
+			[]string{"runAsNonRoot", "seccompProfile_restricted"},
 		},
 		"a template": {deployment, with(dropping("all")), []string{"capabilities_restricted"}},
 		"copied settings": {privileged, func(r *Review) {
 			inject(r, r.Get("spec", "initContainers", edit.Index(0), "securityContext"))
 		}, nil},
-		"the user of the pod": {strings.Replace(Pod, "spec: {", "spec: {securityContext: {runAsUser: 7}, ", 1), func(r *Review) {
+		"the user of the pod": {withUser, func(r *Review) {
 			r.DenyIf(r.Get("spec", "securityContext", "runAsUser") == nil, "no user")
 			inject(r, dropping("ALL"))
 		}, nil},
