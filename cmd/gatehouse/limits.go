@@ -116,10 +116,15 @@ func (c *confinement) supervise(ctx context.Context) error {
 	})
 }
 
-// explain adds the flag that sets an exceeded limit, and its value, to the error.
+// explain adds the flag that sets an exceeded limit, and its value, to the error. If the command
+// generates inputs, it also says how to save CPU time.
 func (c *confinement) explain(exceeded error) error {
-	if errors.Is(exceeded, limit.ErrCPUTime) {
-		return fmt.Errorf("%w (--max-cpu-time %v)", exceeded, c.cpuTime)
+	if !errors.Is(exceeded, limit.ErrCPUTime) {
+		return fmt.Errorf("%w (--max-memory %v)", exceeded, &c.memory)
 	}
-	return fmt.Errorf("%w (--max-memory %v)", exceeded, &c.memory)
+	err := fmt.Errorf("%w (--max-cpu-time %v)", exceeded, c.cpuTime)
+	if inputs, _ := c.command.Flags().GetInt("inputs"); inputs > 0 { // 0 for a command without the flag
+		return fmt.Errorf("%w: raise the limit, or lower --inputs (now %d)", err, inputs)
+	}
+	return err
 }

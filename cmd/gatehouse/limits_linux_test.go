@@ -111,7 +111,7 @@ func TestLimitsOfWebhookRuns(t *testing.T) {
 	const flags = " --manifests manifests.yaml --samples large.yaml "
 	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"--config patient.yaml", 0)
 
-	const exceeded = "the run exceeded its limit of CPU time (--max-cpu-time 200ms)"
+	const exceeded = "the run exceeded its limit of CPU time (--max-cpu-time 200ms): raise the limit, or lower --inputs"
 	c.expect(t, "webhook init --max-cpu-time 200ms"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)
 	c.expect(t, "webhook --max-cpu-time 200ms --out out"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)
 	expectTexts(t, "junit.xml", readFile(t, filepath.Join(c.dir, "out/junit.xml")), exceeded, "</testsuites>")

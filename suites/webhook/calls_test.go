@@ -261,7 +261,7 @@ func TestExemptCaseSettlesNoBypass(t *testing.T) {
 		o := answering(t, onlyNew, map[string]string{
 			"blue.yaml": fmt.Sprintf(deployment, ""), "other.yaml": fmt.Sprintf(deployment, metadata),
 			"test.yaml":      cases,
-			"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml], tests: [test.yaml]}",
+			"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", // only the cases can show the bypass
 		}, "configmaps", "deployments", `[""]`, "[apps]")
 		o.Focus, o.Inputs = "is-|no-bypass$", 1
 		if report := check(t, o); len(keys(report, reports.LevelFailure)) != failures {

@@ -411,6 +411,39 @@ func TestInit(t *testing.T) {
 	}
 }
 
+func TestInitKeepsTheSamples(t *testing.T) {
+	parallelAndSlow(t)
+	o := shop(t, 0, map[string]string{
+		"samples/1.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}}",
+		"samples/2.yaml": configMap("top", ""),
+		"samples/3.yaml": configMap("order", "shelf: top"),
+		"samples/4.yaml": deployment("web", "app: web"),
+	})
+	dir := filepath.Dir(o.ConfigFile)
+	o.ConfigFile, o.Inputs = filepath.Join(dir, "new.yaml"), 1
+	first := o
+	first.Manifests, first.Samples = []string{filepath.Join(dir, "shop.yaml")}, []string{filepath.Join(dir, "samples")}
+	first.Tests = []string{filepath.Join(dir, "tables")}
+	if _, err := webhook.Init(t.Context(), first); err != nil {
+		t.Fatal(err)
+	}
+
+	o.Focus = "^contract.(no-bypass|samples.admitted)$"
+	withoutTable := o
+	withoutTable.Tests = []string{}
+	got, want := checkWithClock(t, o, newFakeClock()), checkWithClock(t, withoutTable, newFakeClock())
+	variations := regexp.MustCompile(`\d+ valid variations`)
+	count := variations.FindString(fmt.Sprint(want.Statistics))
+	if count == "" || count != variations.FindString(fmt.Sprint(got.Statistics)) {
+		t.Errorf("got %q, want as many variations as without the table: %q", got.Statistics, want.Statistics)
+	}
+
+	if err := os.WriteFile(filepath.Join(dir, "samples/5.yaml"), []byte(configMap("new", "color: red")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"^FAIL contract.samples.admitted": 1})
+}
+
 func TestInitKeepsTheTableShort(t *testing.T) {
 	skipIfShort(t, "it sends many inputs")
 	t.Parallel()

@@ -146,7 +146,6 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.addProgramFindings(result)
 	j.noteProcessDifferences(result)
 	j.noteRequestDifferences(result)
-	j.noteSimilarCases(result)
 	j.describe(result)
 	if j.webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
 		markNotesAboutRun(result.Findings)
@@ -270,22 +269,6 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 	}
 }
 
-// noteSimilarCases adds a note if some allowed cases got no variations.
-func (j *job) noteSimilarCases(result *reports.Result) {
-	const maxNames = 3
-	similar := j.webhook.Samples().Similar
-	hasVariations := slices.ContainsFunc(j.run.Checks, func(c *check.Check) bool { return c.Scope == check.Inputs })
-	if len(similar) == 0 || !hasVariations {
-		return
-	}
-	result.Add(check.InputsRule(), reports.Finding{
-		Key: "similar-cases",
-		Message: fmt.Sprintf("Gatehouse varied a similar case in place of %s (%s); it varies each object of --samples",
-			reports.Count(len(similar), "allowed case"), reports.Some(similar, maxNames)),
-		Fix: "To vary such an object too, give it with --samples.",
-	})
-}
-
 const endedEarly = "the run ended early"
 
 // execute starts the servers, and runs the cases and the checks.
@@ -303,7 +286,6 @@ func (j *job) execute(
 			return nil, err
 		}
 	}
-	j.announceManySamples()
 	if !j.WriteBaseline { // a new baseline accepts all failures
 		j.announceFailures(early)
 	}

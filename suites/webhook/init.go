@@ -62,12 +62,13 @@ func Init(ctx context.Context, o Options) (lines []string, err error) {
 	}
 	lines = append(table.Remarks, "wrote "+path)
 	if o.ConfigFile != "" {
-		return append(lines, fmt.Sprintf(`did not change %s: add %s to "tests" in it`, configPath, tests[0])), nil
+		advice := fmt.Sprintf(`did not change %s: add %s to "tests" in it`, configPath, tests[0])
+		if len(o.Samples) > 0 {
+			advice += fmt.Sprintf(`, and %s to "samples"`, strings.Join(o.Samples, ", "))
+		}
+		return append(lines, advice), nil
 	}
 	o.Tests = tests
-	if table.HasAllSamples() {
-		o.Samples = nil
-	}
 	if err := casetext.CreateFile(configPath, configText(o, filepath.Dir(configPath))); err != nil {
 		return lines, err
 	}
@@ -105,6 +106,7 @@ func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text st
 	shown := progress.New(i.Progress)
 	defer shown.End()
 	err = i.run(ctx, func(j *job) (err error) {
+		j.webhook.Progress = shown.Print
 		table, err = scaffold.Search(ctx, j.webhook, i.dir, check.Options{Inputs: j.run.Inputs, Progress: shown.Show})
 		return err
 	})

@@ -22,7 +22,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// This file tests the laws in REFERENCE.md, mostly with pairs of runs. Package check tests the planned variations.
+// This file tests the laws in REFERENCE.md, mostly with pairs of runs. Packages check and samples
+// test the planned variations.
 
 // stores lacks the conversion, and whether v2 is served.
 const stores = `
@@ -210,36 +211,20 @@ func parallelAndSlow(t *testing.T) {
 	t.Parallel()
 }
 
-func TestLawAnotherEnumOrBooleanIsVaried(t *testing.T) {
+func TestLawExemptCaseHidesNoCrash(t *testing.T) {
 	parallelAndSlow(t)
-	for _, values := range [][2]string{{"tier: plain", "tier: replicated"}, {"isShared: false", "isShared: true"}} {
-		s := storeRun{rule: "answers", inputs: 30, validate: func(r storeReview) string {
-			return panicIf((r.spec("tier") == "replicated" || r.spec("isShared") == true) && r.spec("size") == nil, "no size")
+	for _, checked := range []string{"bob", "eve"} {
+		s := storeRun{rule: "answers", inputs: 20, validate: func(r storeReview) string {
+			return panicIf(r.spec("owner") == checked && r.spec("size") == nil, "no size")
 		}}
-		s.cases = creating(store("a", "size: 3, "+values[0]), store("b", "size: 3, "+values[1]))
-		s.want(t, "Store -spec.size")
-		slices.Reverse(s.cases)
+		s.cases = creating(store("a", "size: 3, owner: bob"), store("a", "size: 3, owner: eve"))
 		s.want(t, "Store -spec.size")
 	}
 }
 
-func TestLawSimilarCaseIsChosenByContent(t *testing.T) {
+func TestLawLoadUsesEachSampleAndCase(t *testing.T) {
 	parallelAndSlow(t)
-	s := storeRun{rule: "answers", inputs: 30, validate: func(r storeReview) string {
-		return panicIf(r.spec("owner") == "bob" && r.spec("size") == nil, "no size")
-	}}
-	s.cases = creating(store("a", "size: 3, owner: bob"), store("b", "size: 3, owner: eve"))
-	report := s.want(t, "Store -spec.size")
-	wantMatches(t, allText(report), map[string]int{"in place of 1 allowed case.*--samples": 1})
-
-	s.cases = creating(store("a", "size: 3, owner: eve"), store("b", "size: 3, owner: bob"))
-	s.samples = []string{store("c", "size: 3, owner: alice")} // it replaces no case
-	s.want(t, "Store -spec.size")
-}
-
-func TestLawLoadUsesEachSample(t *testing.T) {
-	parallelAndSlow(t)
-	for _, owner := range []string{"alice", "eve"} {
+	for _, owner := range []string{"alice", "bob", "carol", "eve"} {
 		var mu sync.Mutex
 		reviews := map[any]int{} // the API server gives a new object its uid, so only load repeats one
 		s := storeRun{rule: "consistent.load", validate: func(r storeReview) string {
@@ -249,6 +234,7 @@ func TestLawLoadUsesEachSample(t *testing.T) {
 			return denyIf(r.spec("owner") == owner && reviews[edit.UIDOf(r.object)] == 30, "busy")
 		}}
 		s.samples = []string{store("a", "owner: alice"), store("b", "owner: eve")}
+		s.cases = creating(store("a", "owner: bob"), store("a", "owner: carol"))
 		s.want(t, "concurrent")
 	}
 }

@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -73,30 +72,4 @@ func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 		hasSameCause := f.Cause != "" && other.Cause == f.Cause
 		return other.Level == reports.LevelFailure && (other.Key == f.Key || hasSameCause)
 	}
-}
-
-// announceManySamples says early that the run will be long, if the webhooks get many samples of a
-// kind.
-func (j *job) announceManySamples() {
-	const many = 10
-	counts, most := map[string]int{}, ""
-	for _, s := range j.webhook.Written {
-		r := j.webhook.ReviewedResource(s.Object)
-		if r == nil || (!j.webhook.Names(r) && !r.HasConversionWebhook()) {
-			continue
-		}
-		counts[r.Kind]++
-		if counts[r.Kind] > counts[most] {
-			most = r.Kind
-		}
-	}
-	if counts[most] < many || len(j.run.Checks) == 0 {
-		return
-	}
-	line := fmt.Sprintf("with %d samples of the kind %s, this run will be long: to shorten it, give fewer samples",
-		counts[most], most)
-	if j.run.Inputs > 0 {
-		line += " or a lower --inputs"
-	}
-	j.webhook.Progress(line)
 }

@@ -2,6 +2,7 @@ package webhook_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,5 +47,26 @@ func TestFailuresAreAnnounced(t *testing.T) {
 	}
 	if got := announced(); !want.MatchString(got) {
 		t.Errorf("got %q, although the entries have expired", got)
+	}
+}
+
+func TestLongRunIsAnnounced(t *testing.T) {
+	t.Parallel()
+	var objects []string
+	for size := range 10 {
+		objects = append(objects, store("a", fmt.Sprint("size: ", size)))
+	}
+	for _, test := range []struct {
+		rule         string
+		cases, lines int
+	}{{"no-bypass", 10, 1}, {"no-bypass", 9, 0}, {"samples.admitted", 10, 0}} {
+		o := storeRun{
+			rule: test.rule, samples: objects[:2], cases: creating(objects[:test.cases]...),
+			validate: func(storeReview) string { return "" },
+		}.options(t)
+		var progress strings.Builder
+		o.Progress = &progress
+		checkWithClock(t, o, newFakeClock())
+		wantMatches(t, progress.String(), map[string]int{"will vary": test.lines, "vary 10 objects.*--inputs": test.lines})
 	}
 }

@@ -50,13 +50,11 @@ func TestManySamplesAreStoredAFewTimes(t *testing.T) {
 	o := asking(t, needsParent, map[string]string{
 		"gatehouse.yaml": onlySamples, "blue.yaml": strings.Join(samples, "\n---\n"),
 	})
-	var progress strings.Builder
-	o.Inputs, o.Progress = webhook.NoInputs, &progress
+	o.Inputs = webhook.NoInputs
 	report := checkWithClock(t, o, newFakeClock())
 	if report.Verdict != reports.VerdictPassed || len(stored) > 4*count {
 		t.Errorf("%d samples were stored %d times:\n%s", count, len(stored), text(report))
 	}
-	wantMatches(t, progress.String(), map[string]int{`\Awith 12 samples of the kind ConfigMap, .* fewer samples$`: 1})
 }
 
 func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {

@@ -56,9 +56,11 @@ const (
 	FromSchema  Source = "schema"       // the smallest object of a custom resource, which may be invalid
 	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
-	Similar     Source = "similar"      // like an admitted sample, so it is not varied
 	Updated     Source = "updated"      // a case reaches it by an update, but it cannot be created
 	Referenced  Source = "referenced"   // an object in the setup of other samples; see [References]
+	// Unvaried is a sample whose variations would show nothing: it reaches no webhook, cannot be
+	// created alone, or repeats another sample.
+	Unvaried Source = "unvaried"
 )
 
 // String returns the version, the kind and the name of the sample.
@@ -109,7 +111,7 @@ func (s *Sample) IsGenerated() bool { return s.Source == Builtin || s.Source == 
 // mayBeInvalid reports whether an API server might reject the sample even without webhooks, for
 // example because it was generated from a schema or has been shrunk.
 func (s *Sample) mayBeInvalid() bool {
-	return s.unshrunk != nil || slices.Contains([]Source{Denied, FromSchema, Similar, Updated}, s.Source)
+	return s.unshrunk != nil || slices.Contains([]Source{Denied, FromSchema, Unvaried, Updated}, s.Source)
 }
 
 // GroupBySetup returns the selected samples, in groups with equal setups.

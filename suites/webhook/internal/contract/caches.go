@@ -1,9 +1,9 @@
 package contract
 
 import (
-	"cmp"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,29 +31,32 @@ func cacheCheck(w *undertest.Webhook) *check.Check {
 
 func withNewReferences(p *pass) check.Outcome {
 	return check.Each(properties.AllowedSamples(p.Pass), func(samples []*check.Sample) check.Outcome {
-		return check.Join(inNewNamespace(p, samples), afterNewSetup(p, samples))
+		return check.Join(inNewNamespaces(p, samples), afterNewSetup(p, samples))
 	})
 }
 
-// inNewNamespace checks that samples get their usual result in a namespace that was just created.
-// The namespace is a copy of the first one that Gatehouse chose for these samples. Samples in other
-// namespaces are skipped.
-func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
-	name, original := "gatehouse-"+strings.ToLower(rand.Text()[:8]), ""
-	var steps []check.Step
+// inNewNamespaces checks that samples get their usual result in a namespace that was just created.
+// It uses a copy of each namespace that Gatehouse chose for them. Samples that name their namespace
+// are skipped.
+func inNewNamespaces(p *pass, samples []*check.Sample) check.Outcome {
+	byNamespace := map[string][]*check.Sample{}
 	for _, s := range samples {
-		own, _ := edit.Get(s.Object, "metadata", "namespace").(string)
-		if !strings.HasPrefix(own, check.Namespace) || cmp.Or(original, own) != own {
-			continue
+		if own := edit.NamespaceOf(s.Object); strings.HasPrefix(own, check.Namespace) {
+			byNamespace[own] = append(byNamespace[own], s)
 		}
-		original = own
-		step := s.Creation()
-		step.Body = edit.With(s.Object, name, "metadata", "namespace")
-		namespace := edit.With(p.webhook.Samples().Namespace(own), name, "metadata", "name")
-		step.Setup = append(slices.Clone(s.Setup), namespace)
-		steps = append(steps, step)
 	}
-	return beforeEvents(p, "namespace", "its namespace", steps)
+	return check.Each(slices.Sorted(maps.Keys(byNamespace)), func(original string) check.Outcome {
+		name := "gatehouse-" + strings.ToLower(rand.Text()[:8])
+		namespace := edit.With(p.webhook.Samples().Namespace(original), name, "metadata", "name")
+		var steps []check.Step
+		for _, s := range byNamespace[original] {
+			step := s.Creation()
+			step.Body = edit.With(s.Object, name, "metadata", "namespace")
+			step.Setup = append(slices.Clone(s.Setup), namespace)
+			steps = append(steps, step)
+		}
+		return beforeEvents(p, "namespace", "its namespace", steps)
+	})
 }
 
 // afterNewSetup checks that samples get their usual result when their setup objects were just

@@ -35,7 +35,7 @@ func answersOwnRequests(p *pass) check.Outcome {
 	isWatched := p.webhook.Config.Run != nil && p.Sample.IsVaried() &&
 		p.webhook.Program.Proxy().HasListed(p.ResourceOf(p.Sample.Object).GroupResource())
 	switch {
-	case !slices.Contains([]check.Source{check.Admitted, check.Similar, check.WorkloadPod}, p.Sample.Source):
+	case !slices.Contains([]check.Source{check.Admitted, check.Unvaried, check.WorkloadPod}, p.Sample.Source):
 		return check.NotApplicable("the object is not one that the user expects to be allowed")
 	case !isWatched && !slices.ContainsFunc([]string{"", "status"}, mayUpdate):
 		return check.NotApplicable("no update by the webhook's own service account reaches a webhook")

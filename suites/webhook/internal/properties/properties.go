@@ -65,7 +65,7 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 	if p.Base().HasCrashed() {
 		return check.Unanswered(p.Base())
 	}
-	if p.Sample.Source == check.Similar && p.Sample.Case != "" {
+	if p.Sample.Source == check.Unvaried && p.Sample.Case != "" {
 		return unlikeCase(p)
 	}
 	if !p.Sample.IsVaried() {

@@ -6,6 +6,10 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -36,9 +40,9 @@ type caseGroup struct {
 }
 
 // groupsOf groups the cases of all tables by namespace settings and setup. It omits cases that
-// create policies or CRDs themselves. reserved names the namespaces whose labels must not change.
+// create policies or CRDs themselves. reserved has the namespaces whose settings must not change.
 // The result does not depend on the order of the cases.
-func groupsOf(all []*tables.Table, reserved []string) []*caseGroup {
+func groupsOf(all []*tables.Table, reserved map[string]format.Namespace) []*caseGroup {
 	named := settingsByName(all, reserved)
 	type tableCase struct {
 		table *tables.Table
@@ -87,18 +91,15 @@ func (s *caseGroup) merge(sample *check.Sample) {
 }
 
 // settingsByName chooses the labels and annotations for each namespace that cases name explicitly.
-// They stay the same during all checks. A namespace gets none if it is reserved, or if any case
-// uses it without labels and annotations. Otherwise it gets those that sort first.
-func settingsByName(all []*tables.Table, reserved []string) map[string]format.Namespace {
+// They stay the same during all checks. A reserved namespace keeps its own. Another one gets none if
+// any case uses it without labels and annotations, and otherwise those that sort first.
+func settingsByName(all []*tables.Table, reserved map[string]format.Namespace) map[string]format.Namespace {
 	named := map[string]format.Namespace{}
-	for _, name := range reserved {
-		named[name] = format.Namespace{}
-	}
 	vars := format.Vars{Case: CaseName, Namespace: check.Namespace}
 	for _, table := range all {
 		for _, c := range table.Cases {
-			settings, _ := c.ResolveNamespace(vars) // the case reports an error
 			for _, name := range c.OtherNamespaces(vars) {
+				settings := settingsInCase(table, c, vars, name)
 				known, isKnown := named[name]
 				sortsFirst := !isEmpty(known) && fmt.Sprint(settings) < fmt.Sprint(known)
 				if !isKnown || isEmpty(settings) || sortsFirst {
@@ -107,7 +108,40 @@ func settingsByName(all []*tables.Table, reserved []string) map[string]format.Na
 			}
 		}
 	}
+	maps.Copy(named, reserved)
 	return named
+}
+
+// settingsInCase returns the labels and annotations that a case gives a namespace: by its field
+// namespace, and by a Namespace in its setup or in the manifests of its table.
+func settingsInCase(table *tables.Table, c *format.LoadedCase, vars format.Vars, name string) format.Namespace {
+	settings, _ := c.ResolveNamespace(vars) // the case reports errors
+	setup, _ := c.ResolveSetup(vars)
+	for _, m := range table.Manifests {
+		setup = append(setup, m.Object)
+	}
+	namespace := edit.NewNamespace(name, nil)
+	if i := slices.IndexFunc(setup, isSameAs(namespace)); i >= 0 {
+		namespace = setup[i]
+	}
+	return settingsOf(withSettings(namespace, settings))
+}
+
+// settingsOf returns the labels and annotations of a Namespace, except the label for its name.
+func settingsOf(namespace Object) format.Namespace {
+	u := format.Object(edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)).Unstructured()
+	return format.Namespace{Labels: u.GetLabels(), Annotations: u.GetAnnotations()}
+}
+
+// withSettings returns a Namespace with more labels and annotations.
+func withSettings(namespace Object, settings format.Namespace) Object {
+	for key, value := range settings.Labels {
+		namespace = edit.With(namespace, value, "metadata", "labels", key)
+	}
+	for key, value := range settings.Annotations {
+		namespace = edit.With(namespace, value, "metadata", "annotations", key)
+	}
+	return namespace
 }
 
 func isEmpty(settings format.Namespace) bool {
@@ -130,11 +164,8 @@ func groupOf(
 	}) {
 		return nil
 	}
-	own := format.Object{"apiVersion": "v1", "kind": "Namespace"}.Unstructured()
-	own.SetName(namespace)
-	own.SetLabels(settings.Labels)
-	own.SetAnnotations(settings.Annotations)
-	s := &caseGroup{Namespace: own.Object, Objects: tables.Objects(table.Manifests)}
+	own := Object{"apiVersion": "v1", "kind": "Namespace", "metadata": Object{"name": namespace}}
+	s := &caseGroup{Namespace: withSettings(own, settings), Objects: tables.Objects(table.Manifests)}
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	stored := slices.Clone(setup) // the latest state of an object comes first
 	for i := range c.Steps {
@@ -167,12 +198,14 @@ func groupOf(
 		}
 	}
 	for _, name := range c.OtherNamespaces(vars) {
+		wanted := settingsInCase(table, c, vars, name)
+		isOwn := strings.Contains(name, namespace) // made from ${namespace}, so no other group has it
 		switch {
-		case isEmpty(settings):
-		case reflect.DeepEqual(settings, named[name]):
-			s.Labeled = append(s.Labeled, name)
-		default:
+		case !isEmpty(wanted) && !isOwn && !equality.Semantic.DeepEqual(wanted, named[name]):
+			s.Namespace = withSettings(s.Namespace, wanted)
 			s.moveFrom(name)
+		case !isEmpty(settings):
+			s.Labeled = append(s.Labeled, name)
 		}
 	}
 	return s
@@ -193,8 +226,8 @@ func writtenBy(step format.Step, stored []format.Object) format.Object {
 }
 
 // sourceOf returns what a step expects of the object that it writes. isExpected is false if the step
-// says nothing about the object itself, as for a denied update. Sampler.chooseSeeds changes the
-// source of an object that can be created.
+// says nothing about the object itself, as for a denied update. Sampler.varyAllowedCases changes
+// the source of an object that can be created.
 func sourceOf(step format.Step) (source check.Source, isExpected bool) {
 	switch {
 	case step.Expect.Fails():
@@ -202,12 +235,13 @@ func sourceOf(step format.Step) (source check.Source, isExpected bool) {
 	case step.Create == nil:
 		return check.Updated, true
 	}
-	return check.Similar, true
+	return check.Unvaried, true
 }
 
 // moveFrom moves the group's objects and samples from a namespace to s.Namespace.
 func (s *caseGroup) moveFrom(namespace string) {
 	s.Moved = append(s.Moved, namespace)
+	s.Objects = slices.DeleteFunc(s.Objects, edit.IsSameAs(edit.NewNamespace(namespace, nil)))
 	moved := func(object check.Object) check.Object {
 		if format.Object(object).Unstructured().GetNamespace() != namespace {
 			return object
@@ -233,7 +267,7 @@ func (s *caseGroup) add(object format.Object, step format.Step, shared []format.
 	if slices.ContainsFunc(shared, isSameAs(object)) {
 		u.SetName(u.GetName() + "-copy")
 	}
-	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info(), IsFromCase: true}
+	sample := &check.Sample{Object: u.Object, Source: check.Unvaried, User: step.User.Info(), IsFromCase: true}
 	s.Samples = append(s.Samples, sample)
 	return sample
 }

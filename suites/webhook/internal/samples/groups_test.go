@@ -20,6 +20,7 @@ cases:
 - {name: plain, set: {in: shop}}
 - {name: first, set: {in: bank}, namespace: {labels: {env: production}}}
 - {name: second, set: {in: bank}, namespace: {labels: {env: test}}}
+- {name: by-setup, set: {in: bank}, setup: [{apiVersion: v1, kind: Namespace, metadata: {name: bank, labels: {env: qa}}}]}
 - {name: reserved, set: {in: system}, namespace: {labels: {env: test}}}`
 	if err := os.WriteFile(path, []byte(table), 0o600); err != nil {
 		t.Fatal(err)
@@ -32,9 +33,10 @@ cases:
 		namespace      string
 		labeled, moved []string
 	}
-	groups := groupsOf(loaded.Tables, []string{"system"})
+	reserved := map[string]format.Namespace{"system": {}}
+	groups := groupsOf(loaded.Tables, reserved)
 	slices.Reverse(loaded.Tables[0].Cases)
-	if reversed := groupsOf(loaded.Tables, []string{"system"}); !reflect.DeepEqual(reversed, groups) {
+	if reversed := groupsOf(loaded.Tables, reserved); !reflect.DeepEqual(reversed, groups) {
 		t.Error("the groups depend on the order of the cases")
 	}
 	for name, want := range map[string]place{ // no namespace means that of the group
@@ -42,6 +44,7 @@ cases:
 		"plain":        {namespace: "shop"},
 		"first":        {namespace: "bank", labeled: []string{"bank"}},
 		"second":       {moved: []string{"bank"}},
+		"by-setup":     {moved: []string{"bank"}},
 		"reserved":     {moved: []string{"system"}},
 	} {
 		hasCase := func(g *caseGroup) bool { return filepath.Base(g.Samples[0].Case) == name }

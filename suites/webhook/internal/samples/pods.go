@@ -2,6 +2,7 @@ package samples
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -35,7 +36,7 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 		}
 	}
 	for _, sample := range written {
-		isAllowed := sample.Source == check.Admitted || (sample.Source == check.Similar && sample.Case != "")
+		isAllowed := sample.Source == check.Admitted || (sample.Source == check.Unvaried && sample.Case != "")
 		if !isAllowed || !s.createsPods(sample.Object) {
 			continue
 		}
@@ -81,7 +82,7 @@ func (s *Sampler) stopVaryingBarePods(ctx context.Context) {
 	for _, sample := range s.usable {
 		isBare := sample.Source == check.Builtin && sample.Object["kind"] == "Pod"
 		if isBare && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Denied() {
-			sample.Source = check.Similar
+			sample.Source = check.Unvaried
 		}
 	}
 }
@@ -121,14 +122,14 @@ func (s *Sampler) podOf(ctx context.Context, workload Object) *check.Sample {
 	return pod
 }
 
-// asStored returns a workload with the defaults of the API server, and with a uid that is the same in each run.
-// It returns nil if the API server rejects the workload.
+// asStored returns a workload with the defaults of the API server, and with a uid that is the same in each run
+// and namespace. It returns nil if the API server rejects the workload.
 func (s *Sampler) asStored(ctx context.Context, workload Object) Object {
 	path := s.api.ResourceOf(workload).CollectionPath(workload) + "?dryRun=All"
 	stored := s.api.Do(ctx, http.MethodPost, path, check.AsWritten(workload)).Fields()
 	if stored == nil {
 		return nil
 	}
-	uid := uuid.NewSHA1(uuid.Nil, []byte(path+edit.NameOf(workload))).String()
+	uid := uuid.NewSHA1(uuid.Nil, fmt.Append(nil, workload["kind"], " ", edit.NameOf(workload))).String()
 	return edit.ReplaceTexts(stored, map[string]string{edit.UIDOf(stored): uid}) // a Job also has it in labels
 }

@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
@@ -42,7 +43,6 @@ type Sampler struct {
 	namespaces namespaces
 	moved      sets.Set[string]
 	unserved   sets.Set[string]
-	similar    sets.Set[string]
 }
 
 // NewSampler returns a sampler for a running program.
@@ -66,7 +66,7 @@ func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
 	set := Set{
 		Usable: s.usable, Moved: sets.List(s.moved), Unserved: sets.List(s.unserved),
-		Similar: sets.List(s.similar), namespaces: maps.Clone(s.namespaces),
+		namespaces: maps.Clone(s.namespaces),
 	}
 	for _, sample := range s.written {
 		set.Written = append(set.Written, *sample)
@@ -78,6 +78,11 @@ func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 type group struct {
 	setup   []Object
 	samples []*check.Sample
+	// originals has the setup objects of the samples as the author wrote them, without mutations.
+	originals []Object
+	// namespace is the namespace for objects that name none, and settings has its labels and annotations.
+	namespace string
+	settings  format.Namespace
 	// added holds the webhooks and the webhook rules that the program stores only while the setup
 	// exists.
 	added []*installation.Webhook
@@ -85,7 +90,7 @@ type group struct {
 
 func (s *Sampler) collect(ctx context.Context) error {
 	s.sender.Clear(ctx)
-	s.unserved, s.similar = sets.New[string](), sets.New[string]()
+	s.unserved = sets.New[string]()
 	lasting := s.storedWebhooks()
 	written, err := s.writtenGroup(ctx)
 	if err == nil && len(written.added) > 0 { // the added webhooks may match more samples
@@ -94,7 +99,8 @@ func (s *Sampler) collect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	groups := append([]group{written}, s.caseGroups(ctx)...)
+	cases := s.caseGroups(ctx)
+	groups := append([]group{written}, cases...)
 	s.usable = nil
 	for _, g := range groups {
 		s.usable = append(s.usable, byContent(g.samples)...)
@@ -102,7 +108,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
 	}
-	s.chooseSeeds(ctx, groups)
+	s.varyAllowedCases(ctx, groups)
 	pods := s.pods(ctx, s.usable)
 	for _, pod := range pods {
 		if pod.Source == check.OwnPod {
@@ -117,7 +123,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 		return err
 	}
 	s.resolvePods(ctx, written.samples)
-	s.choosePods(ctx, groups)
+	s.stopVaryingRepeats(ctx, written, cases)
 	s.moveDeniedSamples(ctx)
 	s.stopVaryingBarePods(ctx)
 	return nil
@@ -139,7 +145,10 @@ func (s *Sampler) writtenGroup(ctx context.Context) (group, error) {
 	if err != nil {
 		return group{}, err
 	}
-	g := group{setup: setup, added: s.sender.ObserveSetup(ctx, setup)}
+	g := group{
+		setup: setup, originals: objectsOf(s.written), added: s.sender.ObserveSetup(ctx, setup),
+		namespace: check.Namespace, settings: settingsOf(s.project.NewNamespace(check.Namespace)),
+	}
 	for _, sample := range s.written {
 		if sample.Role == Usable {
 			sample.Setup = setup
@@ -151,10 +160,16 @@ func (s *Sampler) writtenGroup(ctx context.Context) (group, error) {
 
 // caseGroups returns the samples of the cases.
 func (s *Sampler) caseGroups(ctx context.Context) (groups []group) {
-	reserved := append(slices.Collect(maps.Keys(s.namespaces)), metav1.NamespaceSystem, s.project.Manifests.Namespace)
+	reserved := map[string]format.Namespace{metav1.NamespaceSystem: {}, s.project.Manifests.Namespace: {}}
+	for name, namespace := range s.namespaces {
+		if stored, err := s.api.Read(ctx, namespace); err == nil { // it may have existed with other labels
+			reserved[name] = settingsOf(stored)
+		}
+	}
 	for _, set := range groupsOf(s.project.Tables.Tables, reserved) {
 		s.moved.Insert(set.Moved...)
-		g := group{setup: s.setupOf(ctx, set)}
+		g := group{namespace: set.namespace(), settings: settingsOf(set.Namespace)}
+		g.setup, g.originals = s.setupOf(ctx, set)
 		g.added = s.sender.ObserveSetup(ctx, g.setup)
 		g.samples = s.seedsOf(ctx, set, g.setup)
 		groups = append(groups, g)

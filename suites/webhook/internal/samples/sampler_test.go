@@ -141,19 +141,6 @@ spec: {containers: [{name: a, image: a}]}
 	}
 }
 
-func TestEachSetupWithADenialGetsVariations(t *testing.T) {
-	t.Parallel()
-	const cases = "{name: allowed-X, setup: &X [{apiVersion: v1, kind: Secret, metadata: {name: X}}], " +
-		"create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}, " +
-		"{name: denied-X, setup: *X, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: deny}}, expect: denied}"
-	p := checktest.NewProject(t, checktest.ConfigMaps)
-	p.Tables = checktest.Tables(t, strings.ReplaceAll(cases, "X", "a")+", "+strings.ReplaceAll(cases, "X", "b"))
-	varied := slices.DeleteFunc(usableFor(t, checktest.Start(t, p)), func(s *check.Sample) bool { return !s.IsVaried() })
-	if len(varied) != 2 {
-		t.Errorf("got variations for %v, want them for a sample of each setup", varied)
-	}
-}
-
 // TestDeniedObjectStaysInReach has a webhook that allows objects only in its own namespace.
 func TestDeniedObjectStaysInReach(t *testing.T) {
 	t.Parallel()

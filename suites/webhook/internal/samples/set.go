@@ -19,8 +19,6 @@ type Set struct {
 	// Unserved lists the kind and the name of each object that was left out of a setup, because the
 	// API server does not serve its kind.
 	Unserved []string
-	// Similar has the ids of the allowed cases that get no variations, because a similar case does.
-	Similar []string
 
 	namespaces namespaces
 }
@@ -68,9 +66,19 @@ func (s Set) Namespace(name string) Object { return s.namespaces.get(name) }
 // AsSample returns the author's sample from which a setup object was created, without defaults and
 // mutations. If there is no such sample, it returns the object itself.
 func (s Set) AsSample(object Object) Object {
+	var written []Object
 	for _, sample := range s.Written {
-		if edit.IsSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {
-			return sample.Object
+		written = append(written, sample.Object)
+	}
+	return originalOf(object, written)
+}
+
+// originalOf returns the one of the originals from which a setup object was created, or else the
+// object itself.
+func originalOf(object Object, originals []Object) Object {
+	for _, original := range originals {
+		if edit.IsSameAs(object)(original) && original["apiVersion"] == object["apiVersion"] {
+			return original
 		}
 	}
 	return object

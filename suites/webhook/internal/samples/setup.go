@@ -173,8 +173,9 @@ func (s *Sampler) place(ctx context.Context, set *caseGroup, object Object) Obje
 	return object
 }
 
-// setupOf returns the objects that must exist while the samples of a group of cases are sent.
-func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup []Object) {
+// setupOf returns the objects that must exist while the samples of a group of cases are sent: after
+// the mutating webhooks, and as the cases have them.
+func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup, originals []Object) {
 	for _, object := range set.Objects {
 		switch {
 		case !s.isServedWith(ctx, setup, object):
@@ -184,10 +185,11 @@ func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup []Object) 
 		case object["kind"] == "Namespace":
 			_ = s.api.Install(ctx, object) // the case reports an error
 		default:
-			setup = append(setup, s.mutated(ctx, s.place(ctx, set, object), setup))
+			placed := s.place(ctx, set, object)
+			setup, originals = append(setup, s.mutated(ctx, placed, setup)), append(originals, placed)
 		}
 	}
-	return setup
+	return setup, originals
 }
 
 // isServedWith reports whether the API server serves the kind of an object while a setup exists.

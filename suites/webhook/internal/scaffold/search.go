@@ -27,8 +27,8 @@ type object = check.Object
 type request struct {
 	check.Step
 	name string
-	// sample is the author's sample that the request is for, or nil.
-	sample object
+	// isForSample means that the request creates one of the author's samples, or its pod.
+	isForSample bool
 	// base is the object from which the request's variation was derived, or nil.
 	base     object
 	isDenied bool // in the search
@@ -138,13 +138,12 @@ func (s *searcher) addSample(p *check.Pass) {
 		return
 	}
 	name := "generated " + resource.Kind
-	var written object
 	if isWritten {
-		written = cmp.Or(sample.Workload, sample).Object
+		written := cmp.Or(sample.Workload, sample).Object
 		name = resource.Kind + " " + format.Object(written).Unstructured().GetName()
 	}
 	if p.Matches(resource, "", "CREATE") || !created.Allowed() {
-		s.add(request{Step: sample.Creation(), name: name, sample: written})
+		s.add(request{Step: sample.Creation(), name: name, isForSample: isWritten})
 	}
 	if !created.Allowed() {
 		return
@@ -153,7 +152,7 @@ func (s *searcher) addSample(p *check.Pass) {
 		step := sample.Creation()
 		step.Version = resource.Group + "/" + version
 		if resource.HasConversionWebhook() {
-			s.add(request{Step: step, name: name + " in " + version, sample: written})
+			s.add(request{Step: step, name: name + " in " + version, isForSample: isWritten})
 		}
 	}
 	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(created.Stored())).HasReached() {

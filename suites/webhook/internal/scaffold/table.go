@@ -31,8 +31,6 @@ import (
 type Table struct {
 	// Remarks are messages for the author, such as why a request was left out.
 	Remarks []string
-	// sent are the samples that have a case in Text.
-	sent []object
 
 	dir      string
 	webhook  *undertest.Webhook // the instance that Search used
@@ -40,14 +38,17 @@ type Table struct {
 }
 
 // setRequests gives the requests unique names, and leaves out those that would copy a Secret into
-// the table.
+// the table, or that a case cannot express.
 func (t *Table) setRequests(requests []request) {
 	var names casetext.List
 	for _, r := range requests {
 		r.name = names.NewName(t.webhook.Redactor().OwnText(r.name))
-		if t.wouldCopySecret(r) {
+		switch {
+		case r.Old != nil && edit.NameOf(r.Old) == "":
+			t.Remarks = append(t.Remarks, r.name+" is left out, because the name of its object is generated")
+		case t.wouldCopySecret(r):
 			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret")
-		} else {
+		default:
 			t.requests = append(t.requests, r)
 		}
 	}
@@ -167,25 +168,16 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
 			remark(r, "is left out, because its outcome differed between two runs")
 			continue
-		case a.Denied() && r.sample != nil:
+		case a.Denied() && r.isForSample:
 			remark(r, "is a sample, but it is denied: "+a.reason)
 		}
 		list.NewName(r.name)
-		t.sent = append(t.sent, r.sample)
 		list.WriteString(t.caseOf(r, expectation(ctx, server, r, a, b)))
 	}
 	if !list.HasCases() {
 		return ""
 	}
 	return t.header() + list.String()
-}
-
-// HasAllSamples reports whether the result of Text has a case for each sample.
-func (t *Table) HasAllSamples() bool {
-	return !slices.ContainsFunc(t.webhook.Samples().Written, func(s samples.Written) bool {
-		isSame := func(o object) bool { return reflect.DeepEqual(o, s.Object) }
-		return s.Role == samples.Usable && !slices.ContainsFunc(t.sent, isSame)
-	})
 }
 
 // response is the result of the last request of a case. The generated name of the case's namespace

@@ -3,6 +3,7 @@ package undertest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -148,6 +149,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 		}
 	}
 	if sendsInputs {
+		w.announceLongRun(o)
 		w.Sender.ChooseWrites(ctx, w.Samples().Usable)
 	}
 	o.Samples, o.Redactor, w.hasVaried = w.Samples().Usable, w.Redactor(), o.Inputs > 0
@@ -165,6 +167,26 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 		}
 	}
 	return summaries, statistics, err
+}
+
+// announceLongRun prints the number of objects that get variations, if they are many. It is silent
+// in a second pass.
+func (w *Webhook) announceLongRun(o check.Options) {
+	const many = 10
+	takesVariations := func(c *check.Check) bool { return c.Scope == check.Inputs }
+	if w.hasVaried || o.Inputs <= 0 || !slices.ContainsFunc(o.Checks, takesVariations) {
+		return
+	}
+	count := 0
+	for _, s := range w.Samples().Usable {
+		if s.IsVaried() && !w.GetsOnlyPodsOf(w.ResourceOf(s.Object)) {
+			count++
+		}
+	}
+	if count >= many {
+		w.Progress(fmt.Sprintf("Gatehouse will vary %d objects, which can take minutes; "+
+			"--inputs (now %d) sets the number of variations of each", count, o.Inputs))
+	}
 }
 
 // Samples returns the samples of the last Check, or else the author's as they were read.

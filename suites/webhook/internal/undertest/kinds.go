@@ -21,7 +21,7 @@ func (w *Webhook) Kinds() (all []reports.KindCounts) {
 	written := map[*check.Resource]int{}
 	for _, s := range w.Samples().Written {
 		if s.Role == samples.Usable && w.samples != nil {
-			written[w.ReviewedResource(s.Object)]++
+			written[w.reviewedResource(s.Object)]++
 		}
 	}
 	for _, r := range w.API.Resources() {
@@ -39,9 +39,9 @@ func (w *Webhook) Kinds() (all []reports.KindCounts) {
 	return all
 }
 
-// ReviewedResource returns the resource for which a sample counts: its own, or that of pods if the
+// reviewedResource returns the resource for which a sample counts: its own, or that of pods if the
 // webhooks get only the pods of a workload. It returns nil if the API server does not serve the kind.
-func (w *Webhook) ReviewedResource(sample Object) *check.Resource {
+func (w *Webhook) reviewedResource(sample Object) *check.Resource {
 	r := w.ResourceOf(sample)
 	if r != nil && w.GetsOnlyPodsOf(r) {
 		return w.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"})

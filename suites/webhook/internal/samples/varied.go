@@ -1,0 +1,120 @@
+package samples
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file decides which objects of the cases get variations. Each distinct one does: a webhook can
+// read any value, so no object can stand for another.
+
+// byContent returns samples in an order that depends neither on their positions nor, unless they are
+// otherwise equal, on their names. Whatever takes the first of them is then independent of both.
+func byContent(samples []*check.Sample) []*check.Sample {
+	keys := map[*check.Sample]string{}
+	for _, s := range samples {
+		unnamed := edit.Without(edit.Without(s.Object, "metadata", "name"), "metadata", "generateName")
+		keys[s] = fmt.Sprint(unnamed, s.User, s)
+	}
+	return slices.SortedStableFunc(slices.Values(samples), func(a, b *check.Sample) int {
+		return cmp.Compare(keys[a], keys[b])
+	})
+}
+
+// varyAllowedCases completes the setup of each sample, and gives variations to each object of a case
+// that can be created and can reach a webhook.
+func (s *Sampler) varyAllowedCases(ctx context.Context, groups []group) {
+	for _, g := range groups {
+		for sample, created := range s.resolve(ctx, g.samples) {
+			switch {
+			case !sample.IsFromCase || !created.Allowed():
+			case s.mayReach(created):
+				sample.Source = check.Admitted
+			default:
+				sample.Source = check.Unvaried
+			}
+		}
+	}
+}
+
+// mayReach reports whether variations of a created object can reach a webhook: either the CREATE
+// reached one, or the webhooks match only other requests for the resource, such as UPDATE.
+func (s *Sampler) mayReach(created *check.Result) bool {
+	return created.HasReached() || !s.project.Matches(s.api.ResourceOf(created.Body), "", "CREATE")
+}
+
+// stopVaryingRepeats turns off the variations of each object of a case that repeats one of the
+// author's samples, or an object of another case in its group.
+func (s *Sampler) stopVaryingRepeats(ctx context.Context, written group, cases []group) {
+	ofAuthor := map[string]*check.Sample{}
+	for _, sample := range written.variedAmong(s.usable) {
+		ofAuthor[written.keyOf(sample, sample.Setup, written.settings)] = sample
+		// A case can also name only the object.
+		ofAuthor[written.keyOf(sample, written.ownersOf(sample), format.Namespace{})] = sample
+	}
+	for _, g := range cases {
+		seen := maps.Clone(ofAuthor)
+		for _, sample := range g.variedAmong(s.usable) {
+			key := g.keyOf(sample, sample.Setup, g.settings)
+			if first := seen[key]; first != nil && s.areAdmittedAlike(ctx, first, sample) {
+				sample.Source = check.Unvaried
+			} else {
+				seen[key] = sample
+			}
+		}
+	}
+}
+
+// areAdmittedAlike reports whether two samples are allowed, reach the same webhooks, and get patches
+// for the same fields. Equal objects may not, because only the author's samples get the other samples
+// as their setup, and a namespace that the webhooks select.
+func (s *Sampler) areAdmittedAlike(ctx context.Context, a, b *check.Sample) bool {
+	first := s.sender.Send(ctx, a.Creation().InMode(check.DryRun))
+	second := s.sender.Send(ctx, b.Creation().InMode(check.DryRun))
+	return isAsGood(first, second) && isAsGood(second, first)
+}
+
+// variedAmong returns the varied samples that belong to the group, or are pods of its workloads.
+func (g group) variedAmong(all []*check.Sample) []*check.Sample {
+	return slices.DeleteFunc(slices.Clone(all), func(s *check.Sample) bool {
+		return !s.IsVaried() || !slices.Contains(g.samples, cmp.Or(s.Workload, s))
+	})
+}
+
+// ownersOf returns the owners and the claims in the setup of a workload's pod. It returns nil for
+// other samples.
+func (g group) ownersOf(sample *check.Sample) []Object {
+	if sample.Workload == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
+		isSame := edit.IsSameAs(object)
+		return !isSame(sample.Workload.Object) && slices.ContainsFunc(g.originals, isSame)
+	})
+}
+
+// keyOf returns a string that is equal for samples with the same object, user, setup and namespace
+// settings. It does not depend on the name that Gatehouse chose for the group's namespace.
+func (g group) keyOf(sample *check.Sample, setup []Object, settings format.Namespace) string {
+	originals := g.originals
+	if sample.Workload != nil {
+		originals = slices.Concat([]Object{sample.Workload.Object}, originals)
+	}
+	parts := []any{sample.Object, sample.User, settings}
+	for _, object := range setup {
+		if object["kind"] != "Namespace" { // those of the cases exist for all samples
+			parts = append(parts, originalOf(object, originals)) // a patch may add a timestamp
+		}
+	}
+	key, _ := json.Marshal(parts) // no error for plain data
+	return strings.ReplaceAll(string(key), g.namespace, check.Namespace)
+}

@@ -1,0 +1,165 @@
+package samples_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
+)
+
+// These objects have the placeholder METADATA.
+const (
+	configMap  = "{apiVersion: v1, kind: ConfigMap, metadata: {METADATA}, data: {a: b}}"
+	secret     = "{apiVersion: v1, kind: Secret, metadata: {METADATA}}"
+	namespace  = "{apiVersion: v1, kind: Namespace, metadata: {METADATA}}"
+	deployment = "{apiVersion: apps/v1, kind: Deployment, metadata: {METADATA}, spec: {selector: {matchLabels: {a: b}}, " +
+		"template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}"
+)
+
+func with(object, metadata string) string { return strings.Replace(object, "METADATA", metadata, 1) }
+
+// identity is like with, but leaves out the fields after the metadata.
+func identity(object, metadata string) string {
+	start, _, _ := strings.Cut(object, "METADATA")
+	return start + metadata + "}}"
+}
+
+// startWith starts webhooks for ConfigMaps and pods. Each of the cases lacks its name and its braces.
+func startWith(t *testing.T, manifests string, written, cases []string) *undertest.Webhook {
+	p := checktest.NewProject(t, strings.ReplaceAll(manifests, "[configmaps]", "[configmaps, pods]"))
+	for _, text := range written {
+		p.Written = append(p.Written, &check.Sample{Object: checktest.Object(t, text), Source: check.Admitted})
+	}
+	var named []string
+	for i, fields := range cases {
+		named = append(named, fmt.Sprintf("{name: case-%d, %s}", i, fields))
+	}
+	p.Tables = checktest.Tables(t, strings.Join(named, ", "))
+	return checktest.Start(t, p)
+}
+
+// randomCase returns an allowed case. It has few choices, so that many cases differ in only one.
+func randomCase(r *rand.Rand) string {
+	oneOf := func(choices ...string) string { return choices[r.IntN(len(choices))] }
+	labels := func() string { return "labels: {env: " + oneOf("dev", "prod") + "}" }
+	metadata := "name: " + oneOf("a", "a", "b")
+	var fields, setup []string
+	switch r.IntN(6) {
+	case 0:
+		metadata += ", namespace: batch"
+	case 1:
+		metadata += ", namespace: shop"
+		setup = append(setup, with(namespace, "name: shop, "+labels()))
+	case 2:
+		fields = append(fields, "namespace: {"+labels()+"}")
+	case 3:
+		setup = append(setup, with(secret, "name: a, "+labels()))
+	case 4:
+		fields = append(fields, "user: {name: "+oneOf("alice", "bob")+"}")
+	}
+	kind, verb := oneOf(configMap, configMap, deployment), oneOf("create", "create", "patch", "delete")
+	object := with(kind, metadata+", "+labels())
+	if verb != "create" {
+		setup, object = append(setup, object), identity(kind, metadata)
+	}
+	if verb == "patch" {
+		fields = append(fields, "merge: {metadata: {"+labels()+"}}")
+	}
+	return strings.Join(append(fields, "setup: ["+strings.Join(setup, ", ")+"]", verb+": "+object), ", ")
+}
+
+// plannedInputs describes each input that the checks get for some cases.
+func plannedInputs(t *testing.T, cases []string) sets.Set[string] {
+	// Gatehouse numbers its namespaces, and uses one in place of shop if its labels differ between cases.
+	chosenNames := regexp.MustCompile(check.Namespace + `-\d+|shop`)
+	w, inputs := startWith(t, checktest.ConfigMaps, nil, cases), sets.New[string]()
+	collect := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		if s := p.Sample; s.IsFromCase {
+			stored, err := w.API.Read(t.Context(), edit.NewNamespace(edit.NamespaceOf(s.Object), nil))
+			checktest.NoError(t, err)
+			input := fmt.Sprint(s.Object, p.Edits, s.User, s.Setup, edit.Get(stored, "metadata", "labels"))
+			inputs.Insert(chosenNames.ReplaceAllString(input, "chosen"))
+		}
+		return check.Passed()
+	}}
+	_, _, err := w.Check(t.Context(), check.Options{Checks: []*check.Check{collect}, Inputs: 2, OmitsStatistics: true})
+	checktest.NoError(t, err)
+	return inputs
+}
+
+func TestAllowedCaseRemovesNoInput(t *testing.T) {
+	for seed := range uint64(4) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			r := rand.New(rand.NewPCG(seed, 0))
+			var cases []string
+			var before sets.Set[string]
+			for range 10 {
+				added := randomCase(r)
+				cases = slices.Insert(cases, r.IntN(len(cases)+1), added)
+				own, after := plannedInputs(t, []string{added}), plannedInputs(t, cases)
+				if len(own) < 3 {
+					t.Fatalf("the case {%s} has only the inputs %q", added, sets.List(own))
+				}
+				if lost := before.Union(own).Difference(after); len(lost) > 0 {
+					t.Fatalf("with the case {%s}, %d inputs are missing, such as %s", added, len(lost), sets.List(lost)[0])
+				}
+				before = after
+			}
+		})
+	}
+}
+
+func TestEqualInputsAreVariedOnce(t *testing.T) {
+	const selector, labeled = "  namespaceSelector: {matchLabels: {a: b}}\n", ", namespace: {labels: {a: b}}"
+	second := strings.Replace(checktest.ConfigMaps, "{name: test}", "{name: second}", 1)
+	a, inShop := with(configMap, "name: a"), with(configMap, "name: a, namespace: shop")
+	key, workload := with(secret, "name: a"), with(deployment, "name: a")
+	create, stored := "create: "+a, identity(configMap, "name: a")+", setup: ["+a+"]"
+	for name, test := range map[string]struct {
+		manifests      string
+		written, cases []string
+		want           int // the number of varied objects from cases
+	}{
+		"equal cases":   {cases: []string{create, create}, want: 1},
+		"own namespace": {cases: []string{create, "create: " + with(configMap, `name: a, namespace: "${namespace}"`)}, want: 1},
+		"changed setup": {
+			cases: []string{create, "delete: " + stored, "merge: {data: {a: c}}, patch: " + stored}, want: 2,
+		},
+		"unreached":               {manifests: selector, cases: []string{create}},
+		"not allowed alone":       {cases: []string{"create: " + with(configMap, "name: deny")}},
+		"sample":                  {written: []string{a}, cases: []string{create}},
+		"sample without setup":    {written: []string{key, a}, cases: []string{create}},
+		"sample with its setup":   {written: []string{key, a}, cases: []string{create + ", setup: [" + key + "]"}},
+		"sample with other setup": {written: []string{a}, cases: []string{create + ", setup: [" + key + "]"}, want: 1},
+		"sample with other user":  {written: []string{a}, cases: []string{create + ", user: {name: bob}"}, want: 1},
+		"sample with other label": {written: []string{a}, cases: []string{create + labeled}, want: 1},
+		"sample with its label":   {manifests: selector, written: []string{a}, cases: []string{create + labeled}},
+		"sample in its namespace": {
+			manifests: selector, written: []string{inShop}, cases: []string{"create: " + inShop + labeled},
+		},
+		"sample for other webhooks": {
+			manifests: selector + "---" + second, written: []string{a}, cases: []string{create}, want: 1,
+		},
+		"workload":        {cases: []string{"create: " + workload}, want: 2},
+		"sample workload": {written: []string{key, workload}, cases: []string{"create: " + workload}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			usable := usableFor(t, startWith(t, checktest.ConfigMaps+test.manifests, test.written, test.cases))
+			varied := slices.DeleteFunc(usable, func(s *check.Sample) bool { return !s.IsFromCase || !s.IsVaried() })
+			if len(varied) != test.want {
+				t.Errorf("got variations for %v, want them for %d objects", varied, test.want)
+			}
+		})
+	}
+}
