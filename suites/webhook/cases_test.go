@@ -438,7 +438,8 @@ func TestInitKeepsTheSamples(t *testing.T) {
 		t.Errorf("got %q, want as many variations as without the table: %q", got.Statistics, want.Statistics)
 	}
 
-	if err := os.WriteFile(filepath.Join(dir, "samples/5.yaml"), []byte(configMap("new", "color: red")), 0o600); err != nil {
+	denied := configMap("new", "color: red")
+	if err := os.WriteFile(filepath.Join(dir, "samples/5.yaml"), []byte(denied), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"^FAIL contract.samples.admitted": 1})
@@ -527,28 +528,6 @@ func TestSelectedTests(t *testing.T) {
 		reviews := strings.Count(string(output), "review of ")
 		if !strings.Contains(string(output), test.want) || (test.reviews > 0 && reviews != test.reviews) {
 			t.Errorf("%+v: got %d reviews and\n%s", test, reviews, output)
-		}
-	}
-}
-
-// TestOneNamespaceWithTwoSetsOfLabels has the label shop, with which a namespace is exempt from the webhooks.
-func TestOneNamespaceWithTwoSetsOfLabels(t *testing.T) {
-	skipIfShort(t, "it sends many requests to a webhook")
-	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
-		"test.yaml": "steps: [{create: " + configMap("a, namespace: bank", "color: blue") + "}]\ncases:\n" +
-			"- {name: exempt, namespace: {labels: {shop: a}}, expect: skipped}\n" +
-			"- {name: selected, namespace: {labels: {env: test}}}",
-	})
-	o.Inputs = 1
-	report := check(t, o)
-	if !slices.Contains(keys(report, reports.LevelNote), "webhook.pod namespace") {
-		t.Error("no note says that the variations of the second case are in another namespace")
-	}
-	for _, c := range report.Cases {
-		if c.Outcome != reports.Pass {
-			t.Errorf("%s: got %s: %s %v", c.ID, c.Outcome, c.Reason, c.Failures)
 		}
 	}
 }

@@ -250,14 +250,6 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
 	}
-	if moved := j.webhook.Samples().Moved; len(moved) > 0 {
-		result.Add(podRule(), reports.Finding{
-			Key: "namespace",
-			Message: fmt.Sprintf("other samples need different labels on the namespace %s, so the variations of "+
-				"some cases use another namespace", reports.Some(moved, maxNames)),
-			Fix: "Use one namespace for each set of labels.",
-		})
-	}
 	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "setup",

@@ -103,6 +103,7 @@ type storeRun struct {
 	samples, cases []string
 	inputs         int    // the default is 1
 	resources      string // the default is stores
+	selector       string // the namespaceSelector of the validating webhook
 	// validate returns the message of a denial, or "". mutate and convert return the new object; mutate
 	// returns nil to deny a creation.
 	validate        func(storeReview) string
@@ -133,6 +134,7 @@ func (s storeRun) options(t *testing.T) webhook.Options {
 	}
 	if s.validate != nil {
 		manifests += fmt.Sprintf(storeWebhook, "Validating", "validate", cmp.Or(s.resources, "stores"))
+		manifests += "  namespaceSelector: " + cmp.Or(s.selector, "{}") + "\n"
 		mux.Handle("/validate", decoding(func(r storeReview) admission.Response {
 			denial := s.validate(r)
 			return admission.ValidationResponse(denial == "", denial)
@@ -218,6 +220,25 @@ func TestLawExemptCaseHidesNoCrash(t *testing.T) {
 			return panicIf(r.spec("owner") == checked && r.spec("size") == nil, "no size")
 		}}
 		s.cases = creating(store("a", "size: 3, owner: bob"), store("a", "size: 3, owner: eve"))
+		s.want(t, "Store -spec.size")
+	}
+}
+
+// TestLawEachCaseKeepsItsNamespace has a bug that needs both the name and the label of a namespace.
+func TestLawEachCaseKeepsItsNamespace(t *testing.T) {
+	parallelAndSlow(t)
+	const bank = "{apiVersion: v1, kind: Namespace, metadata: {name: bank, labels: {env: %s}}}"
+	inBank := "create: " + store("a, namespace: bank", "size: 3")
+	for _, ordinary := range []string{"namespace: {labels: {env: prod}}", "setup: [" + fmt.Sprintf(bank, "prod") + "]"} {
+		s := storeRun{rule: "answers", inputs: 20, selector: "{matchLabels: {env: prod}}"}
+		s.validate = func(r storeReview) string {
+			return panicIf(r.Namespace == "bank" && r.old == nil && r.spec("size") == nil, "no size")
+		}
+		s.cases = []string{
+			fmt.Sprintf("{name: ordinary, %s, %s}", ordinary, inBank),
+			fmt.Sprintf("{name: plain, %s, expect: skipped}", inBank),
+			fmt.Sprintf("{name: dev, setup: [%s], %s, expect: skipped}", fmt.Sprintf(bank, "dev"), inBank),
+		}
 		s.want(t, "Store -spec.size")
 	}
 }

@@ -67,6 +67,8 @@ func TestLongRunIsAnnounced(t *testing.T) {
 		var progress strings.Builder
 		o.Progress = &progress
 		checkWithClock(t, o, newFakeClock())
-		wantMatches(t, progress.String(), map[string]int{"will vary": test.lines, "vary 10 objects.*--inputs": test.lines})
+		wantMatches(t, progress.String(), map[string]int{
+			"will vary": test.lines, "vary 10 objects.*--inputs": test.lines,
+		})
 	}
 }

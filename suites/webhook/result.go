@@ -254,7 +254,8 @@ func (j *job) caseFor(f check.Finding) string {
 		object = step.Body
 	}
 	name := format.Object(object).Unstructured().GetNamespace()
-	namespace := edit.Without(j.webhook.Samples().Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
+	namespace := j.webhook.Samples().NamespaceFor(f.Input.Sample, name)
+	namespace = edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)
 	context := casetext.Context{Namespace: namespace, Resource: j.webhook.ResourceOf(object).Resource}
 	for _, object := range step.Setup {
 		context.Setup = append(context.Setup, j.webhook.Redactor().Object(object, nil))

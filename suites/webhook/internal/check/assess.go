@@ -133,7 +133,7 @@ func (p *Pass) nearestInput(r *Result) Input {
 	var inputs []Input
 	add := func(s Sample) {
 		if s.Object["apiVersion"] == r.Body["apiVersion"] && s.Object["kind"] == r.Body["kind"] {
-			s.User, s.Setup = r.User, r.Setup // for the control requests
+			s.User, s.Setup, s.Namespaces = r.User, r.Setup, r.Namespaces // for the control requests
 			inputs = append(inputs, Input{Sample: &s, Edits: edit.Between(s.Object, r.Body)})
 		}
 	}

@@ -187,9 +187,10 @@ func (p *Pass) referenced() (all []*Sample, unneeded []string) {
 // object may require them.
 func (p *Pass) newReferenced(object Object, readers []Reader) *Sample {
 	s := &Sample{Object: AsWritten(object), Source: Referenced, Setup: readers[0].without.Setup, Readers: readers}
+	s.Namespaces = readers[0].Namespaces
 	for _, own := range p.Samples {
 		if own.Source != Denied && edit.IsSameAs(object)(own.Object) {
-			s.User, s.Setup = own.User, own.Setup
+			s.User, s.Setup, s.Namespaces = own.User, own.Setup, own.Namespaces
 		}
 	}
 	return s

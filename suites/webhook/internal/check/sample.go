@@ -31,8 +31,9 @@ type Sample struct {
 	Case string
 	// User creates the object. The default is [Environment.User].
 	User *User
-	// Setup are the objects that exist during the steps for the sample; see Step.
-	Setup []Object
+	// Setup are the objects that exist during the steps for the sample, and Namespaces has the
+	// metadata that its case gives to the namespaces that it names; see Step.
+	Setup, Namespaces []Object
 	// Workload is set if Source is WorkloadPod. It is the sample, such as a Deployment, that the
 	// pod belongs to.
 	Workload *Sample
@@ -58,8 +59,8 @@ const (
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Updated     Source = "updated"      // a case reaches it by an update, but it cannot be created
 	Referenced  Source = "referenced"   // an object in the setup of other samples; see [References]
-	// Unvaried is a sample whose variations would show nothing: it reaches no webhook, cannot be
-	// created alone, or repeats another sample.
+	// Unvaried is a sample whose variations would show nothing: it reaches no webhook, is not allowed
+	// alone, or repeats another sample.
 	Unvaried Source = "unvaried"
 )
 
@@ -89,12 +90,15 @@ func (s *Sample) CreationWith(index int, replacement Object) Step {
 	return step
 }
 
-// Complete fills in the user and the setup of a step from the sample, unless the step sets them
-// itself.
+// Complete fills in the user, the setup and the namespaces of a step from the sample, unless the
+// step sets them itself.
 func (s *Sample) Complete(step Step) Step {
 	step.User = cmp.Or(step.User, s.User)
 	if step.Setup == nil {
 		step.Setup = s.Setup
+	}
+	if step.Namespaces == nil {
+		step.Namespaces = s.Namespaces
 	}
 	return step
 }
@@ -114,13 +118,15 @@ func (s *Sample) mayBeInvalid() bool {
 	return s.unshrunk != nil || slices.Contains([]Source{Denied, FromSchema, Unvaried, Updated}, s.Source)
 }
 
-// GroupBySetup returns the selected samples, in groups with equal setups.
+// GroupBySetup returns the selected samples, in groups with equal setups and namespaces.
 func GroupBySetup(samples []*Sample, isSelected func(*Sample) bool) (groups [][]*Sample) {
 	for _, s := range samples {
 		if !isSelected(s) {
 			continue
 		}
-		hasSameSetup := func(group []*Sample) bool { return reflect.DeepEqual(group[0].Setup, s.Setup) }
+		hasSameSetup := func(group []*Sample) bool {
+			return reflect.DeepEqual(group[0].Setup, s.Setup) && reflect.DeepEqual(group[0].Namespaces, s.Namespaces)
+		}
 		if i := slices.IndexFunc(groups, hasSameSetup); i >= 0 {
 			groups[i] = append(groups[i], s)
 		} else {

@@ -36,6 +36,9 @@ type Step struct {
 	// Setup lists the other objects that exist during the request. If it is nil, the sample's setup
 	// is used.
 	Setup []Object
+	// Namespaces are merge patches with the labels and other metadata that existing namespaces have
+	// during the request. If it is nil, the sample's are used.
+	Namespaces []Object
 	// Timing says how long a step waits for the webhook's caches to see the setup objects.
 	Timing Timing
 	// User makes the request. The default is the sample's user.

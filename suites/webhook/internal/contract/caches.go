@@ -47,7 +47,8 @@ func inNewNamespaces(p *pass, samples []*check.Sample) check.Outcome {
 	}
 	return check.Each(slices.Sorted(maps.Keys(byNamespace)), func(original string) check.Outcome {
 		name := "gatehouse-" + strings.ToLower(rand.Text()[:8])
-		namespace := edit.With(p.webhook.Samples().Namespace(original), name, "metadata", "name")
+		namespace := p.webhook.Samples().NamespaceFor(byNamespace[original][0], original)
+		namespace = edit.With(namespace, name, "metadata", "name")
 		var steps []check.Step
 		for _, s := range byNamespace[original] {
 			step := s.Creation()

@@ -59,7 +59,9 @@ func varySetup(p *check.Pass, samples []*check.Sample) {
 	setup := samples[0].Setup
 	for i, other := range setup {
 		for _, e := range generate.FirstRemovals(other) {
-			varied := asAdmitted(p, e.Apply(other), slices.Delete(slices.Clone(setup), i, i+1))
+			step := check.Creation(e.Apply(other))
+			step.Setup, step.Namespaces = slices.Delete(slices.Clone(setup), i, i+1), samples[0].Namespaces
+			varied := asAdmitted(p, step)
 			if varied == nil {
 				continue
 			}
@@ -76,15 +78,14 @@ func afterRemoval(step check.Step, removal edit.Edits) check.Step {
 	return step.Named("create-with-setup"+removal.Paths(), "CREATE with an object in the setup "+removal.String())
 }
 
-// asAdmitted returns o with the defaults that admission gives it while the objects in others exist.
-// It returns nil if o is not allowed.
-func asAdmitted(p *check.Pass, o object, others []object) object {
-	if !p.Matches(p.ResourceOf(o), "", "CREATE") {
-		return o
+// asAdmitted returns the object of a creation with the defaults that admission gives it. It returns
+// nil if the object is not allowed.
+func asAdmitted(p *check.Pass, creation check.Step) object {
+	if !p.Matches(p.ResourceOf(creation.Body), "", "CREATE") {
+		return creation.Body
 	}
-	step := check.Creation(o).Named("create-varied-setup", "CREATE of a setup object that lacks a field")
-	step.Setup, step.Timing = others, check.Early
-	r := p.DoUnobserved(step)
+	creation.Timing = check.Early
+	r := p.DoUnobserved(creation.Named("create-varied-setup", "CREATE of a setup object that lacks a field"))
 	if !r.Allowed() {
 		return nil
 	}
@@ -108,7 +109,7 @@ func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
 	protected := []object{}
 	for i, other := range setup {
 		step := Deleting(other)
-		step.Setup = append(slices.Delete(slices.Clone(setup), i, i+1), old)
+		step.Setup, step.Namespaces = append(slices.Delete(slices.Clone(setup), i, i+1), old), s.Namespaces
 		if removals != nil && p.Matches(p.ResourceOf(other), "", "DELETE") && p.DoUnobserved(step).Denied() {
 			protected = append(protected, other)
 		}

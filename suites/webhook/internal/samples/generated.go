@@ -71,7 +71,7 @@ func (s *Sampler) missingSamples(
 ) (generated []*check.Sample) {
 	for _, n := range needs {
 		meets := func(sample *check.Sample) bool {
-			return sample.IsVaried() && s.api.ResourceOf(sample.Object) == n.resource && s.selects(ctx, n, sample.Object)
+			return sample.IsVaried() && s.api.ResourceOf(sample.Object) == n.resource && s.selects(ctx, n, sample)
 		}
 		if slices.ContainsFunc(slices.Concat(existing, generated), meets) {
 			continue
@@ -94,19 +94,19 @@ func (s *Sampler) selectedObject(ctx context.Context, n need) Object {
 		s.installNamespace(ctx, object, nil)
 		return object
 	}
-	if usual := in(n.Namespace()); s.selects(ctx, n, usual) {
+	if usual := in(n.Namespace()); s.selects(ctx, n, &check.Sample{Object: usual}) {
 		return usual
 	}
 	return in(n.OwnNamespace())
 }
 
-// selects reports whether a webhook selects an object in its stored namespace.
-func (s *Sampler) selects(ctx context.Context, n need, object Object) bool {
+// selects reports whether a webhook selects a sample in its namespace.
+func (s *Sampler) selects(ctx context.Context, n need, sample *check.Sample) bool {
 	if !n.resource.IsNamespaced {
-		return n.Selects(object, nil)
+		return n.Selects(sample.Object, nil)
 	}
-	namespace, err := s.api.Read(ctx, edit.NewNamespace(edit.NamespaceOf(object), nil))
-	return err == nil && n.Selects(object, namespace)
+	namespace := s.storedNamespace(ctx, edit.NamespaceOf(sample.Object))
+	return namespace != nil && n.Selects(sample.Object, asLabeledFor(sample, namespace))
 }
 
 // plainSamples returns an object of each common built-in kind, and of each version of each CRD.

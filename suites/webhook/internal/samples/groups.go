@@ -6,10 +6,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -31,19 +29,13 @@ type caseGroup struct {
 	// Objects are all objects that exist besides the manifests of the webhook.
 	Objects []check.Object
 	Samples []*check.Sample
-	// Labeled are the namespaces that the cases name explicitly, and that must get the labels and
-	// annotations of Namespace.
-	Labeled []string
-	// Moved are the explicitly named namespaces that cannot get these labels, because other samples
-	// need different ones. Their objects are moved to Namespace.
-	Moved []string
+	// Named are the namespaces that the cases name explicitly, with the metadata that they give them.
+	Named []check.Object
 }
 
 // groupsOf groups the cases of all tables by namespace settings and setup. It omits cases that
-// create policies or CRDs themselves. reserved has the namespaces whose settings must not change.
-// The result does not depend on the order of the cases.
-func groupsOf(all []*tables.Table, reserved map[string]format.Namespace) []*caseGroup {
-	named := settingsByName(all, reserved)
+// create policies or CRDs themselves. The result does not depend on the order of the cases.
+func groupsOf(all []*tables.Table) []*caseGroup {
 	type tableCase struct {
 		table *tables.Table
 		*format.LoadedCase
@@ -51,8 +43,8 @@ func groupsOf(all []*tables.Table, reserved map[string]format.Namespace) []*case
 	bySetup := map[string][]tableCase{}
 	for _, table := range all {
 		for _, c := range table.Cases {
-			if s := groupOf(table, c, named, check.Namespace); s != nil {
-				key := fmt.Sprint(len(s.Objects), s.Objects, s.Namespace, s.Labeled, s.Moved)
+			if s := groupOf(table, c, check.Namespace); s != nil {
+				key := fmt.Sprint(len(s.Objects), s.Objects, s.Namespace, s.Named)
 				bySetup[key] = append(bySetup[key], tableCase{table, c})
 			}
 		}
@@ -62,10 +54,10 @@ func groupsOf(all []*tables.Table, reserved map[string]format.Namespace) []*case
 		cases := bySetup[key]
 		slices.SortFunc(cases, func(a, b tableCase) int { return cmp.Compare(a.ID, b.ID) })
 		namespace := fmt.Sprintf("%s-%d", check.Namespace, i+1) // each group has its own, because the labels differ
-		group := groupOf(cases[0].table, cases[0].LoadedCase, named, namespace)
+		group := groupOf(cases[0].table, cases[0].LoadedCase, namespace)
 		group.Samples = nil
 		for _, c := range cases {
-			for _, sample := range groupOf(c.table, c.LoadedCase, named, namespace).Samples {
+			for _, sample := range groupOf(c.table, c.LoadedCase, namespace).Samples {
 				group.merge(sample)
 			}
 		}
@@ -90,43 +82,6 @@ func (s *caseGroup) merge(sample *check.Sample) {
 	}
 }
 
-// settingsByName chooses the labels and annotations for each namespace that cases name explicitly.
-// They stay the same during all checks. A reserved namespace keeps its own. Another one gets none if
-// any case uses it without labels and annotations, and otherwise those that sort first.
-func settingsByName(all []*tables.Table, reserved map[string]format.Namespace) map[string]format.Namespace {
-	named := map[string]format.Namespace{}
-	vars := format.Vars{Case: CaseName, Namespace: check.Namespace}
-	for _, table := range all {
-		for _, c := range table.Cases {
-			for _, name := range c.OtherNamespaces(vars) {
-				settings := settingsInCase(table, c, vars, name)
-				known, isKnown := named[name]
-				sortsFirst := !isEmpty(known) && fmt.Sprint(settings) < fmt.Sprint(known)
-				if !isKnown || isEmpty(settings) || sortsFirst {
-					named[name] = settings
-				}
-			}
-		}
-	}
-	maps.Copy(named, reserved)
-	return named
-}
-
-// settingsInCase returns the labels and annotations that a case gives a namespace: by its field
-// namespace, and by a Namespace in its setup or in the manifests of its table.
-func settingsInCase(table *tables.Table, c *format.LoadedCase, vars format.Vars, name string) format.Namespace {
-	settings, _ := c.ResolveNamespace(vars) // the case reports errors
-	setup, _ := c.ResolveSetup(vars)
-	for _, m := range table.Manifests {
-		setup = append(setup, m.Object)
-	}
-	namespace := edit.NewNamespace(name, nil)
-	if i := slices.IndexFunc(setup, isSameAs(namespace)); i >= 0 {
-		namespace = setup[i]
-	}
-	return settingsOf(withSettings(namespace, settings))
-}
-
 // settingsOf returns the labels and annotations of a Namespace, except the label for its name.
 func settingsOf(namespace Object) format.Namespace {
 	u := format.Object(edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)).Unstructured()
@@ -144,17 +99,11 @@ func withSettings(namespace Object, settings format.Namespace) Object {
 	return namespace
 }
 
-func isEmpty(settings format.Namespace) bool {
-	return len(settings.Labels)+len(settings.Annotations) == 0
-}
-
 func (s *caseGroup) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
 // groupOf returns a group with the samples of one case. It returns nil if the case is invalid, or
 // creates CRDs or admission configurations.
-func groupOf(
-	table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string,
-) *caseGroup {
+func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *caseGroup {
 	vars := format.Vars{Case: CaseName, Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
@@ -164,8 +113,8 @@ func groupOf(
 	}) {
 		return nil
 	}
-	own := Object{"apiVersion": "v1", "kind": "Namespace", "metadata": Object{"name": namespace}}
-	s := &caseGroup{Namespace: withSettings(own, settings), Objects: tables.Objects(table.Manifests)}
+	own := withSettings(plainNamespace(namespace), settings)
+	s := &caseGroup{Namespace: own, Objects: tables.Objects(table.Manifests)}
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	stored := slices.Clone(setup) // the latest state of an object comes first
 	for i := range c.Steps {
@@ -197,18 +146,41 @@ func groupOf(
 			s.Objects = append(s.Objects, object)
 		}
 	}
-	for _, name := range c.OtherNamespaces(vars) {
-		wanted := settingsInCase(table, c, vars, name)
-		isOwn := strings.Contains(name, namespace) // made from ${namespace}, so no other group has it
-		switch {
-		case !isEmpty(wanted) && !isOwn && !equality.Semantic.DeepEqual(wanted, named[name]):
-			s.Namespace = withSettings(s.Namespace, wanted)
-			s.moveFrom(name)
-		case !isEmpty(settings):
-			s.Labeled = append(s.Labeled, name)
+	s.Named = namedNamespaces(s.Objects, c.OtherNamespaces(vars), settings)
+	s.Objects = slices.DeleteFunc(s.Objects, isNamespace)
+	return s
+}
+
+// namedNamespaces returns the namespaces that a case declares or labels, sorted by name: those among
+// its objects, and those of its requests, which also get the settings of its field namespace.
+func namedNamespaces(objects []Object, ofRequests []string, settings format.Namespace) (named []Object) {
+	byName := map[string]Object{}
+	add := func(namespace Object) {
+		name := edit.NameOf(namespace)
+		byName[name] = edit.Merged(byName[name], edit.With(plainNamespace(name), namespace["metadata"], "metadata"))
+	}
+	for _, object := range objects {
+		if isNamespace(object) {
+			add(check.AsWritten(object))
 		}
 	}
-	return s
+	for _, name := range ofRequests {
+		if len(settings.Labels)+len(settings.Annotations) > 0 {
+			add(withSettings(plainNamespace(name), settings))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		named = append(named, byName[name])
+	}
+	return named
+}
+
+func isNamespace(object Object) bool {
+	return object["apiVersion"] == "v1" && object["kind"] == "Namespace"
+}
+
+func plainNamespace(name string) Object {
+	return Object{"apiVersion": "v1", "kind": "Namespace", "metadata": Object{"name": name}}
 }
 
 // writtenBy returns the object that a step creates or updates, or that its merge patch makes of a
@@ -236,24 +208,6 @@ func sourceOf(step format.Step) (source check.Source, isExpected bool) {
 		return check.Updated, true
 	}
 	return check.Unvaried, true
-}
-
-// moveFrom moves the group's objects and samples from a namespace to s.Namespace.
-func (s *caseGroup) moveFrom(namespace string) {
-	s.Moved = append(s.Moved, namespace)
-	s.Objects = slices.DeleteFunc(s.Objects, edit.IsSameAs(edit.NewNamespace(namespace, nil)))
-	moved := func(object check.Object) check.Object {
-		if format.Object(object).Unstructured().GetNamespace() != namespace {
-			return object
-		}
-		return edit.With(object, s.namespace(), "metadata", "namespace")
-	}
-	for i, object := range s.Objects {
-		s.Objects[i] = moved(object)
-	}
-	for _, sample := range s.Samples {
-		sample.Object = moved(sample.Object)
-	}
 }
 
 // add adds the object of a step as a sample. If the table's shared setup contains an object with

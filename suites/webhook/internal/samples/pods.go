@@ -47,6 +47,7 @@ func (s *Sampler) pods(ctx context.Context, written []*check.Sample) (pods []*ch
 		if pod := s.podOf(ctx, workload); pod != nil {
 			pod.Source, pod.Position, pod.Workload = check.WorkloadPod, sample.Position, sample
 			pod.IsFromCase, pod.Setup = sample.IsFromCase, slices.Concat(sample.Setup, pod.Setup)
+			pod.Namespaces = sample.Namespaces
 			pods = append(pods, pod)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"reflect"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -41,15 +40,12 @@ type Sampler struct {
 	written    []*Written
 	usable     []*check.Sample
 	namespaces namespaces
-	moved      sets.Set[string]
 	unserved   sets.Set[string]
 }
 
 // NewSampler returns a sampler for a running program.
 func NewSampler(p *project.Project, api *apiclient.Client, program *program.Program, sender *sender.Sender) *Sampler {
-	s := &Sampler{
-		project: p, api: api, program: program, sender: sender, namespaces: namespaces{}, moved: sets.New[string](),
-	}
+	s := &Sampler{project: p, api: api, program: program, sender: sender, namespaces: namespaces{}}
 	for _, sample := range p.Written {
 		s.written = append(s.written, &Written{Sample: new(*sample)})
 	}
@@ -64,10 +60,7 @@ func NewSampler(p *project.Project, api *apiclient.Client, program *program.Prog
 // their *check.Sample pointers, so that the request counts of both passes add up.
 func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
-	set := Set{
-		Usable: s.usable, Moved: sets.List(s.moved), Unserved: sets.List(s.unserved),
-		namespaces: maps.Clone(s.namespaces),
-	}
+	set := Set{Usable: s.usable, Unserved: sets.List(s.unserved), namespaces: maps.Clone(s.namespaces)}
 	for _, sample := range s.written {
 		set.Written = append(set.Written, *sample)
 	}
@@ -160,14 +153,8 @@ func (s *Sampler) writtenGroup(ctx context.Context) (group, error) {
 
 // caseGroups returns the samples of the cases.
 func (s *Sampler) caseGroups(ctx context.Context) (groups []group) {
-	reserved := map[string]format.Namespace{metav1.NamespaceSystem: {}, s.project.Manifests.Namespace: {}}
-	for name, namespace := range s.namespaces {
-		if stored, err := s.api.Read(ctx, namespace); err == nil { // it may have existed with other labels
-			reserved[name] = settingsOf(stored)
-		}
-	}
-	for _, set := range groupsOf(s.project.Tables.Tables, reserved) {
-		s.moved.Insert(set.Moved...)
+	for _, set := range groupsOf(s.project.Tables.Tables) {
+		set.Named = s.installNamed(ctx, set.Named)
 		g := group{namespace: set.namespace(), settings: settingsOf(set.Namespace)}
 		g.setup, g.originals = s.setupOf(ctx, set)
 		g.added = s.sender.ObserveSetup(ctx, g.setup)

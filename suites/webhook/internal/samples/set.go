@@ -1,6 +1,8 @@
 package samples
 
 import (
+	"slices"
+
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -13,9 +15,6 @@ type Set struct {
 	Usable []*check.Sample
 	// Written has each of the author's samples, in their order.
 	Written []Written
-	// Moved are the namespaces that cases name but whose samples were moved to another namespace,
-	// because other samples need different namespace labels.
-	Moved []string
 	// Unserved lists the kind and the name of each object that was left out of a setup, because the
 	// API server does not serve its kind.
 	Unserved []string
@@ -63,6 +62,19 @@ func Unprepared(p *project.Project) (set Set) {
 // Namespace returns the Namespace with a name, with the labels that it has for the samples.
 func (s Set) Namespace(name string) Object { return s.namespaces.get(name) }
 
+// NamespaceFor is like Namespace, but adds the labels and annotations that the case of a sample sets.
+func (s Set) NamespaceFor(sample *check.Sample, name string) Object {
+	return asLabeledFor(sample, s.Namespace(name))
+}
+
+// asLabeledFor returns a Namespace as it is during the steps for a sample.
+func asLabeledFor(sample *check.Sample, namespace Object) Object {
+	if i := slices.IndexFunc(sample.Namespaces, edit.IsSameAs(namespace)); i >= 0 {
+		return edit.Merged(namespace, sample.Namespaces[i])
+	}
+	return namespace
+}
+
 // AsSample returns the author's sample from which a setup object was created, without defaults and
 // mutations. If there is no such sample, it returns the object itself.
 func (s Set) AsSample(object Object) Object {
@@ -73,8 +85,8 @@ func (s Set) AsSample(object Object) Object {
 	return originalOf(object, written)
 }
 
-// originalOf returns the one of the originals from which a setup object was created, or else the
-// object itself.
+// originalOf returns the original from which a setup object was created. If originals does not
+// contain it, originalOf returns the object itself.
 func originalOf(object Object, originals []Object) Object {
 	for _, original := range originals {
 		if edit.IsSameAs(object)(original) && original["apiVersion"] == object["apiVersion"] {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -165,12 +166,28 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 // namespace.
 func (s *Sampler) place(ctx context.Context, set *caseGroup, object Object) Object {
 	object = s.api.InNamespace(object, edit.NameOf(set.Namespace))
-	name := edit.NamespaceOf(object)
-	s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, edit.NewNamespace(name, nil)}))
-	if slices.Contains(set.Labeled, name) {
-		s.labelNamespace(ctx, edit.With(set.Namespace, name, "metadata", "name"))
-	}
+	s.installNamespace(ctx, object, []Object{set.Namespace, plainNamespace(edit.NamespaceOf(object))})
 	return object
+}
+
+// installNamed creates the namespaces that cases name, without labels, because other cases may need
+// other ones. It returns those whose metadata differs from the stored one.
+func (s *Sampler) installNamed(ctx context.Context, named []Object) (differing []Object) {
+	for _, namespace := range named {
+		_ = s.api.Install(ctx, plainNamespace(edit.NameOf(namespace))) // the case reports an error
+		stored := s.storedNamespace(ctx, edit.NameOf(namespace))
+		if !reflect.DeepEqual(edit.Merged(stored, namespace), stored) {
+			differing = append(differing, namespace)
+		}
+	}
+	return differing
+}
+
+// storedNamespace returns a Namespace without the labels that the last step gave it, or nil.
+func (s *Sampler) storedNamespace(ctx context.Context, name string) Object {
+	s.sender.Store(ctx, check.Step{Setup: s.sender.Setup()})
+	stored, _ := s.api.Read(ctx, plainNamespace(name))
+	return stored
 }
 
 // setupOf returns the objects that must exist while the samples of a group of cases are sent: after
@@ -182,11 +199,10 @@ func (s *Sampler) setupOf(ctx context.Context, set *caseGroup) (setup, originals
 			s.unserved.Insert(fmt.Sprint(object["kind"], " ", edit.NameOf(object)))
 		case s.project.Manifests.Has(object), edit.IsSameAs(s.project.ServiceAccount())(s.place(ctx, set, object)):
 			// Leave it out: setup objects are removed between steps, but this object must stay.
-		case object["kind"] == "Namespace":
-			_ = s.api.Install(ctx, object) // the case reports an error
 		default:
 			placed := s.place(ctx, set, object)
-			setup, originals = append(setup, s.mutated(ctx, placed, setup)), append(originals, placed)
+			originals = append(originals, placed)
+			setup = append(setup, s.mutated(ctx, placed, setup, set.Named))
 		}
 	}
 	return setup, originals
@@ -208,32 +224,21 @@ func (s *Sampler) isServedWith(ctx context.Context, setup []Object, object Objec
 func (s *Sampler) seedsOf(ctx context.Context, set *caseGroup, setup []Object) (seeds []*check.Sample) {
 	for _, sample := range set.Samples {
 		if s.isServedWith(ctx, setup, sample.Object) && s.isNamed(sample.Object) {
-			sample.Object, sample.Setup = s.place(ctx, set, sample.Object), setup
+			sample.Object, sample.Setup, sample.Namespaces = s.place(ctx, set, sample.Object), setup, set.Named
 			seeds = append(seeds, sample)
 		}
 	}
 	return seeds
 }
 
-// labelNamespace adds the labels and the annotations of a Namespace to the stored one.
-func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
-	name := edit.NameOf(labeled)
-	response := s.api.Do(ctx, http.MethodPatch, s.api.PathOf(labeled), labeled)
-	if response.Err() != nil { // the case reports the error
-		return
-	}
-	for _, path := range edit.Leaves(labeled) {
-		s.namespaces[name] = edit.With(s.namespaces.get(name), path.Get(labeled), path...)
-	}
-}
-
 // mutated returns an object as it is stored if only the mutating webhooks get it.
-func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Object {
+func (s *Sampler) mutated(ctx context.Context, object Object, setup, namespaces []Object) Object {
 	if !s.project.Names(s.api.ResourceOf(object)) && edit.NameOf(object) != "" {
 		return object
 	}
 	step := check.Creation(object).Named("create-setup", "CREATE of an object in the setup of a case")
-	step.Setup, step.Mode, step.Without = setup, check.DryRun, check.ValidatingWebhooks
+	step.Setup, step.Namespaces = setup, namespaces
+	step.Mode, step.Without = check.DryRun, check.ValidatingWebhooks
 	if stored := s.sender.Send(ctx, step).Stored(); stored != nil {
 		return stored
 	}

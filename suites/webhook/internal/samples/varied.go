@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -53,16 +52,15 @@ func (s *Sampler) mayReach(created *check.Result) bool {
 }
 
 // stopVaryingRepeats turns off the variations of each object of a case that repeats one of the
-// author's samples, or an object of another case in its group.
+// author's samples, or an object of another case.
 func (s *Sampler) stopVaryingRepeats(ctx context.Context, written group, cases []group) {
-	ofAuthor := map[string]*check.Sample{}
+	seen := map[string]*check.Sample{}
 	for _, sample := range written.variedAmong(s.usable) {
-		ofAuthor[written.keyOf(sample, sample.Setup, written.settings)] = sample
+		seen[written.keyOf(sample, sample.Setup, written.settings)] = sample
 		// A case can also name only the object.
-		ofAuthor[written.keyOf(sample, written.ownersOf(sample), format.Namespace{})] = sample
+		seen[written.keyOf(sample, written.madeFor(sample), format.Namespace{})] = sample
 	}
 	for _, g := range cases {
-		seen := maps.Clone(ofAuthor)
 		for _, sample := range g.variedAmong(s.usable) {
 			key := g.keyOf(sample, sample.Setup, g.settings)
 			if first := seen[key]; first != nil && s.areAdmittedAlike(ctx, first, sample) {
@@ -90,9 +88,9 @@ func (g group) variedAmong(all []*check.Sample) []*check.Sample {
 	})
 }
 
-// ownersOf returns the owners and the claims in the setup of a workload's pod. It returns nil for
-// other samples.
-func (g group) ownersOf(sample *check.Sample) []Object {
+// madeFor returns the objects that Gatehouse added to the setup of a workload's pod: its owners and
+// its claims. It returns nil for other samples.
+func (g group) madeFor(sample *check.Sample) []Object {
 	if sample.Workload == nil {
 		return nil
 	}
@@ -109,9 +107,9 @@ func (g group) keyOf(sample *check.Sample, setup []Object, settings format.Names
 	if sample.Workload != nil {
 		originals = slices.Concat([]Object{sample.Workload.Object}, originals)
 	}
-	parts := []any{sample.Object, sample.User, settings}
+	parts := []any{sample.Object, sample.User, sample.Namespaces, settings}
 	for _, object := range setup {
-		if object["kind"] != "Namespace" { // those of the cases exist for all samples
+		if !isNamespace(object) { // those of the cases exist for all samples
 			parts = append(parts, originalOf(object, originals)) // a patch may add a timestamp
 		}
 	}

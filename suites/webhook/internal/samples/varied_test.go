@@ -53,9 +53,9 @@ func randomCase(r *rand.Rand) string {
 	labels := func() string { return "labels: {env: " + oneOf("dev", "prod") + "}" }
 	metadata := "name: " + oneOf("a", "a", "b")
 	var fields, setup []string
-	switch r.IntN(6) {
+	switch r.IntN(8) {
 	case 0:
-		metadata += ", namespace: batch"
+		metadata += ", namespace: " + oneOf("batch", "shop")
 	case 1:
 		metadata += ", namespace: shop"
 		setup = append(setup, with(namespace, "name: shop, "+labels()))
@@ -65,6 +65,11 @@ func randomCase(r *rand.Rand) string {
 		setup = append(setup, with(secret, "name: a, "+labels()))
 	case 4:
 		fields = append(fields, "user: {name: "+oneOf("alice", "bob")+"}")
+	case 5:
+		metadata += ", namespace: " + oneOf("shop", "default")
+		fields = append(fields, "namespace: {"+labels()+"}")
+	case 6:
+		setup = append(setup, oneOf(with(secret, "name: a, namespace: shop"), with(namespace, "name: shop, "+labels())))
 	}
 	kind, verb := oneOf(configMap, configMap, deployment), oneOf("create", "create", "patch", "delete")
 	object := with(kind, metadata+", "+labels())
@@ -79,11 +84,11 @@ func randomCase(r *rand.Rand) string {
 
 // plannedInputs describes each input that the checks get for some cases.
 func plannedInputs(t *testing.T, cases []string) sets.Set[string] {
-	// Gatehouse numbers its namespaces, and uses one in place of shop if its labels differ between cases.
-	chosenNames := regexp.MustCompile(check.Namespace + `-\d+|shop`)
+	chosenNames := regexp.MustCompile(check.Namespace + `-\d+`) // Gatehouse numbers its own namespaces
 	w, inputs := startWith(t, checktest.ConfigMaps, nil, cases), sets.New[string]()
 	collect := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
 		if s := p.Sample; s.IsFromCase {
+			w.Sender.Prepare(t.Context(), s.Creation())
 			stored, err := w.API.Read(t.Context(), edit.NewNamespace(edit.NamespaceOf(s.Object), nil))
 			checktest.NoError(t, err)
 			input := fmt.Sprint(s.Object, p.Edits, s.User, s.Setup, edit.Get(stored, "metadata", "labels"))
@@ -96,26 +101,28 @@ func plannedInputs(t *testing.T, cases []string) sets.Set[string] {
 	return inputs
 }
 
+// TestAllowedCaseRemovesNoInput checks that a growing table has exactly the inputs that its cases have
+// alone.
 func TestAllowedCaseRemovesNoInput(t *testing.T) {
-	for seed := range uint64(4) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
-			r := rand.New(rand.NewPCG(seed, 0))
-			var cases []string
-			var before sets.Set[string]
-			for range 10 {
-				added := randomCase(r)
-				cases = slices.Insert(cases, r.IntN(len(cases)+1), added)
-				own, after := plannedInputs(t, []string{added}), plannedInputs(t, cases)
-				if len(own) < 3 {
-					t.Fatalf("the case {%s} has only the inputs %q", added, sets.List(own))
-				}
-				if lost := before.Union(own).Difference(after); len(lost) > 0 {
-					t.Fatalf("with the case {%s}, %d inputs are missing, such as %s", added, len(lost), sets.List(lost)[0])
-				}
-				before = after
+	checktest.SkipIfShort(t, "it starts a server for each generated case")
+	t.Parallel()
+	r := rand.New(rand.NewPCG(1, 0))
+	var cases []string
+	want := sets.New[string]()
+	for range 4 {
+		for range 6 {
+			added := randomCase(r)
+			cases = slices.Insert(cases, r.IntN(len(cases)+1), added)
+			own := plannedInputs(t, []string{added})
+			if len(own) < 3 {
+				t.Fatalf("the case {%s} has only the inputs %q", added, sets.List(own))
 			}
-		})
+			want = want.Union(own)
+		}
+		if got := plannedInputs(t, cases); !got.Equal(want) {
+			t.Fatalf("the cases %q lack the inputs %q, and add %q",
+				cases, sets.List(want.Difference(got)), sets.List(got.Difference(want)))
+		}
 	}
 }
 
@@ -130,10 +137,16 @@ func TestEqualInputsAreVariedOnce(t *testing.T) {
 		written, cases []string
 		want           int // the number of varied objects from cases
 	}{
-		"equal cases":   {cases: []string{create, create}, want: 1},
-		"own namespace": {cases: []string{create, "create: " + with(configMap, `name: a, namespace: "${namespace}"`)}, want: 1},
+		"equal cases": {cases: []string{create, create}, want: 1},
+		"own namespace": {
+			cases: []string{create, "create: " + with(configMap, `name: a, namespace: "${namespace}"`)}, want: 1,
+		},
 		"changed setup": {
 			cases: []string{create, "delete: " + stored, "merge: {data: {a: c}}, patch: " + stored}, want: 2,
+		},
+		"namespace in the setup": {
+			cases: []string{"create: " + inShop, "create: " + inShop + ", setup: [" + with(namespace, "name: shop") + "]"},
+			want:  1,
 		},
 		"unreached":               {manifests: selector, cases: []string{create}},
 		"not allowed alone":       {cases: []string{"create: " + with(configMap, "name: deny")}},

@@ -45,7 +45,7 @@ func (t *Table) setRequests(requests []request) {
 		r.name = names.NewName(t.webhook.Redactor().OwnText(r.name))
 		switch {
 		case r.Old != nil && edit.NameOf(r.Old) == "":
-			t.Remarks = append(t.Remarks, r.name+" is left out, because the name of its object is generated")
+			t.Remarks = append(t.Remarks, r.name+" is left out, because its object has metadata.generateName")
 		case t.wouldCopySecret(r):
 			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret")
 		default:

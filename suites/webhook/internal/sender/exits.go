@@ -41,7 +41,7 @@ func (e exits) add(r *check.Result) {
 // with the same verb and objects. If the process survived such a step, details such as the user
 // must matter, so the key then includes them.
 func (e exits) key(step check.Step) string {
-	parts := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Without}
+	parts := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Namespaces, step.Without}
 	key, _ := json.Marshal(parts) // plain data
 	if e.survived.Has(string(key)) {
 		key, _ = json.Marshal(step.Named("", ""))

@@ -122,7 +122,7 @@ func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *ch
 // mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may
 // lack it.
 func (s *Sender) mayLackSetup(step check.Step) bool {
-	return step.Timing == check.UntilAllowed && len(step.Setup) > 0 && s.program.Proxy().IsUsed() &&
+	return step.Timing == check.UntilAllowed && len(step.Setup)+len(step.Namespaces) > 0 && s.program.Proxy().IsUsed() &&
 		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
 }
 
@@ -151,7 +151,8 @@ func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 // controller would remove its finalizer before the step does. The hold also ends after a while,
 // because a webhook may wait for such a write.
 func (s *Sender) holdControllers(ctx context.Context, step check.Step) (release func()) {
-	s.arrangeFor(ctx, check.Step{Body: step.Old, Setup: step.Setup}) // the setup may need the program
+	// The setup may need the program.
+	s.arrangeFor(ctx, check.Step{Body: step.Old, Setup: step.Setup, Namespaces: step.Namespaces})
 	resume := sync.OnceFunc(s.program.Proxy().HoldWrites(s.api.ResourceOf(step.Old).Resource))
 	timer := s.project.Waits.Clock.AfterFunc(s.project.Waits.HeldWrite, resume)
 	return func() {
@@ -269,7 +270,7 @@ func (s *Sender) roundTrip(
 // convert stores the old object of a step, and reads it in another version.
 func (s *Sender) convert(ctx context.Context, step check.Step) *check.Result {
 	r, object := &check.Result{Step: step}, step.Old
-	if !s.arrangeFor(ctx, check.Step{Setup: step.Setup}) {
+	if !s.arrangeFor(ctx, check.Step{Setup: step.Setup, Namespaces: step.Namespaces}) {
 		return r
 	}
 	s.counts.AddStep()

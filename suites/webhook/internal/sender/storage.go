@@ -30,7 +30,9 @@ type storage struct {
 	deleteAsUser    func(context.Context, Object)
 	needsRealWrites bool
 	state           state
-	setUpAt         time.Time // when a setup object was last created
+	setUpAt         time.Time // when a setup object was last created, or a namespace labeled
+	// namespaces is the field Namespaces of the last step, and undoPatches revert what it has changed.
+	namespaces, undoPatches []Object
 	// uids maps each uid that is written in a setup object to the uid that the API server assigned.
 	// Requests use the assigned uids and results use the written ones, so that the results of a
 	// step stay the same when its setup is created again.
@@ -48,9 +50,13 @@ type state struct {
 	gap reports.Gap
 }
 
-// hasSetup reports whether the API server has the setup of a step.
+// hasSetup reports whether the API server has the setup and the namespaces of a step.
 func (s *storage) hasSetup(step check.Step) bool {
-	return slices.EqualFunc(step.Setup, s.state.setup, func(a, b Object) bool { return reflect.DeepEqual(a, b) })
+	return areEqual(step.Setup, s.state.setup) && areEqual(step.Namespaces, s.namespaces)
+}
+
+func areEqual(a, b []Object) bool {
+	return slices.EqualFunc(a, b, func(x, y Object) bool { return reflect.DeepEqual(x, y) })
 }
 
 // isArranged reports whether the API server has the state that a step needs.
@@ -68,6 +74,7 @@ func (s *storage) arrange(ctx context.Context, step check.Step) bool {
 	s.removeObject(ctx)
 	isArranged := true
 	if !s.hasSetup(step) {
+		s.labelNamespaces(ctx, step.Namespaces)
 		isArranged = s.replaceSetup(ctx, step.Setup) == nil
 		if object := objectOf(step); object != nil && len(step.Setup) > 0 {
 			s.program.AwaitKind(ctx, object)
@@ -77,6 +84,24 @@ func (s *storage) arrange(ctx context.Context, step check.Step) bool {
 		isArranged = s.store(ctx, step.Old, step.IsDeleting)
 	}
 	return isArranged && s.api.Err() == nil
+}
+
+// labelNamespaces gives namespaces the metadata of a step, in place of that of the last step.
+func (s *storage) labelNamespaces(ctx context.Context, namespaces []Object) {
+	if areEqual(namespaces, s.namespaces) {
+		return
+	}
+	for i, patch := range s.undoPatches {
+		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(s.namespaces[i]), patch)
+	}
+	s.namespaces, s.undoPatches = namespaces, nil
+	for _, namespace := range namespaces { // the case reports an error, such as an invalid label
+		before, _ := s.api.Read(ctx, namespace)
+		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(namespace), namespace)
+		s.undoPatches = append(s.undoPatches, edit.MergePatch(edit.Merged(before, namespace), before))
+	}
+	s.api.Fail(s.api.WaitUntilInEffect(ctx))
+	s.setUpAt = s.clock.Now()
 }
 
 // objectOf returns the object that a step is about, or nil.

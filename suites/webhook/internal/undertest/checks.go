@@ -185,7 +185,7 @@ func (w *Webhook) announceLongRun(o check.Options) {
 	}
 	if count >= many {
 		w.Progress(fmt.Sprintf("Gatehouse will vary %d objects, which can take minutes; "+
-			"--inputs (now %d) sets the number of variations of each", count, o.Inputs))
+			"each gets about %d variations, which --inputs sets", count, o.Inputs))
 	}
 }
 
