@@ -135,11 +135,56 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 }
 
 // HasItemLike reports whether a list has an item that is equal to the given one, or has its name.
-func HasItemLike(list []any, item any) bool {
-	name := Path{"name"}.Get(item)
-	return slices.ContainsFunc(list, func(other any) bool {
-		return reflect.DeepEqual(item, other) || (name != nil && reflect.DeepEqual(name, Path{"name"}.Get(other)))
-	})
+func HasItemLike(list []any, item any) bool { return slices.ContainsFunc(list, isLike(item)) }
+
+func isLike(item any) func(other any) bool {
+	name := Get(item, "name")
+	return func(other any) bool {
+		return reflect.DeepEqual(item, other) || (name != nil && reflect.DeepEqual(name, Get(other, "name")))
+	}
+}
+
+// SortAdded returns a copy of the object to, in which the list items that from lacks are sorted. The
+// other items keep their positions. If from is nil, all lists are sorted.
+func SortAdded(from, to Object) Object {
+	sorted := maps.Clone(to)
+	for name, value := range to {
+		sorted[name] = sortAdded(from[name], value)
+	}
+	return sorted
+}
+
+func sortAdded(from, to any) any {
+	switch to := to.(type) {
+	case Object:
+		oldFields, _ := from.(Object)
+		return SortAdded(oldFields, to)
+	case []any:
+		oldItems, _ := from.([]any)
+		return sortAddedItems(oldItems, to)
+	}
+	return to
+}
+
+func sortAddedItems(from, to []any) []any {
+	sorted, unmatched := slices.Clone(to), slices.Clone(from)
+	var added []any
+	var positions []int
+	for i, item := range to {
+		if old := slices.IndexFunc(unmatched, isLike(item)); old >= 0 {
+			sorted[i] = sortAdded(unmatched[old], item)
+			unmatched = slices.Delete(unmatched, old, old+1)
+		} else {
+			added, positions = append(added, sortAdded(nil, item)), append(positions, i)
+		}
+	}
+	// The name comes first, because another field may have a new value each time.
+	keyOf := func(item any) string { return jsonText([]any{Get(item, "name"), item}) }
+	slices.SortFunc(added, func(a, b any) int { return cmp.Compare(keyOf(a), keyOf(b)) })
+	for i, position := range positions {
+		sorted[position] = added[i]
+	}
+	return sorted
 }
 
 // keepsValues reports whether the value to could be the result of defaulting the value from: all

@@ -154,3 +154,23 @@ func TestShortenedChangeShowsFirstDifference(t *testing.T) {
 		}
 	}
 }
+
+func TestSortAdded(t *testing.T) {
+	const from = "{list: [{name: w, args: [z]}, {name: x}]}"
+	for to, want := range map[string]string{
+		"{list: [{name: x}, {name: w}]}":                      "{list: [{name: x}, {name: w}]}",
+		"{list: [{name: b}, {name: x}, {name: a}]}":           "{list: [{name: a}, {name: x}, {name: b}]}",
+		"{list: [{name: w, args: [z, b, a]}]}":                "{list: [{name: w, args: [z, a, b]}]}",
+		"{list: [{name: w, args: [z, z, a]}]}":                "{list: [{name: w, args: [z, a, z]}]}",
+		"{list: [{id: 1, name: b}, {id: 2, name: a}]}":        "{list: [{id: 2, name: a}, {id: 1, name: b}]}",
+		"{new: {list: [{values: [d, c]}, {values: [e, a]}]}}": "{new: {list: [{values: [a, e]}, {values: [c, d]}]}}",
+	} {
+		input := parse[Object](t, to)
+		if got := SortAdded(parse[Object](t, from), input); !cmp.Equal(got, parse[Object](t, want)) {
+			t.Errorf("%s: got %v, want %s", to, got, want)
+		}
+		if !cmp.Equal(input, parse[Object](t, to)) {
+			t.Errorf("%s: the argument has changed", to)
+		}
+	}
+}

@@ -73,7 +73,7 @@ func (reader Reader) MayBeStale(r *Result) bool {
 // longer matches the sample.
 func (reader Reader) IsUnaffected(r *Result) bool {
 	if r.Allowed() && reader.without.Allowed() {
-		return len(edit.Except(edit.Diff(nil, reader.without.Mutated, r.Mutated), reader.varying)) == 0
+		return len(edit.Except(edit.Diff(nil, reader.without.SortedMutated(), r.SortedMutated()), reader.varying)) == 0
 	}
 	return r.hasDenialOf(reader.without) || (r.Rejected() && reader.without.hasReasonsOf(r))
 }
@@ -238,7 +238,7 @@ func (p *Pass) readersAmong(group []*Sample, index int) []Reader {
 		if !usual.Allowed() || reader.IsUnaffected(usual) {
 			continue
 		}
-		reader.varying = edit.Diff(nil, usual.Mutated, create(reader.Sample, object, Early).Mutated)
+		reader.varying = edit.Diff(nil, usual.SortedMutated(), create(reader.Sample, object, Early).SortedMutated())
 		if reader.IsUnaffected(usual) {
 			continue
 		}

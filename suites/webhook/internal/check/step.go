@@ -241,6 +241,10 @@ func (s Step) InMode(mode Mode) Step {
 // Allowed reports whether admission has accepted the request.
 func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
 
+// SortedMutated returns r.Mutated for a comparison with the result of another request. The list items
+// that the patches added are sorted, because those from a Go map have a random order.
+func (r *Result) SortedMutated() Object { return edit.SortAdded(r.Sent, r.Mutated) }
+
 // Denied reports whether a webhook has denied the request on purpose.
 func (r *Result) Denied() bool { return r.Denial != nil }
 

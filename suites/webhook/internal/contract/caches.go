@@ -102,8 +102,8 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	return check.Each(early, func(r *check.Result) check.Outcome {
 		later := p.Repeat(r.Named("create-after-"+id, "CREATE a moment after "+needed))
 		var changes []edit.Change
-		if r.Allowed() && later.Allowed() && len(p.Diff(r.Mutated, later.Mutated)) > 0 {
-			changes = properties.Lasting(p.Pass, r.Mutated, later.Mutated, varyingIn(p, later))
+		if r.Allowed() && later.Allowed() && len(p.Diff(r.SortedMutated(), later.SortedMutated())) > 0 {
+			changes = properties.Lasting(p.Pass, r.SortedMutated(), later.SortedMutated(), varyingIn(p, later))
 		}
 		switch {
 		case (later.Denied() || later.Rejected()) && id == "namespace":
@@ -128,7 +128,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 func varyingIn(p *pass, earlier *check.Result) []edit.Change {
 	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
 	if later := p.DoUnobserved(earlier.Step); later.Allowed() {
-		return p.Diff(earlier.Mutated, later.Mutated)
+		return p.Diff(earlier.SortedMutated(), later.SortedMutated())
 	}
 	return nil
 }

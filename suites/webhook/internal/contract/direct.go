@@ -267,12 +267,7 @@ func sameUnderLoad(p *pass) check.Outcome {
 				if slices.ContainsFunc(alone[original], differs) {
 					return check.NotCheckedf("identical reviews get different decisions, even without load")
 				}
-				if variesAlone(original, c, alone[original]) {
-					continue
-				}
-				problem = fmt.Sprintf(
-					"the response is {allowed: %t, changes: %s}, but without load it is {allowed: %t, changes: %s}",
-					c.Response.Allowed, c.Changes(), original.Response.Allowed, original.Changes())
+				problem = differenceUnderLoad(p, original, c, alone[original])
 			}
 			if problem != "" {
 				return failedCall(p, r, c, directStep{"concurrent", "concurrent reviews"},
@@ -283,18 +278,33 @@ func sameUnderLoad(p *pass) check.Outcome {
 	})
 }
 
-// variesAlone reports whether a response under load differs from the original only in ways that
-// also occur without load, as in the calls in alone. For example, a timestamp in the patch may
-// differ, but the other values must be equal.
-func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
+// differenceUnderLoad says how a concurrent response differs from the original. It returns "" if it
+// differs only in ways that also occur in the calls in alone, such as a timestamp in the patch. The
+// order in a list does not count: items from a Go map have the same order most of the time, so a few
+// calls would not show that it varies.
+func differenceUnderLoad(p *pass, original, concurrent *check.Call, alone []*check.Call) string {
+	if concurrent.Response.Allowed != original.Response.Allowed {
+		return fmt.Sprintf("the response has allowed: %t, but without load it is %t",
+			concurrent.Response.Allowed, original.Response.Allowed)
+	}
+	usual := edit.SortAdded(nil, original.Patched())
+	changesIn := func(c *check.Call) []edit.Change { return p.Diff(usual, edit.SortAdded(nil, c.Patched())) }
 	var varying []edit.Change
 	for _, c := range alone {
-		varying = append(varying, edit.Diff(nil, original.Patched(), c.Patched())...)
+		varying = append(varying, changesIn(c)...)
 	}
-	isReplacement := func(c edit.Change) bool { return c.Old != nil && c.New != nil } // keys may be random
-	others := edit.Except(edit.Diff(nil, original.Patched(), concurrent.Patched()), varying)
-	return concurrent.Response.Allowed == original.Response.Allowed &&
-		(len(others) == 0 || (len(varying) > 0 && !slices.ContainsFunc(others, isReplacement)))
+	for _, change := range edit.Except(changesIn(concurrent), varying) {
+		isBesideIt := func(v edit.Change) bool { return areAddedToSameParent(change, v) }
+		if !slices.ContainsFunc(varying, isBesideIt) { // otherwise its key is random
+			return "the patched object differs from the one without load: " + change.String()
+		}
+	}
+	return ""
+}
+
+// areAddedToSameParent reports whether both changes add an entry to the same map or list.
+func areAddedToSameParent(a, b edit.Change) bool {
+	return a.Old == nil && b.Old == nil && slices.Equal(a.Path[:len(a.Path)-1], b.Path[:len(b.Path)-1])
 }
 
 // withOtherNames returns the call of typical and, for a CREATE, up to three calls for the same

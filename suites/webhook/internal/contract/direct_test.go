@@ -3,7 +3,9 @@ package contract_test
 import (
 	"bytes"
 	"crypto/rand"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -25,7 +27,7 @@ func directBugs() []Bug {
 				}
 			}},
 		{Rule: "consistent.load", Name: "shares the name between requests",
-			Key: "mutate.example.com concurrent", Want: "but without load it is",
+			Key: "mutate.example.com concurrent", Want: "without load: metadata.labels.name changes from",
 			Mutate: func(r *Review) {
 				r.Shared.Store("name", r.Name)
 				time.Sleep(time.Millisecond)
@@ -33,7 +35,7 @@ func directBugs() []Bug {
 				r.Set(map[bool]any{false: name, true: r.Name}[r.IsFixed], "metadata", "labels", "name")
 			}},
 		{Rule: "consistent.load", Name: "adds a token, and shares the name between requests",
-			Key: "mutate.example.com concurrent", Want: "but without load it is",
+			Key: "mutate.example.com concurrent", Want: "without load: metadata.labels.name changes from",
 			Mutate: func(r *Review) {
 				r.Shared.Store("name", r.Name)
 				time.Sleep(time.Millisecond)
@@ -41,6 +43,23 @@ func directBugs() []Bug {
 				r.Set(object{"token": rand.Text(), "name": map[bool]any{false: name, true: r.Name}[r.IsFixed]},
 					"metadata", "labels")
 			}},
+		{Rule: "consistent.load", Name: "adds items in any order, and one of another review",
+			Key: "mutate.example.com concurrent", Want: "without load: spec.ports",
+			Mutate: addsPorts(func(r *Review) []any {
+				r.Shared.Store("name", r.Name)
+				time.Sleep(time.Millisecond)
+				name, _ := r.Shared.Load("name")
+				return []any{object{"name": map[bool]any{false: name, true: r.Name}[r.IsFixed]}}
+			})},
+		{Rule: "consistent.load", Name: "adds a token and items in any order, and loses one",
+			Key: "mutate.example.com concurrent", Want: "without load: spec.ports[2] is removed",
+			Mutate: addsPorts(func(r *Review) []any {
+				r.Set(rand.Text(), "metadata", "labels", "token")
+				if countReviews(r, "losing")%50 == 25 && !r.IsFixed {
+					return nil
+				}
+				return []any{object{"name": "own"}}
+			})},
 		{Rule: "preserves.unknown-fields", Name: "removes unknown fields",
 			Level: reports.LevelNote,
 			Key:   "mutate.example.com dropped-field", Want: "removes an unknown field",
@@ -72,4 +91,22 @@ func directBugs() []Bug {
 				r.DenyIf(len(r.Body) > 3<<20, "the body is too large")
 			}},
 	}
+}
+
+// addsPorts returns a webhook that sets spec.ports to two fixed items and some more. As with a Go map,
+// the order is only now and then another one.
+func addsPorts(more func(*Review) []any) func(*Review) {
+	return func(r *Review) {
+		ports := append([]any{object{"name": "a"}, object{"name": "b"}}, more(r)...)
+		if countReviews(r, "ordering")%20 == 10 {
+			slices.Reverse(ports)
+		}
+		r.Set(ports, "spec", "ports")
+	}
+}
+
+// countReviews increments a counter for the name of the object, and returns it.
+func countReviews(r *Review, counter string) int64 {
+	count, _ := r.Shared.LoadOrStore(counter+r.Name, &atomic.Int64{})
+	return count.(*atomic.Int64).Add(1)
 }

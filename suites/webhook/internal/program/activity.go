@@ -31,14 +31,14 @@ func (p *Program) WaitUntilIdle(ctx context.Context) {
 // fixed time after that write, because programs do not signal when their caches are current, and a
 // controller may have to process an object first.
 func (p *Program) WaitForCaches(ctx context.Context) {
-	if left := p.project.Waits.Caches - p.project.Waits.Clock.Since(p.lastCachedWrite()); left > 0 {
+	if left := p.project.Waits.Caches - p.project.Waits.Clock.Since(p.LastCachedWrite()); left > 0 {
 		p.project.Waits.Sleep(ctx, left)
 		p.WaitUntilIdle(ctx)
 	}
 }
 
-// lastCachedWrite returns when Gatehouse last wrote a resource that the program lists or watches.
-func (p *Program) lastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
+// LastCachedWrite returns when Gatehouse last wrote a resource that the program lists or watches.
+func (p *Program) LastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
 
 // AwaitKind gives the program time to create the CRD for an object, as Gatekeeper does for a
 // ConstraintTemplate. The time counts from Gatehouse's last write. AwaitKind does not wait if the

@@ -178,7 +178,7 @@ func (e *Effects) Undo(ctx context.Context) (redo func()) {
 // put stores each object at its URL path, or deletes the stored object if the value is nil. It
 // ignores errors: at worst, a side effect cannot be reproduced, and is reported as a note.
 func (e *Effects) put(ctx context.Context, objects map[string]Object) {
-	api, lastWrite := e.program.api, e.program.lastCachedWrite()
+	api, lastWrite := e.program.api, e.program.LastCachedWrite()
 	for _, path := range slices.Sorted(maps.Keys(objects)) {
 		wanted, current := objects[path], api.Do(ctx, http.MethodGet, path, nil).Fields()
 		switch group := (apiproxy.Request{Path: path}).GroupResource().Group; {
@@ -191,7 +191,7 @@ func (e *Effects) put(ctx context.Context, objects map[string]Object) {
 			_ = api.Remove(ctx, current)
 		}
 	}
-	if e.program.lastCachedWrite().After(lastWrite) {
+	if e.program.LastCachedWrite().After(lastWrite) {
 		e.program.WaitForCaches(ctx)
 	}
 }

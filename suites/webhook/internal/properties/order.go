@@ -163,7 +163,12 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 	if !after.Allowed() {
 		return check.NotCheckedf("the request fails if Gatehouse's simulated webhook runs after your mutating webhook")
 	}
-	if len(p.Diff(before.Mutated, after.Mutated)) == 0 {
+	// As in SortedMutated, but only before.Sent has the containers of the simulated webhook.
+	diff := func(a, b *check.Result) []edit.Change {
+		return p.Diff(edit.SortAdded(before.Sent, a.Mutated), edit.SortAdded(before.Sent, b.Mutated))
+	}
+	changes := diff(before, after)
+	if len(changes) == 0 {
 		return check.Passed(after)
 	}
 	var varying []edit.Change // such as a time or a random name
@@ -172,9 +177,9 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 		if !second.Allowed() {
 			return check.NotCheckedf("the request was allowed once, but failed when Gatehouse repeated it")
 		}
-		varying = append(varying, p.Diff(first.Mutated, second.Mutated)...)
+		varying = append(varying, diff(first, second)...)
 	}
-	changes := edit.Except(p.Diff(before.Mutated, after.Mutated), varying)
+	changes = edit.Except(changes, varying)
 	if len(changes) > 0 {
 		return check.Failedf(after, "Gatehouse simulated another webhook that adds metadata and, in pod specs, "+
 			"containers; the two orders give different objects: with that webhook last instead of first, %s",

@@ -1,13 +1,16 @@
 package properties_test
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 func orderBugs() []Bug {
+	const unsorted = "securityContext: {capabilities: {add: [NET_RAW, KILL]}}" // the simulated webhook copies it
 	return []Bug{
 		{Rule: "order", Name: "denies changes after its own",
 			Key: "mutate.example.com create-after-peer", Want: "called again after Gatehouse's",
@@ -33,6 +36,26 @@ func orderBugs() []Bug {
 				for i := range r.Get("spec", "containers").([]any) {
 					r.Set("/work", "spec", "containers", edit.Index(i), "workingDir")
 				}
+			}},
+		{Rule: "order.result", Name: "counts the containers",
+			Key: "mutate.example.com create-before-peer", Want: "spec.hostname changes",
+			Admitted: strings.Replace(Pod, "image:", unsorted+", image:", 1),
+			Replace:  []string{Widgets, Pods, "IfNeeded", "Never"},
+			Mutate: func(r *Review) {
+				count := strconv.Itoa(len(r.Get("spec", "containers").([]any)))
+				r.Set(map[bool]string{false: count, true: "web"}[r.IsFixed], "spec", "hostname")
+			}},
+		{Rule: "order.result", Name: "reorders the user's list, or only its own items",
+			Key: "mutate.example.com create-before-peer", Want: "spec.ports changes",
+			Admitted: strings.Replace(Widget, "size: 3", "size: 3, ports: [{name: b}, {name: a}]", 1),
+			Replace:  []string{"IfNeeded", "Never"}, Bare: "the finding names the first webhook with a patch",
+			Mutate: func(r *Review) {
+				users, _ := r.Get("spec", "ports").([]any)
+				own := []any{object{"name": "c"}, object{"name": "d"}}
+				if r.Get("metadata", "annotations") != nil { // the simulated webhook was first
+					slices.Reverse(map[bool][]any{false: users, true: own}[r.IsFixed])
+				}
+				r.Set(append(users, own...), "spec", "ports")
 			}},
 	}
 }

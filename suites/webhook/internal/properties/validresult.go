@@ -342,8 +342,8 @@ func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
 			Fix:    "If objects of this kind need a name, accept this gap in a baseline.",
 		})
 	}
-	varying := p.Diff(named.Mutated, p.Repeat(named.Step).Mutated)
-	for _, change := range Lasting(p, named.Mutated, r.Mutated, varying) {
+	varying := p.Diff(named.SortedMutated(), p.Repeat(named.Step).SortedMutated())
+	for _, change := range Lasting(p, named.SortedMutated(), r.SortedMutated(), varying) {
 		if named.IsChanged() && !reflect.DeepEqual(change.Old, change.Path.Get(named.Sent)) {
 			return check.Failed(check.Finding{
 				Result: r, Webhook: named.Changer(change.Path), Reason: r.Reason(),

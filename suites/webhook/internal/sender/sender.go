@@ -56,6 +56,7 @@ type Sender struct {
 
 	storage    *storage
 	exits      exits
+	denials    denials
 	reconnects int
 	// finalizers caches the results of AddedFinalizers.
 	finalizers map[*check.Sample][]string
@@ -68,7 +69,8 @@ func New(
 ) *Sender {
 	s := &Sender{
 		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
-		registration: registration, counts: counts, exits: newExits(), finalizers: map[*check.Sample][]string{},
+		registration: registration, counts: counts, exits: newExits(), denials: newDenials(),
+		finalizers: map[*check.Sample][]string{},
 	}
 	s.storage = &storage{
 		api: api, clock: p.Waits.Clock, program: program, registration: registration, deleteAsUser: s.DeleteAsUser,
@@ -86,6 +88,7 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 	r := s.sendOnce(ctx, step)
 	r = s.repeatWithNewIssuer(ctx, r)
 	r = s.repeatWhileCachesFill(ctx, r)
+	r = s.repeatWhileCachesAreStale(ctx, r)
 	s.exits.add(r)
 	return r
 }

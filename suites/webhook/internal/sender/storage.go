@@ -31,8 +31,9 @@ type storage struct {
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when a setup object was last created, or a namespace labeled
-	// namespaces is the field Namespaces of the last step, and undoPatches revert what it has changed.
-	namespaces, undoPatches []Object
+	// namespaces is the field Namespaces of the last step. undoPatches revert it, by their URL paths.
+	namespaces  []Object
+	undoPatches map[string]Object
 	// uids maps each uid that is written in a setup object to the uid that the API server assigned.
 	// Requests use the assigned uids and results use the written ones, so that the results of a
 	// step stay the same when its setup is created again.
@@ -91,14 +92,16 @@ func (s *storage) labelNamespaces(ctx context.Context, namespaces []Object) {
 	if areEqual(namespaces, s.namespaces) {
 		return
 	}
-	for i, patch := range s.undoPatches {
-		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(s.namespaces[i]), patch)
+	for path, patch := range s.undoPatches {
+		s.api.Fail(s.api.Do(ctx, http.MethodPatch, path, patch).Err())
 	}
-	s.namespaces, s.undoPatches = namespaces, nil
-	for _, namespace := range namespaces { // the case reports an error, such as an invalid label
+	s.namespaces, s.undoPatches = namespaces, map[string]Object{}
+	for _, namespace := range namespaces {
 		before, _ := s.api.Read(ctx, namespace)
-		s.api.Do(ctx, http.MethodPatch, s.api.PathOf(namespace), namespace)
-		s.undoPatches = append(s.undoPatches, edit.MergePatch(edit.Merged(before, namespace), before))
+		path := s.api.PathOf(namespace)
+		if s.api.Do(ctx, http.MethodPatch, path, namespace).Err() == nil { // the case reports an invalid label
+			s.undoPatches[path] = edit.MergePatch(edit.Merged(before, namespace), before)
+		}
 	}
 	s.api.Fail(s.api.WaitUntilInEffect(ctx))
 	s.setUpAt = s.clock.Now()
