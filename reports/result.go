@@ -122,10 +122,7 @@ const NotEnded = "the run has not ended: it is still running, or it was killed"
 // needs to distinguish the findings of this rule. f.Level defaults to the rule's level.
 func (r *Result) Add(rule Rule, f Finding) {
 	f.Rule, f.Level = rule.ID, cmp.Or(f.Level, rule.Level)
-	f.Key, f.Aliases = newKey(rule, f.Key), slices.Clone(f.Aliases)
-	for i, alias := range f.Aliases {
-		f.Aliases[i] = newKey(rule, alias)
-	}
+	f.Key = newKey(rule, f.Key)
 	r.Findings = append(r.Findings, f)
 	r.addRule(rule)
 }
@@ -207,9 +204,6 @@ type Finding struct {
 	// Key identifies the finding in a baseline. It begins with the id of the rule, and is made of
 	// ids and paths: it has no title, message, value, line or time.
 	Key string `json:"key"`
-	// Aliases are the keys of findings that the run has dropped as duplicates of this one. An entry
-	// of a baseline for one of them accepts the finding too.
-	Aliases []string `json:"aliases,omitempty"`
 	// Cause, if not empty, is equal in all findings that come from the same bug. The text, HTML and
 	// Markdown reports show such findings as one. The summary also counts them as one, except that
 	// each failed case counts.

@@ -41,10 +41,7 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 		Target: cmp.Or(j.Target.Name, target.FakeAPI), Reports: j.Reports,
 	}
 	read := func(baseline *driver.Baseline) error {
-		j.run.IsKnown = func(f check.Finding) bool {
-			has := func(key string) bool { return baseline.Has(f.Check.ID + " " + key) }
-			return j.WriteBaseline || has(f.Key) || slices.ContainsFunc(f.Aliases, has)
-		}
+		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
 		j.accepted = baseline.Accepted(time.Now())
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"gomodules.xyz/jsonpatch/v2"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -104,10 +105,12 @@ type storeRun struct {
 	inputs         int    // the default is 1
 	resources      string // the default is stores
 	selector       string // the namespaceSelector of the validating webhook
+	operations     string // the default is all but CONNECT
 	// validate returns the message of a denial, or "". mutate and convert return the new object; mutate
 	// returns nil to deny a creation.
 	validate        func(storeReview) string
 	mutate, convert func(edit.Object) edit.Object
+	patch           string // a JSON patch for each creation, in place of mutate
 	baseline        string
 }
 
@@ -118,11 +121,16 @@ func (s storeRun) options(t *testing.T) webhook.Options {
 			"clientConfig: {url: 'https://stores.example.com/convert'}}}", true)
 		mux.HandleFunc("/convert", s.serveConversion)
 	}
-	if s.mutate != nil {
+	if s.mutate != nil || s.patch != "" {
 		manifests += fmt.Sprintf(storeWebhook, "Mutating", "mutate", cmp.Or(s.resources, "stores"))
 		mux.Handle("/mutate", decoding(func(r storeReview) admission.Response {
 			if r.Operation != "CREATE" {
 				return admission.Allowed("")
+			}
+			if s.patch != "" {
+				var operations []jsonpatch.Operation
+				_ = json.Unmarshal([]byte(s.patch), &operations) // the test fails without a patch
+				return admission.Patched("", operations...)
 			}
 			mutated := s.mutate(r.object)
 			if mutated == nil {
@@ -139,6 +147,9 @@ func (s storeRun) options(t *testing.T) webhook.Options {
 			denial := s.validate(r)
 			return admission.ValidationResponse(denial == "", denial)
 		}))
+	}
+	if s.operations != "" {
+		manifests = strings.ReplaceAll(manifests, "CREATE, UPDATE, DELETE", s.operations)
 	}
 	files := map[string]string{"gatehouse.yaml": "manifests: [stores.yaml]", "stores.yaml": manifests}
 	if s.samples != nil {
@@ -286,26 +297,6 @@ func TestLawBaselineHoldsForRandomMessages(t *testing.T) {
 		return denyIf(r.Operation == "UPDATE", message())
 	}
 	s.want(t, "delete-collection example.com/v1 Store", "update-annotation example.com/v1 Store")
-}
-
-func TestLawKeyOfADuplicateAccepts(t *testing.T) {
-	parallelAndSlow(t)
-	s := storeRun{rule: "answers", inputs: 30, samples: []string{store("a", "size: 1, copies: 1")}}
-	isEmpty := func(r storeReview) bool { return r.object != nil && r.spec("size") == nil && r.spec("copies") == nil }
-	s.validate = func(r storeReview) string { return panicIf(isEmpty(r), "no amount") }
-	s = s.accepted(t) // the key ends in -spec
-	s.samples = append(s.samples, store("b", "size: 1, owner: eve"))
-	if report := s.want(t); strings.Contains(allText(report), "no longer occurs") {
-		t.Errorf("the entry for the duplicate counts as stale:\n%s", allText(report))
-	}
-
-	s.validate = func(r storeReview) string {
-		panicIf(isEmpty(r), "no amount")
-		return panicIf(r.spec("copies") == 0.0, "division by zero")
-	}
-	s.want(t, "Store spec.copies")
-	s.baseline = ""
-	wantMatches(t, text(s.want(t, "Store -spec.size", "Store spec.copies")), map[string]int{"no amount": 1, "division by zero": 1})
 }
 
 func TestLawEachBypassHasAKey(t *testing.T) {

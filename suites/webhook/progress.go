@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -27,7 +28,9 @@ func (j *job) announceFailures(a *announcer) {
 		a.announce(result.Findings)
 	}
 	j.run.OnConfirmed = func(f check.Finding) {
-		if !slices.ContainsFunc(a.accepted, f.MayBeReportedAs) {
+		// The key is final only after the last input, so any entry of the rule may accept it.
+		isOfRule := func(key string) bool { return strings.HasPrefix(key+" ", f.Check.ID+" ") }
+		if !slices.ContainsFunc(a.accepted, isOfRule) {
 			var result reports.Result
 			result.Add(f.Check.Documented(), j.newFinding(f))
 			a.announce(result.Findings)
@@ -58,14 +61,7 @@ func (a *announcer) withdraw(final []reports.Finding) {
 }
 
 // brief returns the beginning of a text, redacted and in one line.
-func (a *announcer) brief(text string) string {
-	const maxLength = 200
-	line := []rune(strings.Join(strings.Fields(a.redact(text)), " "))
-	if len(line) > maxLength {
-		return string(line[:maxLength]) + "..."
-	}
-	return string(line)
-}
+func (a *announcer) brief(text string) string { return driver.Brief(a.redact(text)) }
 
 func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 	return func(other reports.Finding) bool {

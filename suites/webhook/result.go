@@ -81,7 +81,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 // bug while the report shows the old one.
 func (j *job) otherBugs(findings []check.Finding, index int) (evidence []reports.Evidence) {
 	for i, other := range findings {
-		if j.Baseline != "" && i != index && findings[index].SharesKeyWith(other) {
+		if j.Baseline != "" && i != index && findings[index].Key == other.Key {
 			text := stacktrace.WithOwnFrames(cmp.Or(other.StackTraces.String(), other.Message))
 			evidence = append(evidence, reports.Evidence{
 				Title: "another finding has the same baseline key, and may be the new one",
@@ -107,7 +107,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
-		Aliases: f.Aliases, Rank: f.Rank(), AboutRun: f.IsAboutRun,
+		Rank: f.Rank(), AboutRun: f.IsAboutRun,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Fix = cmp.Or(redact(fixFor(*o)), f.Fix)

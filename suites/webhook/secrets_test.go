@@ -193,6 +193,16 @@ func TestNoSecretIsPrinted(t *testing.T) {
 			}
 		})
 	}
+	t.Run("baseline", func(t *testing.T) {
+		parallelAndSlow(t)
+		o, out := injectorProject(t), t.TempDir()
+		o.Focus = "expects|denied|panics|contract.(answers|idempotent|messages.*)$"
+		o.Inputs, o.Baseline, o.WriteBaseline = 1, filepath.Join(out, "baseline.yaml"), true
+		if _, err := webhook.Check(t.Context(), o); err != nil || !strings.Contains(filesIn(t, out), "[redacted]") {
+			t.Errorf("got the error %v and the baseline\n%s", err, filesIn(t, out))
+		}
+		wantNoMarker(t, filesIn(t, out))
+	})
 	t.Run("init", func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("it starts the program three times")

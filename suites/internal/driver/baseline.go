@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
@@ -127,7 +125,8 @@ func (b *Baseline) Accepted(now time.Time) (keys []string) {
 
 // Apply marks the findings and the gaps that the baseline accepts, and adds notes on entries that
 // have expired or no longer occur. With --write-baseline, Apply first replaces the entries by the
-// failures, the warnings and the gaps of the result, and keeps their reasons and dates. It does not
+// failures, the warnings and the gaps of the result. Existing entries do not change. A new one gets
+// the start of its message as its reason, so the result must already be redacted. Apply does not
 // write the file after an incomplete run, such as one that ended in an error.
 //
 // wouldFind reports whether the run checked what a key is about. If not, for example because
@@ -136,10 +135,10 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 	if b == nil {
 		return nil
 	}
-	occurring, isComplete := b.keysOf(*r), r.Problem() == ""
+	occurring, isComplete := messagesByKey(*r), r.Problem() == ""
 	var unused []baselineEntry
 	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
-		if isComplete && !occurring.Has(key) && wouldFind(key) {
+		if _, occurs := occurring[key]; isComplete && !occurs && wouldFind(key) {
 			unused = append(unused, b.entries[key])
 		}
 	}
@@ -174,27 +173,18 @@ func whyIncomplete(r reports.Result) string {
 		reports.Count(len(inError), reports.KindCase), reports.Some(inError, maxNames))
 }
 
-// keysOf returns the keys of the failures, the warnings and the gaps.
-func (b *Baseline) keysOf(r reports.Result) sets.Set[string] {
-	keys := sets.New[string]()
+// messagesByKey returns the messages of the failures and the warnings, and the reasons of the gaps.
+func messagesByKey(r reports.Result) map[string]string {
+	messages := map[string]string{}
 	for _, f := range r.Findings {
 		if f.Level != reports.LevelNote {
-			keys.Insert(b.keyOf(f))
+			messages[f.Key] = f.Message
 		}
 	}
 	for _, gap := range r.Gaps {
-		keys.Insert(gap.Key)
+		messages[gap.Key] = gap.Reason
 	}
-	return keys
-}
-
-// keyOf returns the key under which the baseline has a finding: its own, or else an alias. If it has
-// neither, keyOf returns the own key.
-func (b *Baseline) keyOf(f reports.Finding) string {
-	if i := slices.IndexFunc(f.Aliases, b.Has); i >= 0 && !b.Has(f.Key) {
-		return f.Aliases[i]
-	}
-	return f.Key
+	return messages
 }
 
 // accept marks each finding and gap that has a current entry as accepted. If its entry has expired,
@@ -213,7 +203,7 @@ func (b *Baseline) accept(r *reports.Result) {
 		return cmp.Or(e.Reason, "it is in "+b.path)
 	}
 	for i, f := range r.Findings {
-		r.Findings[i].Accepted = reasonFor(b.keyOf(f))
+		r.Findings[i].Accepted = reasonFor(f.Key)
 	}
 	for i, gap := range r.Gaps {
 		r.Gaps[i].Accepted = reasonFor(gap.Key)
@@ -226,11 +216,12 @@ func (b *Baseline) accept(r *reports.Result) {
 	}
 }
 
-// write adds the keys, removes the unused entries, and replaces the file.
-func (b *Baseline) write(keys sets.Set[string], unused []baselineEntry) error {
-	for key := range keys {
+// write adds an entry for each new key of messages, removes the unused entries, and replaces the file.
+func (b *Baseline) write(messages map[string]string, unused []baselineEntry) error {
+	for key, message := range messages {
 		if !b.Has(key) {
-			b.entries[key] = baselineEntry{Key: key}
+			firstLine, _, _ := strings.Cut(message, "\n")
+			b.entries[key] = baselineEntry{Key: key, Reason: Brief(firstLine)}
 		}
 	}
 	for _, e := range unused {
@@ -246,6 +237,16 @@ func (b *Baseline) write(keys sets.Set[string], unused []baselineEntry) error {
 		_, err := w.Write(append([]byte(header), tree.Encode(list)...))
 		return err
 	})
+}
+
+// Brief returns the beginning of a text, in one line.
+func Brief(text string) string {
+	const maxLength = 200
+	line := []rune(strings.Join(strings.Fields(text), " "))
+	if len(line) > maxLength {
+		return string(line[:maxLength]) + "..."
+	}
+	return string(line)
 }
 
 // node returns the entry as a YAML mapping in which the field "key" comes first.

@@ -1,14 +1,18 @@
 package driver_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	gocmp "github.com/google/go-cmp/cmp"
 
@@ -30,7 +34,9 @@ func newResult(levels ...reports.Level) reports.Result {
 	r := reports.Result{
 		Unit: reports.KindWebhook, Start: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC),
 		Checked: []reports.Item{{Kind: reports.KindWebhook, Name: "a"}},
-		Gaps:    []reports.Gap{{Key: "gap webhook b", Items: []reports.Item{{Kind: reports.KindWebhook, Name: "b"}}}},
+		Gaps: []reports.Gap{
+			{Key: "gap webhook b", Reason: "no request", Items: []reports.Item{{Kind: reports.KindWebhook, Name: "b"}}},
+		},
 	}
 	for _, level := range levels {
 		r.Add(reports.Rule{ID: "rule", Level: level}, reports.Finding{Key: string(level)})
@@ -84,11 +90,14 @@ func TestBaselineWithoutEntries(t *testing.T) {
 }
 
 func TestBaselineIsWritten(t *testing.T) {
-	const before = "[{key: rule failure, reason: 'see: #7', expires: 2030-01-01}, {key: gone}, {key: untried}]"
+	const before = "[{key: rule failure, reason: 'see: #7', expires: 2030-01-01}, {key: gone}, {key: old}, {key: untried}]"
 	path := writeBaseline(t, before)
 	result := func() reports.Result {
 		r := newResult(reports.LevelFailure, reports.LevelNote)
-		r.Add(reports.Rule{ID: "odd", Level: reports.LevelWarning}, reports.Finding{Key: "a: [b] #c"})
+		r.Add(reports.Rule{ID: "odd", Level: reports.LevelWarning}, reports.Finding{
+			Key: "a: [b] #c", Message: "the first: line\nthe second",
+		})
+		r.Add(reports.Rule{ID: "old", Level: reports.LevelWarning}, reports.Finding{Message: "not a reason"})
 		return r
 	}
 	interrupted := result()
@@ -100,7 +109,10 @@ func TestBaselineIsWritten(t *testing.T) {
 	written := apply(t, path, true, result())
 	data, _ := os.ReadFile(path)
 	const want = `- key: gap webhook b
+  reason: no request
 - key: 'odd a: [b] #c'
+  reason: 'the first: line'
+- key: old
 - key: rule failure
   reason: 'see: #7'
   expires: "2030-01-01"
@@ -112,6 +124,29 @@ func TestBaselineIsWritten(t *testing.T) {
 	if read := apply(t, path, false, result()); read.Verdict != reports.VerdictPassed ||
 		read.Summary != written.Summary {
 		t.Errorf("got %q while writing, and %q later", written.Summary, read.Summary)
+	}
+}
+
+func TestAnyMessageCanBeAReason(t *testing.T) {
+	parts := []string{" ", "#", ": ", "- ", "'", `"`, `\`, "{", "*a", "null", "1", "\r", "\t", "\x1b[2J", "\xff", "\u2028", "ä"}
+	random := rand.New(rand.NewPCG(1, 0))
+	r := newResult()
+	for i := range 300 {
+		var message strings.Builder
+		for range i%5 + i/290*1000 {
+			message.WriteString(parts[random.IntN(len(parts))])
+		}
+		r.Add(reports.Rule{ID: "rule", Level: reports.LevelWarning}, reports.Finding{
+			Key: strconv.Itoa(i), Message: message.String(),
+		})
+	}
+	path := writeBaseline(t, "")
+	apply(t, path, true, r)
+	for _, f := range apply(t, path, false, r).Findings {
+		want := cmp.Or(driver.Brief(f.Message), "it is in "+path)
+		if f.Accepted != want || utf8.RuneCountInString(want) > 203 {
+			t.Errorf("got the reason %q, want %q, with at most 200 characters of the message", f.Accepted, want)
+		}
 	}
 }
 

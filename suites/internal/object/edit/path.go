@@ -44,6 +44,11 @@ func (p Path) HasPrefix(prefix Path) bool {
 	return len(p) >= len(prefix) && slices.Equal(p[:len(prefix)], prefix)
 }
 
+// IsLabelOrAnnotation reports whether p names one of the object's own labels or annotations.
+func (p Path) IsLabelOrAnnotation() bool {
+	return len(p) == 3 && p[0] == "metadata" && (p[1] == "labels" || p[1] == "annotations")
+}
+
 // Field returns the path without the indexes of list items.
 func (p Path) Field() Path { return slices.DeleteFunc(slices.Clone(p), IsIndex) }
 

@@ -311,13 +311,9 @@ type Finding struct {
 	Input         Input
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
-	// Aliases are the keys of the findings that Run has dropped as duplicates of this one. [Numbered]
-	// sets them.
-	Aliases []string
 
-	symptom    symptom
-	duplicates []Finding
-	impliedBy  *Finding // see Check.ImpliedBy
+	symptom   symptom
+	impliedBy *Finding // see Check.ImpliedBy
 }
 
 // Cause returns a string that is equal for all findings of one bug, so that reports can show them
@@ -446,7 +442,8 @@ func (f Finding) KeyFor(edits edit.Edits) string {
 	case f.Check.Scope == Samples:
 		words = append(words, sample.String())
 	default:
-		words = append(words, fmt.Sprint(sample.Object["apiVersion"], " ", sample.Object["kind"]), edits.Paths())
+		kind := fmt.Sprint(sample.Object["apiVersion"], " ", sample.Object["kind"])
+		words = append(words, kind, sample.forKey(edits).Paths())
 	}
 	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
 }

@@ -70,21 +70,21 @@ func (r *run) shrink(f *Finding) {
 	if found := s.find(s.smallest, rerunOptions{awaitsInformers: true, isShort: true}); found != nil {
 		*f = *found
 	}
-	f.Key, f.symptom, f.duplicates = original.Key, original.symptom, original.duplicates
+	f.Key, f.symptom = original.Key, original.symptom
 	if f.Check.Generalize != nil {
 		f.Field = original.Field
 	}
 }
 
-// narrow reduces the input of f, a batch of many edits, to the edits that are needed to reproduce
-// f. It tries to drop halves of the edits, then quarters, and so on.
+// narrow reduces the input of f to the edits that are needed to reproduce f. It tries to drop halves
+// of the edits, then quarters, and so on.
 func (r *run) narrow(f Finding) Finding {
 	const maxNeeded = 4 // a finding that seems to need more edits is probably flaky
 	isSame := func(other Finding) bool {
 		if other.Check != f.Check || other.KeyPart != f.KeyPart || other.Webhook != f.Webhook {
 			return false
 		}
-		if f.Check.IsKeyedByInput { // the message for a batch can have the errors of several edits
+		if f.Input.IsBatch && f.Check.IsKeyedByInput { // the message can have the errors of several edits
 			return other.hasPlaceOf(f) && !r.isSeenWithoutEdits(other)
 		}
 		return other.showsBugOf(f)
@@ -100,7 +100,7 @@ func (r *run) narrow(f Finding) Finding {
 			}
 		}
 	}
-	f.Input.IsBatch = len(f.Input.Edits) > maxNeeded
+	f.Input.IsBatch = f.Input.IsBatch && len(f.Input.Edits) > maxNeeded
 	return f
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -46,9 +45,8 @@ func withCausesOf(implying, findings []Finding) []Finding {
 	return findings
 }
 
-// withoutNested moves each finding that repeats others into their duplicates. It prefers to keep the
-// finding for an unedited sample, then one that removes a field, and among those the one with the
-// innermost field.
+// withoutNested drops each finding that repeats another. It prefers to keep the finding for an
+// unedited sample, then one that removes a field, and among those the one with the innermost field.
 func withoutNested(findings []Finding) (kept []Finding) {
 	for _, f := range slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
 		if a.Rank() == removes && b.Rank() == removes { // the innermost field is the most precise
@@ -56,13 +54,7 @@ func withoutNested(findings []Finding) (kept []Finding) {
 		}
 		return a.Rank() - b.Rank()
 	}) {
-		isDuplicate := false
-		for i := 0; i < len(kept) && f.keyedField() != nil; i++ {
-			if f.repeats(kept[i]) {
-				kept[i].duplicates, isDuplicate = append(kept[i].duplicates, f), true
-			}
-		}
-		if !isDuplicate {
+		if f.keyedField() == nil || !slices.ContainsFunc(kept, f.repeats) {
 			kept = append(kept, f)
 		}
 	}
@@ -74,7 +66,20 @@ func (f Finding) keyedField() edit.Path {
 	if !f.Input.IsEdited() || !f.Check.IsKeyedByInput {
 		return nil
 	}
-	return f.Input.Edits[0].Path.Field()
+	return f.Input.Sample.forKey(f.Input.Edits)[0].Path.Field()
+}
+
+// forKey returns edits of the sample as a key names them. An object without its only label has no
+// labels at all, because API servers drop the empty map. The same holds for annotations.
+func (s *Sample) forKey(edits edit.Edits) edit.Edits {
+	edits = slices.Clone(edits)
+	for i, e := range edits {
+		entries, _ := e.Path[:len(e.Path)-1].Get(s.Object).(Object)
+		if e.Op == edit.Remove && e.Path.IsLabelOrAnnotation() && len(entries) == 1 {
+			edits[i].Path = e.Path[:2]
+		}
+	}
+	return edits
 }
 
 // repeats reports whether f, a finding for a variation, shows the bug of other with the same request.
@@ -94,51 +99,16 @@ func (f Finding) repeats(other Finding) bool {
 	return isRelated && f.Place() == other.Place() && other.showsBugOf(f) && (f.IsCrash() || f.Cause() == other.Cause())
 }
 
-// MayBeReportedAs reports whether f may end up with another key or alias, which begins with the id of
-// a check. For example, Run drops a crash for a missing spec in favor of the same crash for a missing
-// spec.size. That is a guess for the progress output, and no reason to accept f.
-func (f Finding) MayBeReportedAs(key string) bool {
-	own := f.Check.ID + " " + f.KeyFor(f.Input.Edits)
-	switch {
-	case key == own:
-		return false
-	case f.Check.Generalize != nil:
-		return strings.HasPrefix(own, key)
-	case !f.Check.IsKeyedByInput:
-		return false
-	case !f.Input.IsEdited():
-		return strings.HasPrefix(key, own+" ")
-	}
-	field := f.Input.Edits[0].Path.OutsideLists() // any item of a list can stand for the others
-	for _, op := range []edit.Op{edit.Set, edit.Remove} {
-		nested := f.Check.ID + " " + f.KeyFor(edit.Edits{{Op: op, Path: field}})
-		if strings.HasPrefix(key, nested) || strings.HasPrefix(nested, key) {
-			return true
-		}
-	}
-	return false
-}
-
-// Numbered returns the findings of a check with unique keys, and with their aliases. If several bugs
-// share a key, the second gets the suffix #2, and so on. Dropped duplicates get the next numbers, so
-// that an alias is never the key of another bug.
+// Numbered returns the findings of a check with unique keys. If several bugs share a key, the second
+// gets the suffix #2, and so on.
 func Numbered(findings []Finding) []Finding {
-	reported, dropped := map[string][]Finding{}, map[string][]Finding{}
+	byKey := map[string][]Finding{}
 	for _, f := range findings {
-		reported[f.Key] = append(reported[f.Key], f)
-		for _, duplicate := range f.duplicates {
-			if !duplicate.isCoveredBy(dropped[duplicate.Key]) { // it can repeat several findings
-				dropped[duplicate.Key] = append(dropped[duplicate.Key], duplicate)
-			}
-		}
+		byKey[f.Key] = append(byKey[f.Key], f)
 	}
 	findings = slices.Clone(findings)
 	for i, f := range findings {
-		findings[i].Key = numberedKey(f.Key, f.numberAmong(reported[f.Key]))
-		for _, duplicate := range f.duplicates {
-			number := len(reported[duplicate.Key]) + duplicate.numberAmong(dropped[duplicate.Key])
-			findings[i].Aliases = append(findings[i].Aliases, numberedKey(duplicate.Key, number))
-		}
+		findings[i].Key = numberedKey(f.Key, f.numberAmong(byKey[f.Key]))
 	}
 	return findings
 }
@@ -152,12 +122,6 @@ func (f Finding) numberAmong(all []Finding) int {
 		}
 	}
 	return number
-}
-
-// SharesKeyWith reports whether f or one of its duplicates has the key of other, before they are
-// numbered.
-func (f Finding) SharesKeyWith(other Finding) bool {
-	return f.Key == other.Key || slices.ContainsFunc(f.duplicates, func(d Finding) bool { return d.Key == other.Key })
 }
 
 // compareBugs orders the findings with one key, whatever their inputs are. Crashes are in source

@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -210,8 +211,9 @@ func (r *run) reportUnexplained() Summary {
 			r.readRecordedCalls()
 		}
 	}
+	seen := slices.Concat(slices.Collect(maps.Values(r.seen))...) // includes those that were dropped as duplicates
+	all := func(s *Summary) []Finding { return slices.Concat(seen, s.Unconfirmed, s.Races) }
 	for _, wrong := range r.callLog.wrong {
-		all := func(s *Summary) []Finding { return slices.Concat(s.Findings, s.Unconfirmed, s.Races) }
 		f := callWarning(rest.Check, wrong)
 		if !f.isCoveredBy(rest.Findings) && !r.hasFinding(wrong, all) {
 			rest.Findings = append(rest.Findings, f)

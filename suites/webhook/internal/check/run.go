@@ -276,9 +276,13 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 // confirm it.
 func (r *run) keepFindings(in Input, a *attempt) {
 	for i, f := range a.findings {
-		if in.IsBatch && f.Check.IsKeyedByInput && !r.isSeen(f) {
+		switch {
+		case !f.Check.IsKeyedByInput || r.isSeen(f):
+		case in.IsBatch:
 			a.findings[i] = r.narrow(f)
 			a.blamedEdits = append(a.blamedEdits, a.findings[i].Input.Edits...)
+		case in.IsFromDenied: // a case also differs from the sample in unrelated fields
+			a.findings[i] = r.narrow(f)
 		}
 		a.findings[i] = r.withoutNeedlessEdits(a.findings[i])
 		if a.findings[i].KeyPart == raceKeyPart {

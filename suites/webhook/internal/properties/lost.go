@@ -13,11 +13,15 @@ import (
 // lostFields finds the keys for the fields that a webhook loses. One input cannot show whether it
 // loses a whole struct, or only some fields and then omits the empty struct. So a check reports
 // each field, and the key names the outermost struct around it that is only ever lost as a whole.
+// Labels and annotations are lost as a whole if the webhook keeps none of the user's.
 //
 // A scope names the objects that are comparable, such as those of one kind.
 type lostFields struct {
 	kept map[scopedField]edit.Path
 	lost sets.Set[scopedField]
+	// added has the values that the webhook gives to labels and annotations. If users have the same
+	// ones, it only seems to keep them. spared has the values that it kept while it lost others.
+	added, spared map[scopedField]sets.Set[string]
 	// divided has the structs of which the webhook keeps a part.
 	divided sets.Set[scopedField]
 	// findings has the field of each finding, by its webhook and its KeyPart.
@@ -37,24 +41,43 @@ type lostField struct {
 func newLostFields() *lostFields {
 	return &lostFields{
 		kept: map[scopedField]edit.Path{}, lost: sets.New[scopedField](), divided: sets.New[scopedField](),
+		added: map[scopedField]sets.Set[string]{}, spared: map[scopedField]sets.Set[string]{},
 		findings: map[string]lostField{},
 	}
 }
 
-// keep records the fields of an object that has passed through the webhook.
-func (l *lostFields) keep(scope string, result object) {
+// keep records the fields of the webhook's result for the object sent.
+func (l *lostFields) keep(scope string, sent, result object) {
 	for _, leaf := range edit.Leaves(result) {
+		field := scopedField{scope, leaf.Field().String()}
 		if !edit.IsZero(leaf.Get(result)) {
-			l.kept[scopedField{scope, leaf.Field().String()}] = leaf.Field()
+			l.kept[field] = leaf.Field()
+		}
+		switch value, _ := leaf.Get(result).(string); {
+		case !leaf.IsLabelOrAnnotation():
+		case leaf.Get(sent) != value:
+			l.added[field] = l.added[field].Union(sets.New(value))
+		case losesEntry(leaf[:2], sent, result):
+			l.spared[field] = l.spared[field].Union(sets.New(value))
 		}
 	}
 }
 
+// losesEntry reports whether result lacks a key that the map at a path has in sent.
+func losesEntry(path edit.Path, sent, result object) bool {
+	before, _ := path.Get(sent).(object)
+	after, _ := path.Get(result).(object)
+	return !sets.KeySet(after).IsSuperset(sets.KeySet(before))
+}
+
 // add records that a finding is about a lost field, whose path its KeyPart must contain.
 func (l *lostFields) add(lost lostField, f check.Finding) {
-	if !l.isComplete {
-		l.findings[fmt.Sprint(f.Webhook, f.KeyPart)] = lost
-		l.lost.Insert(scopedField{lost.scope, lost.path().String()})
+	if l.isComplete {
+		return
+	}
+	l.findings[fmt.Sprint(f.Webhook, f.KeyPart)] = lost
+	l.lost.Insert(scopedField{lost.scope, lost.path().String()})
+	if !lost.whole.IsLabelOrAnnotation() { // only the webhook's own labels may be left
 		l.divided.Insert(fieldsAlong(lost.scope, lost.whole[:len(lost.whole)-1].Field())...)
 	}
 }
@@ -74,12 +97,15 @@ func (l *lostFields) generalize(f check.Finding) (keyPart, field string) {
 	return f.KeyPart, f.Field
 }
 
-// complete marks the structs as divided that have a field which is never lost. That finds a union,
-// of which no input has two members.
+// complete marks the structs as divided that have a field which is spared or never lost. That also
+// finds a union, of which no input has two members.
 func (l *lostFields) complete() {
 	l.isComplete = true
 	for field, path := range l.kept {
-		if along := fieldsAlong(field.scope, path); !l.lost.HasAny(along...) {
+		along := fieldsAlong(field.scope, path)
+		isSpared := !l.added[field].IsSuperset(l.spared[field])
+		isNeverLost := l.added[field] == nil && !l.lost.HasAny(along...)
+		if isSpared || isNeverLost {
 			l.divided.Insert(along...)
 		}
 	}

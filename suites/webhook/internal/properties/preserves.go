@@ -208,7 +208,7 @@ func ofZero(f check.Finding, change edit.Change) check.Finding {
 
 func preservesFields(p *check.Pass, fields *lostFields) check.Outcome {
 	if created := p.Created(); created.Allowed() && reachesMutating(created) {
-		fields.keep(p.ResourceOf(created.Body).Kind, created.Mutated)
+		fields.keep(p.ResourceOf(created.Body).Kind, created.Body, created.Mutated)
 	}
 	evaluate := ifPatched(func(p *check.Pass, r *check.Result) check.Outcome { return removals(p, fields, r) })
 	return evaluate(p)

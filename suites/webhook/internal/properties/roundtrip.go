@@ -229,7 +229,7 @@ func losses(
 	last.Step = last.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
 	versions := min(from, to) + "-" + max(from, to)
 	scope := converterOf(p).Name + " " + versions
-	fields.keep(scope, last.Object)
+	fields.keep(scope, there.Old, last.Object)
 	changes := p.Diff(there.Old, last.Object)
 	var findings []check.Finding
 	for _, value := range lost {
