@@ -181,7 +181,9 @@ func TestBaseline(t *testing.T) {
 	run(t, options)
 	written, err := os.ReadFile(options.Baseline)
 	const want = "key: gap expression p spec.validations[0].expression\n" +
-		"- key: policy.types p spec.variables[0].expression imutable\n"
+		"  reason: the validation was never false, or the mutation never changed an object\n" +
+		"- key: policy.types p spec.variables[0].expression imutable\n" +
+		"  reason: 'the type check fails: undefined field ''imutable''; the expression: has(object.imutable)'\n"
 	_, keys, _ := strings.Cut(string(written), "\n- ")
 	if diff := cmp.Diff(want, keys); err != nil || diff != "" {
 		t.Errorf("the baseline (-want +got): %v\n%s", err, diff)
