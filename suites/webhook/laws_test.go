@@ -239,7 +239,7 @@ func TestLawExemptCaseHidesNoCrash(t *testing.T) {
 func TestLawEachCaseKeepsItsNamespace(t *testing.T) {
 	parallelAndSlow(t)
 	const bank = "{apiVersion: v1, kind: Namespace, metadata: {name: bank, labels: {env: %s}}}"
-	inBank := "create: " + store("a, namespace: bank", "size: 3")
+	inBank := "create: " + store("a, namespace: bank", "size: 3, owner: bob")
 	for _, ordinary := range []string{"namespace: {labels: {env: prod}}", "setup: [" + fmt.Sprintf(bank, "prod") + "]"} {
 		s := storeRun{rule: "answers", inputs: 20, selector: "{matchLabels: {env: prod}}"}
 		s.validate = func(r storeReview) string {

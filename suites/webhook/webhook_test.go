@@ -295,7 +295,7 @@ func TestBaseline(t *testing.T) {
 		t.Errorf("the baseline does not accept the finding:\n%s%s", text(written), text(known))
 	}
 	both := run(func(c corev1.ConfigMap) { needsShape(c); needsLabels(c) }, 0, false)
-	if got := keys(both, reports.LevelFailure); len(got) != 1 || !strings.HasSuffix(got[0], " -metadata.labels.a") {
+	if got := keys(both, reports.LevelFailure); len(got) != 1 || !strings.HasSuffix(got[0], " -metadata.labels") {
 		t.Errorf("want only the new bug as a failure:\n%s", text(both))
 	}
 	if fixed := text(run(nil, 0, false)); !strings.Contains(fixed, "no longer occurs: contract.answers") {

@@ -61,7 +61,7 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "answers", Name: "crashes for a pod without labels, or only without an image",
 			Edit: "-metadata.labels.a",
-			Key:  "mutate.example.com create v1 Pod -metadata.labels.a", Want: "the connection ends",
+			Key:  "mutate.example.com create v1 Pod -metadata.labels", Want: "the connection ends",
 			Replace: ForPods, Admitted: strings.Replace(Pod, "name: web}", "name: web, labels: {a: b}}", 1), Inputs: 100,
 			Mutate: func(r *Review) {
 				r.CrashIf(r.Get("metadata", "labels") == nil)
