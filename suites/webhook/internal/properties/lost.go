@@ -13,7 +13,7 @@ import (
 // lostFields finds the keys for the fields that a webhook loses. One input cannot show whether it
 // loses a whole struct, or only some fields and then omits the empty struct. So a check reports
 // each field, and the key names the outermost struct around it that is only ever lost as a whole.
-// Labels and annotations are lost as a whole if the webhook keeps none of the user's.
+// Labels and annotations count as one field if the webhook loses all that the user has set.
 //
 // A scope names the objects that are comparable, such as those of one kind.
 type lostFields struct {
