@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func TestKubernetesVersion(t *testing.T) {
@@ -80,6 +81,40 @@ spec:
 				t.Errorf("%s --kubernetes-version %s: status %d, %s; want status %d, %q", command[0], test.flags,
 					status, output, test.status, test.output)
 			}
+		}
+	}
+}
+
+// TestFaultBeginsWithItsRelease runs a correct policy that meets the known fault value-after-condition of 1.37.
+func TestFaultBeginsWithItsRelease(t *testing.T) {
+	skipIfShort(t, "it starts a process for each version")
+	dir := t.TempDir()
+	err := os.CopyFS(dir, fstest.MapFS{
+		"policy.yaml": {Data: []byte(`
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: copy}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]}
+  matchConditions: [{name: always, expression: "true"}]
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data', value: object.metadata.labels}]"}`)},
+		"test.yaml": {Data: []byte(`
+bind: true
+cases:
+- name: a
+  create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, labels: {team: red}}}
+  expect: {object: {data: {team: red}}}`)},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for release, want := range map[string]int{"1.36": 0, "1.37": exitNotConformant} {
+		process, _ := startServeProcess(t, []string{"policy", "test", dir, "--kubernetes-version", release})
+		if status := <-process.status; status != want {
+			t.Errorf("%s: status %d, want %d:\n%s", release, status, want, process.stdout.Contents())
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package policy_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -156,6 +157,52 @@ func TestBugs(t *testing.T) {
 				t.Errorf("want only the warnings %q, got:\n%s", tt.want, text(report))
 			}
 			if corrected := test(true); corrected.ExitStatus != 0 || len(warningsOf(corrected)) > 0 {
+				t.Errorf("with the correction:\n%s", text(corrected))
+			}
+		})
+	}
+}
+
+// TestFixNamesKnownFault checks that only the errors of the two known faults get a fix that names
+// them, and that the expression which the fix recommends works.
+func TestFixNamesKnownFault(t *testing.T) {
+	t.Parallel()
+	patch := func(path, value string) string {
+		return fmt.Sprintf(`{patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '%s', value: %s}]"}}`,
+			path, value)
+	}
+	const annotations, tolerations = "/metadata/annotations", "/spec/tolerations"
+	const rebuilt, eachRebuilt = "<<|||.transformMap(k, v, v)>>", "<<|||.map(t, t.transformMap(k, v, v))>>"
+	for name, tt := range map[string]struct{ mutation, fault string }{
+		"map":       {patch(annotations, "object.metadata.labels"+rebuilt), "value-after-condition"},
+		"namespace": {patch(annotations, "namespaceObject.metadata.labels"+rebuilt), "value-of-other-input"},
+		"list":      {patch(tolerations, "object.spec.tolerations"+eachRebuilt), "value-after-condition"},
+		"structs":   {patch(tolerations, "object.spec.tolerations.filter(t, true)"+eachRebuilt), "value-after-condition"},
+		"sum":       {patch(tolerations, "[{'key': 'a'}] + object.spec.tolerations"+eachRebuilt), "value-after-condition"},
+		"strings":   {patch("/spec/containers/0/args", "request.userInfo.groups<<|||.map(a, a)>>"), "value-of-other-input"},
+		"quantity":  {patch(annotations, "{'a': <<quantity('1')|||'1'>>}"), ""},
+		"apply": {`{patchType: ApplyConfiguration, applyConfiguration: {expression: "Object{spec: Object.spec{containers: ` +
+			`<<object.spec.containers + |||>>[Object.spec.containers{name: 'b', image: 'b'}]}}"}}`, "value-after-condition"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test := func(isRight bool) reports.Report {
+				return runCases(t, writeFiles(t, map[string]string{
+					"policy.yaml": mutating + forPods + `  matchConditions: [{name: always, expression: "true"}]` +
+						"\n  mutations: [" + version(tt.mutation, isRight) + "]",
+					"test.yaml": "bind: true\ncases: [{name: a, create: " + pod("name: a, labels: {a: b}", "image: a") + "}]",
+				}))
+			}
+			report := test(false)
+			i := slices.IndexFunc(report.Findings, func(f reports.Finding) bool { return f.Rule == "policy.error" })
+			if i < 0 {
+				t.Fatalf("want the warning policy.error, got:\n%s", text(report))
+			}
+			fix := report.Findings[i].Fix
+			if strings.Contains(fix, "known fault") != (tt.fault != "") || !strings.Contains(fix, tt.fault) {
+				t.Errorf("got the fix %q, want one that names the known fault %q", fix, tt.fault)
+			}
+			if corrected := test(true); corrected.ExitStatus != 0 {
 				t.Errorf("with the correction:\n%s", text(corrected))
 			}
 		})

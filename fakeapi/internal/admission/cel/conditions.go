@@ -9,6 +9,9 @@ import (
 	"github.com/google/cel-go/common/types"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/apiserver/pkg/util/compatibility"
+	basecompatibility "k8s.io/component-base/compatibility"
 )
 
 // Conditions are the matchConditions of a webhook or policy.
@@ -95,10 +98,18 @@ func (c *Conditions) Match(ctx context.Context, in *Input) (matched bool, failed
 // changes how all later mutations with these attributes see a built-in object: as a Go value, whose
 // lists, maps and structs a patch cannot always use. That is the known fault value-after-condition.
 func (c *Conditions) MatchBeforePatch(ctx context.Context, in *Input) (matched bool, failed string, err error) {
-	if len(c.names) > 0 {
+	if len(c.names) > 0 && hasValueAfterCondition() {
 		//lint:ignore SA1019 The fault is that the API server sets these fields.
 		in.Attributes.VersionedObject.UseSchemalessTypeRef, in.Attributes.VersionedOldObject.UseSchemalessTypeRef =
 			true, true
 	}
 	return c.Match(ctx, in)
+}
+
+// hasValueAfterCondition reports whether the release that this process acts as has the known fault
+// value-after-condition. The fault has no feature gate, so the emulated version does not matter.
+func hasValueAfterCondition() bool {
+	effective := compatibility.DefaultComponentGlobalsRegistry.EffectiveVersionFor(
+		basecompatibility.DefaultKubeComponent)
+	return effective.BinaryVersion().AtLeast(version.MajorMinor(1, 37))
 }

@@ -139,6 +139,16 @@ func Errors(step decision.Step, caseName string) (findings []Finding) {
 	return findings
 }
 
+// unusableValue matches the errors that the known faults value-after-condition and
+// value-of-other-input cause in a JSON patch. It does not match those for values without a JSON
+// form, such as a quantity, which fail on each release.
+var unusableValue = regexp.MustCompile(
+	`could not marshal to JSON: (type conversion error from ('list\(|'map\(|struct )|unsupported conversion to ref\.Val)`)
+
+// unusableItem is the error that value-after-condition causes in an ApplyConfiguration. An item that
+// really is not an object causes it too.
+const unusableItem = "associative list with keys may not have non-map elements"
+
 func (e expressionError) finding(caseName string) Finding {
 	f := Finding{
 		Rule: ErrorRule(), Place: e.Place, Key: e.Path, CausePart: e.Message,
@@ -148,6 +158,16 @@ func (e expressionError) finding(caseName string) Finding {
 	case e.IsInCRD():
 		f.Fix = "Test optional fields with has(), as in !has(self.size) || self.size < 10, including fields of " +
 			"oldSelf. Or make the field required."
+	case e.IsMutation() && unusableValue.MatchString(e.Message):
+		f.Fix = "Kubernetes 1.37 has two known faults that older releases do not have. After a match condition, a " +
+			"JSON patch cannot use a list, map or struct of a built-in object (value-after-condition). It can never " +
+			"use those in namespaceObject, request or built-in params (value-of-other-input). Build each level of " +
+			"the value again: a list with args.map(a, a), a map or a struct with labels.transformMap(k, v, v). " +
+			"For a part of the object, the operation copy also works."
+	case e.IsMutation() && strings.Contains(e.Message, unusableItem):
+		f.Fix = "Each item of this list must be an object. If the items come from the request's object, this is " +
+			"the known fault value-after-condition of Kubernetes 1.37. Then list only the items that you add " +
+			"or change: an ApplyConfiguration keeps the others."
 	case e.IsMutation():
 		f.Fix = "Test optional fields with has(). A JSON patch must add a parent such as /metadata/labels " +
 			"before its fields; an ApplyConfiguration does that itself."
