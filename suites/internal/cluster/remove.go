@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -21,16 +22,22 @@ const CleanupTimeout = 30 * time.Second
 
 var customResourceDefinitions = apiextensionsv1.Resource("customresourcedefinitions")
 
-// DeletionRank returns the sort key for deleting the object at an API path. Webhook configurations
-// and policies come first, because they could deny the other deletions. Namespaces come last.
+// policyPath matches the API paths of admission policies and of their bindings.
+var policyPath = regexp.MustCompile(`^/apis/admissionregistration\.k8s\.io/\w+/\w+admissionpolic`)
+
+// DeletionRank returns the sort key for deleting the object at an API path. Policies and their
+// bindings come first, because they could deny all other deletions. Webhook configurations come
+// next, because they could deny the rest. Namespaces come last.
 func DeletionRank(path string) int {
 	switch {
-	case strings.HasPrefix(path, "/apis/admissionregistration.k8s.io/"):
+	case policyPath.MatchString(path):
 		return 0
+	case strings.HasPrefix(path, "/apis/admissionregistration.k8s.io/"):
+		return 1
 	case IsNamespace(path):
-		return 2
+		return 3
 	}
-	return 1
+	return 2
 }
 
 // IsNamespace reports whether an API path refers to a Namespace, such as /api/v1/namespaces/demo.

@@ -65,9 +65,8 @@ func (l *leftovers) set(paths []string) {
 	l.onChange(l.all())
 }
 
-// all returns the paths in order of deletion: first configurations and policies, since they could
-// reject the other deletions, and at the end namespaces, with the case's own as the last one.
-// Otherwise, newer objects come first.
+// all returns the paths in order of deletion: by cluster.DeletionRank, and then newer objects first.
+// The case's own namespace is the last one.
 func (l *leftovers) all() []string {
 	paths := slices.Clone(l.paths)
 	slices.Reverse(paths)

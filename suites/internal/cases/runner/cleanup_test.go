@@ -26,6 +26,7 @@ func TestLeftoversInOrder(t *testing.T) {
 		"/api/v1/namespaces/own/pods/a", // deleted with the namespace
 		"/api/v1/namespaces/x-other/pods/a",
 		"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/x",
+		"/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/x", // a policy can protect it
 		"/api/v1/namespaces/x-other/pods/a",
 	} {
 		left.add(path, nil)
@@ -33,6 +34,7 @@ func TestLeftoversInOrder(t *testing.T) {
 	want := []string{
 		"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/x",
 		"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies/x",
+		"/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/x",
 		"/api/v1/namespaces/x-other/pods/a",
 		"/apis/rbac.authorization.k8s.io/v1/clusterroles/x",
 		"/api/v1/namespaces/x-other",

@@ -102,9 +102,16 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 		// Even a pass does not count: the case may have caused the outage.
 		err = cluster.JoinErrors(err, cluster.ErrOutage)
 	}
-	if cause, reason := whyNotRun(s, interference, err); reason != "" && left == nil {
+	cause, reason := whyNotRun(s, interference, err)
+	if reason != "" && left == nil {
 		o.Cause, o.Reason = cause, reason
 		return o
+	}
+	if reason != "" { // the cluster explains what went wrong in the steps, so only the failed cleanup counts
+		r.journal.failures, hasMismatch, err, rejection = nil, false, nil, ""
+	}
+	if !hasMismatch && err == nil {
+		r.last = nil // its response is not the cause of a failed cleanup
 	}
 	if hasMismatch {
 		o.Ending, o.ErrorCode = endingOfMismatch(r.last)
