@@ -71,7 +71,7 @@ func (e Entry) Row() (CauseRow, bool) {
 	what := e.Cause
 	switch {
 	case e.IsGroupedByTable():
-		what = "not true: " + commonestStatement(behaviors)
+		what = "failed: " + commonestStatement(behaviors)
 	case e.Label == Error && e.Fix != "":
 		what += "; " + e.Fix
 	}

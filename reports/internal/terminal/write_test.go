@@ -193,10 +193,10 @@ func TestSummaryOfAFailedRun(t *testing.T) {
 	got := write(t, reports.New(run), reports.TextOptions{Width: 80})
 	for _, want := range []string{`
 CASES  WHERE          WHAT IS WRONG
-    3  a/one          not true: It is common (and 1 more behavior)
+    3  a/one          failed: It is common (and 1 more behavior)
     2  2 tables of a  an expression fails: very very very very very very very
                         very very late reason
-    1  a/three        not true: It is common
+    1  a/three        failed: It is common
     1  a/one          a request gets 503
     1  a/one          a mechanism is missing
 2 errors: the server is too slow

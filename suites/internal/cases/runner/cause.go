@@ -93,6 +93,9 @@ func causeOfMismatch(r *run, rejection string) string {
 	ending, _ := endingOfMismatch(r.last)
 	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
 	isDenial := compare.IsDenial(rejection) && !compare.IsPolicyFailure(rejection)
+	// If the step expects an error without a code, only its other fields show that this is another error.
+	differsWithoutCode := strings.HasPrefix(f.Path, "expect.error.") && r.last.expect.Error.Code == 0
+	isOtherError := isUnexpected(r.last.expect, got) || differsWithoutCode
 	switch absent := absentField(f, r.last.calls); {
 	case absent != "":
 		return "the review lacks request." + absent
@@ -100,9 +103,9 @@ func causeOfMismatch(r *run, rejection string) string {
 		return "the review lacks " + field[1]
 	case field != nil && !isObjectField(field[2]):
 		return "the review has a wrong " + field[1]
-	case isUnexpected(r.last.expect, got) && ofExpression.MatchString(rejection):
+	case isOtherError && ofExpression.MatchString(rejection):
 		return "an expression fails: " + generalize(ofExpression.FindStringSubmatch(rejection)[1], r.vars)
-	case isUnexpected(r.last.expect, got) && !isDenial && cluster.IsUnavailable(got.Code):
+	case isOtherError && !isDenial && cluster.IsUnavailable(got.Code):
 		return causeOfCode(got.Code, rejection, r.vars)
 	case got.Status().Reason == metav1.StatusReasonAlreadyExists: // an earlier request was wrongly allowed
 	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
@@ -111,9 +114,9 @@ func causeOfMismatch(r *run, rejection string) string {
 		name := strings.TrimPrefix(f.Path, "expect.error.")
 		rejecter := generalize(rejecterOf(r.last), r.vars)
 		return fmt.Sprintf("the error has the %s %s, not %s, for %s", name, f.Actual, f.Expected, rejecter)
-	case isUnexpected(r.last.expect, got) && !isDenial && got.Code == http.StatusUnprocessableEntity:
+	case isOtherError && !isDenial && got.Code == http.StatusUnprocessableEntity:
 		return "the object is invalid: " + generalize(rejection, r.vars) // the message names the field
-	case isUnexpected(r.last.expect, got) && !isDenial:
+	case isOtherError && !isDenial:
 		// Include the message, because unrelated errors often have the same code and reason.
 		request := generalize(r.last.action.shape(), r.vars)
 		return fmt.Sprintf("%s gets %d: %s", request, got.Code, generalize(rejection, r.vars))

@@ -71,6 +71,33 @@ func TestCauses(t *testing.T) {
 	}
 }
 
+// TestUnavailableServerIsOneCause checks that a 503 has the same cause, whatever else the step expects.
+func TestUnavailableServerIsOneCause(t *testing.T) {
+	const message = "Resource kind /v1, Kind=ConfigMap not found."
+	causeFor := func(path string, expected *format.ExpectError) string {
+		last := &lastRequest{
+			action: &action{request: &client.Request{Method: "POST"}},
+			expect: format.Expect{Error: expected}, got: &client.Response{Code: 503},
+		}
+		journal := &journal{failures: []reports.Failure{{Path: path}}}
+		r := &run{c: &format.LoadedCase{ID: "a/b/c"}, journal: journal, last: last, vars: format.Vars{Case: "case"}}
+		return causeOf(r, nil, message)
+	}
+	want := causeFor("expect", nil)
+	for path, expected := range map[string]*format.ExpectError{
+		"expect.error.code":    {Code: 422},
+		"expect.error.reason":  {Reason: "Invalid"},
+		"expect.error.message": {Message: "type mismatch"},
+	} {
+		if got := causeFor(path, expected); got != want {
+			t.Errorf("%s: got the cause %q, want %q", path, got, want)
+		}
+	}
+	if got := causeFor("expect.error.message", &format.ExpectError{Code: 503, Message: "other"}); got == want {
+		t.Errorf("a step that expects the 503 has the cause %q too", got)
+	}
+}
+
 func TestErrorsHaveOneCauseForEachReason(t *testing.T) {
 	all := sets.New[string]()
 	reasons := []error{cluster.ErrTooSlow, ErrCannotWait, errInterrupted, context.DeadlineExceeded, io.EOF}
