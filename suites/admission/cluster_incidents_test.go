@@ -228,6 +228,17 @@ func TestPluginRenewsCredentials(t *testing.T) {
 	})
 }
 
+// TestUndeletableClaimIsNotAFailure has an owner whose policy denies both a step and the cleanup of a case.
+func TestUndeletableClaimIsNotAFailure(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, nil)
+		policy := ownerPolicy("persistentvolumeclaims", "Deny", "false")
+		loadRules(t, cluster.RESTConfig(), strings.Replace(policy, "CREATE", "DELETE", 1))
+		cluster.expect(t, "--focus /each-kind/persistent-volume-claim$", reports.VerdictError,
+			"2 errors: /api/v1/namespaces/*/persistentvolumeclaims/* was not deleted")
+	})
+}
+
 func TestUndeletableKinds(t *testing.T) {
 	t.Parallel()
 	focus := strings.Join([]string{

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/onsi/gomega"
@@ -20,8 +21,7 @@ func TestInertObjects(t *testing.T) {
 	defer server.Stop()
 	objects, err := inertObjects("test")
 	g.Expect(err).NotTo(gomega.HaveOccurred())
-	// No case creates a Node in a cluster, and a ClusterParam is deleted with its CRD.
-	kinds := sets.New("Namespace", "Node", "ClusterParam")
+	kinds := sets.New("Namespace", "ClusterParam") // a ClusterParam is deleted with its CRD
 	for _, object := range objects {
 		resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
 		_, err := dynamic.NewForConfigOrDie(server.RESTConfig()).Resource(resource).Create(t.Context(), object, dryRun)
@@ -31,8 +31,9 @@ func TestInertObjects(t *testing.T) {
 	set, err := format.Builtin()
 	g.Expect(err).NotTo(gomega.HaveOccurred())
 	for _, c := range set.Cases {
-		if !kinds.HasAll(c.ClusterKinds...) {
-			t.Errorf("%s creates %v: add the missing kind to inert.yaml", c.ID, c.ClusterKinds)
+		if !kinds.HasAll(c.ClusterKinds...) && !slices.Contains(c.Needs, format.NeedDisposable) {
+			t.Errorf("%s creates %v: add the missing kind to inert.yaml, or give the case the need disposable",
+				c.ID, c.ClusterKinds)
 		}
 	}
 }
