@@ -135,7 +135,7 @@ func TestInMutatedFields(t *testing.T) {
 	got := titles(InMutatedFields(nil, parse[Object](t, `{spec: {}}`),
 		parse[Object](t, `{spec: {env: [{name: MODE, value: fast}], policy: {a: 1, b: 2}}}`)))
 	want := []string{
-		`with {"name":"user-MODE","value":"fast"} in spec.env`, `with {"name":"MODE","value":"gatehouse"} in spec.env`,
+		`with {"name":"user-MODE","value":"fast"} in spec.env`, `with {"name":"MODE","value":"gatehouse-value"} in spec.env`,
 		`with spec.policy: {"b":2}`, `with spec.policy: {"a":1}`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

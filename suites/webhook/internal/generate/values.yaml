@@ -40,8 +40,9 @@ pod:
   - {op: append, path: [containers, 0, env], value: {name: GATEHOUSE_KEY, valueFrom: {secretKeyRef: {name: gatehouse-missing, key: a, optional: true}}}}
 - - {op: append, path: [containers, 0, envFrom], value: {secretRef: {name: gatehouse-missing, optional: true}}}
   - {op: append, path: [containers, 0, envFrom], value: {configMapRef: {name: gatehouse-missing, optional: true}}}
-- [{op: append, path: [initContainers], value: {name: gatehouse-first, image: "registry.example/first:v1"}}]
+- [{op: append, path: [initContainers], value: {name: gatehouse-a-name-of-63-characters-which-is-the-limit-for-labels, image: "registry.example/first:v1"}}]
 - [{op: append, path: [initContainers], value: {name: gatehouse-sidecar, image: "registry.example/sidecar:v1", restartPolicy: Always}}]
+- [{op: set, path: [containers, 0, name], value: gatehouse-a-container-whose-name-has-63-characters-is-the-limit}]
 - [{op: append, path: [tolerations], value: {key: example.com/dedicated, operator: Exists}}]
 - [{op: append, path: [imagePullSecrets], value: {name: gatehouse}}]
 - [{op: set, path: [nodeSelector, example.com/pool], value: fast}]
@@ -53,6 +54,9 @@ pod:
 - - op: set
     path: [affinity, nodeAffinity, preferredDuringSchedulingIgnoredDuringExecution]
     value: [{weight: 1, preference: {matchExpressions: [{key: example.com/fast, operator: Exists}]}}]
+- - op: set
+    path: [affinity, nodeAffinity, requiredDuringSchedulingIgnoredDuringExecution, nodeSelectorTerms]
+    value: [{matchExpressions: [{key: example.com/fast, operator: Exists}]}]
 - [{op: set, path: [containers, 0, resources], value: {limits: {example.com/gpu: "1"}, requests: {example.com/gpu: "1"}}}]
 - - {op: append, path: [volumes], value: {name: gatehouse-claim, persistentVolumeClaim: {claimName: gatehouse}}}
   - {op: append, path: [volumes], value: {name: gatehouse-empty, emptyDir: {}}}

@@ -353,8 +353,10 @@ func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 	v := &variator{}
 	addItem := func(list edit.Path, item any) {
 		v.add(0, edit.Append, list, renamed(item))
-		if _, hasValue := (edit.Path{"value"}).Get(item).(string); hasValue {
-			v.add(0, edit.Append, list, edit.With(item.(Object), Word, "value"))
+		fields, _ := item.(Object)
+		if _, hasValue := fields["value"].(string); hasValue || fields["valueFrom"] != nil {
+			// Not just Word, which the webhook's value can contain, as a part of the namespace.
+			v.add(0, edit.Append, list, edit.With(edit.Without(fields, "valueFrom"), Word+"-value", "value"))
 		}
 	}
 	for _, change := range edit.Diff(schema, object, mutated) {

@@ -28,7 +28,8 @@ func preservesChecks() []*check.Check {
 				"The finding is a note if Gatehouse has given the field a value that API servers reject.",
 			Effect: "Objects lose what users or other webhooks added to them.",
 			Fix: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
-				"with the path /- instead of replacing it.",
+				"with the path /- instead of replacing it. If the webhook removes the field on purpose, accept the " +
+				"finding in a baseline.",
 			Source: GoodPractices,
 		},
 		InGo:  "If the webhook encodes the whole object, it loses the fields that its types lack: update the types.",
@@ -38,13 +39,13 @@ func preservesChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelNote,
 			Statement: "A mutating webhook does not replace a value that the user has set. The finding is a " +
-				"warning if it replaces a string with an empty one, or if it replaces 0 or false in a custom " +
-				"resource.",
+				"warning if it replaces a string with an empty one, if it replaces 0 or false in a custom " +
+				"resource, or if it hides an environment variable with a second definition.",
 			Effect: "The stored value differs from the value that the user wrote.",
 			Fix:    "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
 			Source: GoodPractices,
 		},
-		InGo:  "If 0 or false are valid values, make the field a pointer.",
+		InGo:  "If 0 or false are valid values, the field must be a pointer.",
 		Scope: check.Inputs, Run: ifPatched(preservesValues),
 	}}
 }
@@ -201,7 +202,8 @@ func ofZero(f check.Finding, change edit.Change) check.Finding {
 	if !change.IsRemoval() && isExplicitZero(change.Old) {
 		f.Level = reports.LevelWarning
 		f.Effect = "Users cannot set the field to 0 or false."
-		f.Fix = "Distinguish an absent field from its zero value: in Go, make the field a pointer."
+		f.Fix = "If this value is meant to select the default, accept the finding in a baseline. Otherwise, set " +
+			"the default only if the field is absent. In Go, that needs a pointer."
 	}
 	return f
 }
@@ -310,7 +312,7 @@ func fieldFinding(r *check.Result, change edit.Change, message string) check.Fin
 func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 	effect := effectOf(p, r)
 	invalidAsWritten := sync.OnceValue(func() []edit.Path { return p.Control(r.Step, check.AllWebhooks).InvalidFields() })
-	return check.Join(check.Passed(r), check.Each(overwritten(p, r), func(change edit.Change) check.Outcome {
+	replaced := check.Each(overwritten(p, r), func(change edit.Change) check.Outcome {
 		if effect.isRemoved(change) {
 			return check.Join()
 		}
@@ -327,5 +329,6 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 			f.Fix = "Do not set the field to an empty string. If users must not set it, deny the request."
 		}
 		return check.Failed(f)
-	}))
+	})
+	return check.Join(check.Passed(r), replaced, hiddenVariables(r))
 }

@@ -105,6 +105,20 @@ func preservesBugs() []Bug {
 					r.Set("", "spec", "restartPolicy")
 				}
 			}},
+		{Rule: "preserves.values", Name: "hides a variable", Level: reports.LevelWarning, Replace: ForPods, Admitted: Pod,
+			Edit: `spec.containers[0].env: [{"name": "OPTIONS", "value": "gatehouse-value"}]`,
+			Key:  "mutate.example.com Pod spec.containers.env OPTIONS hidden", Want: "the patch defines it again",
+			Mutate: func(r *Review) {
+				path := edit.Path{"spec", "containers", edit.Index(0), "env"}
+				env, _ := r.Get(path...).([]any)
+				value := "--agent"
+				if r.IsFixed && strings.Contains(fmt.Sprint(env), "name:OPTIONS") {
+					value = "$(OPTIONS) --agent"
+				}
+				if r.Get(path[:3]...) != nil && !strings.Contains(fmt.Sprint(env), "--agent") {
+					r.Set(append(env, object{"name": "OPTIONS", "value": value}), path...)
+				}
+			}},
 		{Rule: "preserves", Name: "renames a key in two maps", Level: reports.LevelWarning, Inputs: 1,
 			Key: "mutate.example.com Pod spec.containers.resources.limits[example.com/old] moved", Want: "the same value",
 			Replace: ForPods, Admitted: strings.Replace(Pod, "image:", "resources: {limits: {example.com/old: 1}, requests: {example.com/old: 1}}, image:", 1),
