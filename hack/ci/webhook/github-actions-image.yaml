@@ -1,3 +1,6 @@
+# Before you add this job, run the check on your machine. Read the baseline that it writes, and commit it, even if it has no entries:
+#   helm template ... >manifests.yaml, as below
+#   gatehouse webhook --manifests manifests.yaml --image --tests test.yaml --baseline baseline.yaml --write-baseline
 name: third-party webhook
 on: [push, pull_request]
 permissions:
@@ -28,7 +31,7 @@ jobs:
           ~/.cache/go-build
           ~/go/pkg/mod
     - run: helm template vendor charts/vendor --namespace vendor --values values.yaml --include-crds >manifests.yaml
-    - run: .gatehouse/bin/gatehouse webhook --manifests manifests.yaml --image --tests test.yaml --out out
+    - run: .gatehouse/bin/gatehouse webhook --manifests manifests.yaml --image --tests test.yaml --strict --baseline baseline.yaml --out out
     - uses: actions/upload-artifact@v4
       if: always()
       with: {name: webhook-contract, path: out}

@@ -1,3 +1,5 @@
+# Before you add this job, run the check on your machine. Read the baseline that it writes, and commit it, even if it has no entries:
+#   gatehouse webhook --baseline baseline.yaml --write-baseline
 name: webhook
 on: [push, pull_request]
 permissions:
@@ -28,7 +30,7 @@ jobs:
         path: |
           ~/.cache/go-build
           ~/go/pkg/mod
-    - run: .gatehouse/bin/gatehouse webhook --out out
+    - run: .gatehouse/bin/gatehouse webhook --strict --baseline baseline.yaml --out out
     - uses: github/codeql-action/upload-sarif@v4 # the token for a fork may not write
       if: always() && hashFiles('out/results.sarif') != '' && !github.event.pull_request.head.repo.fork
       with: {sarif_file: out/results.sarif}

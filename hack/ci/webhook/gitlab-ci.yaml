@@ -1,3 +1,5 @@
+# Before you add this job, run the check on your machine. Read the baseline that it writes, and commit it, even if it has no entries:
+#   gatehouse webhook --baseline baseline.yaml --write-baseline
 webhook-contract:
   image: golang:1.26
   variables:
@@ -13,7 +15,7 @@ webhook-contract:
   - git -C .gatehouse checkout -q FETCH_HEAD
   - .gatehouse/hack/go -C .gatehouse build -o bin/gatehouse ./cmd/gatehouse
   - go build -o bin/manager ./cmd
-  - .gatehouse/bin/gatehouse webhook --out out
+  - .gatehouse/bin/gatehouse webhook --strict --baseline baseline.yaml --out out
   artifacts:
     when: always
     paths: [out]
