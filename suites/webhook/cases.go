@@ -31,7 +31,7 @@ func withOutput(result cases.Result) reports.Case {
 	switch {
 	case len(result.Failures) == 0:
 	case last.IsUntrusted():
-		result.Failures[0].Cause, result.Failures[0].Fix = check.CauseUntrusted, check.FixUntrusted
+		result.Failures[0].Cause, result.Failures[0].Fix = check.CauseUntrusted, last.FixForCertificate()
 		if n > 0 {
 			result.Transcript[n-1].Decision = "the call failed" // the failure's message has the error
 		}

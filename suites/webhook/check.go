@@ -124,6 +124,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		if i >= 0 {
 			summary = summaries[i]
 		}
+		summary.UnconfirmedFix = j.webhook.Program.FixForLease()
 		j.addFindings(result, summary)
 		noteRaces(result, summary)
 		if i < 0 || err != nil {

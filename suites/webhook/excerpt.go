@@ -38,7 +38,8 @@ func (j *job) excerptOf(f check.Finding) []reports.Evidence {
 	brief := func(object check.Object) string { return briefObject(f, object) }
 	switch {
 	case r.Title == "":
-	case r.Defect == check.EndsProcess && level != reports.LevelFailure: // the request may not be the cause
+	case r.Defect == check.EndsProcess && level != reports.LevelFailure:
+		add("the last request, which may not be the cause: "+titleOf(f), "")
 	case r.Broken != nil && !r.Broken.HasConnected():
 		add("the request did not reach the program", "")
 	case level != reports.LevelFailure || r.Defect == check.NotServed:

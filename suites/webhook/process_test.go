@@ -18,6 +18,7 @@ import (
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -161,6 +162,17 @@ func runOperator(ctx context.Context) error {
 			return err
 		}
 	}
+	if *mode == "repeats" {
+		for second := range 20 {
+			fmt.Printf("12:00:%02d.5 waiting for the database\n\tretrying\n", second)
+		}
+		return errors.New("gave up")
+	}
+	isLeader := (*mode == "leader-crashes" || *mode == "needs-lease") && takesLease(ctx, config)
+	if *mode == "needs-lease" && !isLeader {
+		fmt.Println("the lease is held")
+		return errors.New("another process is running")
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) {
 		if *mode == "never-ready" {
@@ -170,6 +182,9 @@ func runOperator(ctx context.Context) error {
 	decide := func(_ context.Context, r admission.Request) admission.Response {
 		if (*mode == "crashes" && r.Name == "sky") || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
+		}
+		if isLeader {
+			crashAsLeader()
 		}
 		if *mode == "gives-up" {
 			giveUp()
@@ -188,6 +203,26 @@ func runOperator(ctx context.Context) error {
 		mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
 	}
 	return http.ListenAndServeTLS("127.0.0.1"+*address, *certificate, *key, mux)
+}
+
+// takesLease reports whether this process has created the Lease of the operator.
+func takesLease(ctx context.Context, config *rest.Config) bool {
+	leases := kubernetes.NewForConfigOrDie(config).CoordinationV1().Leases("shop")
+	if _, err := leases.Get(ctx, "operator", metav1.GetOptions{}); err == nil {
+		return false
+	}
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "operator"}}
+	_, err := leases.Create(ctx, lease, metav1.CreateOptions{})
+	return err == nil
+}
+
+// crashAsLeader prints a stack trace during the first review, and ends the operator during the
+// second. So it looks like a controller that crashes between two reviews.
+func crashAsLeader() {
+	if os.Mkdir("printed", 0o700) != nil {
+		os.Exit(2)
+	}
+	fmt.Print("panic: nil map\nmain.reconcile()\n\t/src/controller.go:12\n")
 }
 
 // giveUp prints why the operator ends during its first review, and ends it during the second.

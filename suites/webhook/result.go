@@ -72,6 +72,9 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 			finding.Cause = ""
 		}
 		finding.Message += " (this did not occur again for the same request)"
+		if o.UnconfirmedFix != "" {
+			finding.Fix = cmp.Or(finding.Fix, f.Check.Fix) + " " + o.UnconfirmedFix
+		}
 		result.Add(f.Check.Documented(), finding)
 	}
 }
@@ -110,7 +113,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		Rank: f.Rank(), AboutRun: f.IsAboutRun,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
-		finding.Fix = cmp.Or(redact(fixFor(*o)), f.Fix)
+		finding.Fix = cmp.Or(redact(fixFor(*o, j.webhook.SchemaOf(f.Result.Sent))), f.Fix)
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
@@ -133,7 +136,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Source = config.File
 	}
 	if f.Result.IsUntrusted() {
-		finding.Fix = check.FixUntrusted
+		finding.Fix = f.Result.FixForCertificate()
 	}
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
@@ -158,18 +161,35 @@ func writtenByProgram(h *installation.Webhook) string {
 }
 
 // fixFor returns the fix for a faulty JSON patch operation, or "" if the rule's general fix
-// applies.
-func fixFor(o check.Operation) string {
+// applies. schema is that of the patched object.
+func fixFor(o check.Operation, schema *edit.Schema) string {
 	_, isText := o.Value.(string) // a patch that is a diff renames list items, which looks like a removal
-	switch {
+	switch escaped := withEscapedKey(o.Pointer, schema); {
+	case o.Err != nil && escaped != o.Pointer:
+		return fmt.Sprintf("In a JSON pointer, write the / of a key as ~1: %s.", escaped)
 	case o.Err != nil:
 		return fmt.Sprintf("Check whether the object has what the operation on %s needs. If a map or a list is "+
 			"absent, add it first.", o.Pointer)
 	case o.Replaces() && !isText:
 		return fmt.Sprintf("The operation replaces all of %s. If that exists, add single entries to it: a key "+
-			"to a map, and /- to a list.", o.Pointer)
+			"to a map, and /- to a list. If it drops entries on purpose, accept the finding in a baseline.", o.Pointer)
 	}
 	return ""
+}
+
+// withEscapedKey returns a JSON pointer in which all that follows a map of scalars, such as the
+// labels, is one key. Such a value has no fields, so each further / must be a part of its key.
+func withEscapedKey(pointer string, schema *edit.Schema) string {
+	path := edit.Path(strings.Split(strings.TrimPrefix(pointer, "/"), "/"))
+	for length := 1; length < len(path); length++ {
+		parent := edit.SchemaAt(schema, path[:length-1])
+		value := edit.Property(parent, path[length-1])
+		isScalar := !edit.IsUntyped(value) && value.Type != "object" && value.Type != "array"
+		if path[:length].IsLabelOrAnnotation() || (edit.IsMap(parent) && isScalar) {
+			return "/" + strings.Join(path[:length], "/") + "~1" + strings.Join(path[length:], "~1")
+		}
+	}
+	return pointer
 }
 
 // isBypassed reports whether a real cluster would admit the request of a finding, because the

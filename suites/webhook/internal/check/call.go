@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -76,13 +77,22 @@ func (r *Result) IsUntrusted() bool {
 	return r != nil && slices.ContainsFunc(r.Calls, (*Call).IsUntrusted)
 }
 
-// The cause and the fix of each finding and each failed case with an untrusted certificate.
-const (
-	CauseUntrusted = "the webhook's certificate is not trusted"
-	FixUntrusted   = "If the webhook has its own certificate, give its CA with --ca FILE, or with ca in " +
-		"gatehouse.yaml. It must be valid for the webhook's Service or URL. A program that Gatehouse starts " +
-		"can also read tls.crt and tls.key from ${certDir}: pass this placeholder in a flag or in run.env."
-)
+// CauseUntrusted is the cause of each finding and each failed case with an untrusted certificate.
+const CauseUntrusted = "the webhook's certificate is not trusted"
+
+// FixForCertificate returns the fix for a request for which IsUntrusted is true.
+func (r *Result) FixForCertificate() string {
+	const orOurs = " A program that Gatehouse starts can also read tls.crt and tls.key from ${certDir}: pass this " +
+		"placeholder in a flag or in run.env."
+	err := r.Calls[slices.IndexFunc(r.Calls, (*Call).IsUntrusted)].Err
+	if wrongName, isWrongName := errors.AsType[x509.HostnameError](err); isWrongName {
+		return "Issue the certificate with " + wrongName.Host + " among its subject alternative names." + orOurs
+	}
+	if invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err); isInvalid && invalid.Reason == x509.Expired {
+		return "Issue a certificate that is valid now." + orOurs
+	}
+	return "If the webhook has its own certificate, give its CA with --ca FILE, or with ca in gatehouse.yaml." + orOurs
+}
 
 // HasConnected reports whether the review reached the program.
 func (c *Call) HasConnected() bool {

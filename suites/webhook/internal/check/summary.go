@@ -18,6 +18,9 @@ type Summary struct {
 	// Races holds the findings that were not reproducible because a controller in the webhook's
 	// process changed the object.
 	Findings, Unconfirmed, Races []Finding
+	// UnconfirmedFix, if not "", says why the repetitions differed from the first request, and how
+	// to prevent that.
+	UnconfirmedFix string
 	// SkipReason says why the check was skipped or could not finish. Its Reason is empty if the
 	// check ran completely.
 	SkipReason reports.Gap
@@ -141,9 +144,10 @@ func (s Summary) unconfirmedGap(unconfirmed []Finding) reports.Gap {
 			return confirmed.Cause() == f.Cause() && confirmed.level() != reports.LevelNote
 		})
 	})
+	const usualFix = "Run the check again. If the gap stays, find out why equal requests get different responses."
 	return reports.Gap{
 		Reason:      "Gatehouse could not reproduce a finding: " + unconfirmed[max(i, 0)].Message,
-		Fix:         "Run the check again. If the gap stays, find out why equal requests get different responses.",
+		Fix:         cmp.Or(s.UnconfirmedFix, usualFix),
 		FromFinding: i < 0,
 	}
 }

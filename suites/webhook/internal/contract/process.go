@@ -3,6 +3,7 @@ package contract
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/pem"
@@ -119,7 +120,8 @@ func startsAgain(p *pass) check.Outcome {
 	f := check.Finding{
 		Result: &check.Result{LastOutput: failed.Output}, IsCertain: true,
 		KeyPart: "second-start", Message: "the webhook starts the first time, but cannot restart",
-		Fix: "At startup, accept what an earlier process left behind, such as objects on the API server.",
+		Fix: cmp.Or(w.Program.FixForLease(),
+			"At startup, accept what an earlier process left behind, such as objects on the API server."),
 	}
 	if w.Registration.Restart(p.Context()) == nil {
 		f.KeyPart, f.IsCertain = "own-requests", false
@@ -282,6 +284,9 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	client.Close()
 	connection, err := client.Server.DialTLS(ctx, client.TLS)
 	if err != nil {
+		if ending, _ := w.Registration.Recover(ctx); ending != "" {
+			return check.NotCheckedf("before Gatehouse sends SIGTERM, %s", ending)
+		}
 		return check.NotCheckedf("Gatehouse cannot connect to the webhook: %v", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()

@@ -17,6 +17,7 @@ import (
 	"k8s.io/component-base/version"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // StartError is the error of a process that has not become ready.
@@ -31,6 +32,17 @@ type StartError struct {
 func (e *StartError) Error() string {
 	return fmt.Sprintf("%v. The end of its output:\n%s", e.Err, process.End(e.Output))
 }
+
+// Summary is like Error, but has only the exception or the last line of the output.
+func (e *StartError) Summary() string {
+	output := strings.TrimSpace(e.Output)
+	if output == "" {
+		return e.Err.Error()
+	}
+	lastLine := output[strings.LastIndexByte(output, '\n')+1:]
+	return fmt.Sprintf("%v: %.300s", e.Err, cmp.Or(stacktrace.AtEnd(output).Exception(), lastLine))
+}
+
 func (e *StartError) Unwrap() error { return e.Err }
 
 // probes returns what must succeed before the process is ready: run.ready, or the probes of its container.

@@ -13,6 +13,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -50,6 +53,9 @@ type Program struct {
 	output       func() string
 	recoveries   int
 	restartError error
+	// requestsAfterRestart returns the API requests since the first restart that followed a crash or
+	// that failed. It is nil before such a restart.
+	requestsAfterRestart func() []apiproxy.Request
 }
 
 // Info says how the first start of a program went.
@@ -196,7 +202,7 @@ func (p *Program) LastOutput() string { return process.End(p.output()) }
 // and returns err.
 func (p *Program) redactOutput(err error) error {
 	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
-		failed.Output = process.End(p.project.Redactor().Text(failed.Output))
+		failed.Output = process.End(withoutRepeats(p.project.Redactor().Text(failed.Output)))
 	}
 	return err
 }
@@ -216,7 +222,11 @@ func (p *Program) Restart(ctx context.Context) error {
 		p.api.Fail(err)
 		return err
 	}
+	requests := p.proxy.Follow()
 	endpoint, err := p.endpoint.Restart(ctx)
+	if p.requestsAfterRestart == nil && (p.recoveries > 0 || err != nil) {
+		p.requestsAfterRestart = requests
+	}
 	if p.info.Images != nil && !errors.As(err, new(*deploy.StartError)) { // the engine or an init container has failed
 		p.api.Fail(err)
 	}
@@ -260,8 +270,34 @@ func (p *Program) LacksServer() reports.Gap {
 	case errors.Is(p.restartError, errEndsOften):
 		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Fix: "Fix the crashes first."}
 	case p.restartError != nil:
-		reason := "the webhook does not start again: " + p.project.Redactor().Text(p.restartError.Error())
-		return reports.Gap{Key: "restart", Reason: reason, Fix: check.CorrectFirst}
+		problem := p.restartError.Error()
+		if failed, hasRun := errors.AsType[*deploy.StartError](p.restartError); hasRun {
+			problem = failed.Summary()
+		}
+		reason := "the webhook does not start again: " + p.project.Redactor().Text(problem)
+		return reports.Gap{Key: "restart", Reason: reason, Fix: cmp.Or(p.FixForLease(), check.CorrectFirst)}
 	}
 	return reports.Gap{}
+}
+
+// FixForLease returns a fix if a restarted process had to wait for the Lease of its leader election,
+// and otherwise "". Gatehouse does not delete that Lease: the controllers would then meet the object
+// that has crashed them again, after each restart.
+func (p *Program) FixForLease() string {
+	failed, hasFailed := errors.AsType[*deploy.StartError](p.restartError)
+	if p.requestsAfterRestart == nil || (hasFailed && failed.HasEnded) { // a process that ends does not wait
+		return ""
+	}
+	requests := slices.DeleteFunc(p.requestsAfterRestart(), func(r apiproxy.Request) bool {
+		return r.GroupResource() != coordinationv1.Resource("leases") || r.Info().Name == "" || r.Code != http.StatusOK
+	})
+	for i, r := range requests {
+		// A process that may take a Lease writes it right after it has read it.
+		next := slices.IndexFunc(requests[i+1:], func(other apiproxy.Request) bool { return other.Path == r.Path })
+		if r.Method == http.MethodGet && (next < 0 || requests[i+1+next].Method == http.MethodGet) {
+			return fmt.Sprintf("The restarted process waited for the Lease %s, so its controllers did not run. "+
+				"Turn leader election off for the check, as with the argument --leader-elect=false.", r.Info().Name)
+		}
+	}
+	return ""
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -58,6 +59,34 @@ func (e *StartError) Error() string {
 
 func indent(text string) string {
 	return "  " + strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", "\n  ")
+}
+
+// timestamp matches a time of day, or the seconds or milliseconds since 1970.
+var timestamp = regexp.MustCompile(`\d\d:\d\d:\d\d([.,]\d+)?|\b1\d{9}(\.\d+|\d{3})\b`)
+
+// withoutRepeats returns a log with only the last of the messages that differ in nothing but their
+// time. A program that waits for something prints the same message again and again.
+func withoutRepeats(log string) string {
+	var messages []string // each has a line with a timestamp, and the lines without one that follow it
+	for _, line := range slices.Compact(slices.Collect(strings.Lines(log))) {
+		if len(messages) == 0 || timestamp.MatchString(line) {
+			messages = append(messages, "")
+		}
+		messages[len(messages)-1] += line
+	}
+	var kept []string
+	later := map[string]string{} // the rest of a later message, by its first line
+	for _, message := range slices.Backward(messages) {
+		first, rest, _ := strings.Cut(timestamp.ReplaceAllString(message, ""), "\n")
+		if laterRest, isRepeated := later[first]; !isRepeated || !strings.HasPrefix(laterRest, rest) {
+			later[first], kept = rest, append(kept, message)
+		}
+	}
+	slices.Reverse(kept)
+	if shortened := strings.Join(kept, ""); shortened != log {
+		return "(repeated messages are shown once)\n" + shortened
+	}
+	return log
 }
 
 // explainStart adds the rejected requests and the likely cause to the error of a process.

@@ -2,13 +2,16 @@ package properties
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
+	"slices"
 
 	admissionv1 "k8s.io/api/admission/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
 func responseChecks() []*check.Check {
@@ -95,11 +98,18 @@ const expectAbsentFields = "Optional fields may be absent, and lists may be empt
 // fixForBrokenCall returns the fix for the way in which r.Broken failed.
 func fixForBrokenCall(r *check.Result) string {
 	c := r.Broken
+	crashesForEdit := r.Input.IsEdited() && c.HasException()
+	missing := slices.IndexFunc(r.APIRequests, func(request apiproxy.Request) bool {
+		return request.Code == http.StatusNotFound && request.Info().Name != ""
+	})
 	switch {
 	case r.Defect == check.Hangs:
 		return "Answer within the webhook's timeout. Limit the time of each request that the webhook makes."
 	case r.Defect == check.EndsProcess && !c.HasException():
 		return "Find out why the process ends. If a review causes that, deny the request instead."
+	case r.Defect == check.EndsProcess:
+		return "Fix the line that the stack trace names. It can belong to the webhook, or to a controller " +
+			"that has read an earlier object."
 	case c.Err == nil && c.Code < http.StatusInternalServerError && !c.HasException():
 		return "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, even " +
 			"to deny it. Only a mutating webhook may add a patch, with its patchType."
@@ -107,6 +117,13 @@ func fixForBrokenCall(r *check.Result) string {
 		return "For DELETE, request.object is null: read request.oldObject. " + expectAbsentFields
 	case c.Request.SubResource != "":
 		return "Decode the object by request.kind, which can differ for a subresource. " + expectAbsentFields
+	case missing >= 0 && !crashesForEdit:
+		return fmt.Sprintf("During the review, the webhook got status 404 for %s. If it needs that object, add it "+
+			"to the manifests or to the samples. Otherwise, look for the reason in its message and output.",
+			r.APIRequests[missing])
+	case !r.Input.IsEdited() && !c.HasException():
+		return "Look for the reason in the webhook's message and output. If it needs another object, such as a " +
+			"ConfigMap, add that to the manifests or to the samples."
 	}
 	return "Allow or deny such an object. " + expectAbsentFields
 }

@@ -38,6 +38,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Object is a Kubernetes object as decoded JSON.
@@ -260,6 +261,9 @@ func (s *Sender) roundTrip(
 		}
 		if ending != "" && r.Broken != nil {
 			r.Defect = check.EndsProcess
+			if len(r.Broken.StackTraces) == 0 { // the process may have ended just before the call
+				r.Broken.StackTraces = stacktrace.AtEnd(last)
+			}
 		}
 	}
 	r.Output = process.End(output())

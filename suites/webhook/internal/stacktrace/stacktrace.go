@@ -155,6 +155,21 @@ func Find(output string) (found List) {
 	return found
 }
 
+// afterCrash matches the line that Node.js or go run prints after the stack trace of a crash.
+var afterCrash = regexp.MustCompile(`(Node\.js v\S+|exit status \d+)\s*$`)
+
+// AtEnd returns the stack trace with which the output of a process ends, or an empty list. If the
+// process went on after a stack trace, that one did not end it.
+func AtEnd(output string) List {
+	last := lastLine(afterCrash.ReplaceAllString(output, ""))
+	for _, t := range slices.Backward(Find(output)) {
+		if strings.Contains(last, lastLine(t.text)) {
+			return List{t}
+		}
+	}
+	return nil
+}
+
 const pythonHeader = "Traceback (most recent call last):"
 
 var (

@@ -140,3 +140,20 @@ func TestOtherPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestAtEnd(t *testing.T) {
+	const inGo = "panic: nil map\n\ngoroutine 1 [running]:\nmain.reconcile()\n\t/src/controller.go:12 +0x1d\n"
+	const inPython = "Traceback (most recent call last):\n  File \"/src/a.py\", line 3, in f\n    x['a']\nKeyError: 'a'\n"
+	const inNode = "TypeError: no a\n    at f (/src/a.js:3:1)\n\nNode.js v20.20.2\n"
+	for output, want := range map[string]string{
+		"started\n" + inGo:              "panic: nil map",
+		inPython:                        "KeyError: 'a'",
+		inNode:                          "TypeError: no a",
+		inPython + "FATAL: giving up\n": "",
+		"the lease is lost\n":           "",
+	} {
+		if got := AtEnd(output).Exception(); got != want {
+			t.Errorf("got the exception %q, want %q for:\n%s", got, want, output)
+		}
+	}
+}
