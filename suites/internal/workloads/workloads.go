@@ -21,6 +21,7 @@ import (
 	_ "k8s.io/kubernetes/pkg/apis/batch/install"
 	"k8s.io/kubernetes/pkg/apis/core"
 	_ "k8s.io/kubernetes/pkg/apis/core/install"
+	"k8s.io/kubernetes/third_party/forked/golang/expansion"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -65,6 +66,16 @@ func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, erro
 	err = errors.Join(legacyscheme.Scheme.Convert(pod, stored, nil), legacyscheme.Scheme.Convert(stored, pod, nil))
 	template.Spec = pod.Spec
 	return template, err
+}
+
+// ReferencedVariables returns the names of the environment variables to which a value of a container
+// refers with $(NAME). As for a kubelet, $$(NAME) is not a reference.
+func ReferencedVariables(value string) (names []string) {
+	expansion.Expand(value, func(name string) string {
+		names = append(names, name)
+		return ""
+	})
+	return names
 }
 
 // Decode converts a workload to its Go type, such as *appsv1.Deployment, which Children needs.

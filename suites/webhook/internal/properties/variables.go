@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/kubernetes/third_party/forked/golang/expansion"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -123,11 +123,8 @@ func (e environment) hiddenIn(mutated environment) []string {
 func (e environment) builtFrom(matches func(definition object) bool) sets.Set[string] {
 	names := sets.New[string]()
 	for _, definition := range e.definitions {
-		isBuiltFrom := matches(definition)
-		expansion.Expand(textOf(definition, "value"), func(referenced string) string {
-			isBuiltFrom = isBuiltFrom || names.Has(referenced)
-			return ""
-		})
+		referenced := workloads.ReferencedVariables(textOf(definition, "value"))
+		isBuiltFrom := matches(definition) || names.HasAny(referenced...)
 		names.Delete(textOf(definition, "name"))
 		if isBuiltFrom {
 			names.Insert(textOf(definition, "name"))
