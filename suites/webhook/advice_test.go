@@ -141,9 +141,10 @@ func TestHiddenVariableNamesItsWebhook(t *testing.T) {
 	})
 	appending := func(variable map[string]any) http.Handler {
 		operation := jsonpatch.NewOperation("add", "/spec/containers/0/env/-", variable)
-		return &admission.Webhook{Handler: admission.HandlerFunc(func(context.Context, admission.Request) admission.Response {
+		patch := func(context.Context, admission.Request) admission.Response {
 			return admission.Patched("", operation)
-		})}
+		}
+		return &admission.Webhook{Handler: admission.HandlerFunc(patch)}
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", appending(map[string]any{"name": "AGENT"}))

@@ -88,7 +88,8 @@ func (r *Result) FixForCertificate() string {
 	if wrongName, isWrongName := errors.AsType[x509.HostnameError](err); isWrongName {
 		return "Issue the certificate with " + wrongName.Host + " among its subject alternative names." + orOurs
 	}
-	if invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err); isInvalid && invalid.Reason == x509.Expired {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	if isInvalid && invalid.Reason == x509.Expired {
 		return "Issue a certificate that is valid now." + orOurs
 	}
 	return "If the webhook has its own certificate, give its CA with --ca FILE, or with ca in gatehouse.yaml." + orOurs

@@ -105,7 +105,8 @@ func preservesBugs() []Bug {
 					r.Set("", "spec", "restartPolicy")
 				}
 			}},
-		{Rule: "preserves.values", Name: "hides a variable", Level: reports.LevelWarning, Replace: ForPods, Admitted: Pod,
+		{Rule: "preserves.values", Name: "hides a variable", Level: reports.LevelWarning,
+			Replace: ForPods, Admitted: Pod,
 			Edit: `spec.containers[0].env: [{"name": "OPTIONS", "value": "gatehouse-value"}]`,
 			Key:  "mutate.example.com Pod spec.containers.env OPTIONS hidden", Want: "the patch defines it again",
 			Mutate: func(r *Review) {
