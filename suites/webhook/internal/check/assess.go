@@ -273,11 +273,6 @@ func (p *Pass) failsForDefaults(step Step, control *Result) bool {
 	return false
 }
 
-// isTurnedDown reports whether a webhook has denied a request, or the API server has rejected it as invalid.
-func (r *Result) isTurnedDown() bool {
-	return r.Denied() || (r.Rejected() && r.Code < http.StatusInternalServerError)
-}
-
 // hasReasonsOf reports whether the API server's error for r includes every cause in its error for
 // other. If other has no causes, it compares the status codes.
 func (r *Result) hasReasonsOf(other *Result) bool {
@@ -285,14 +280,6 @@ func (r *Result) hasReasonsOf(other *Result) bool {
 		return r.Rejected() && r.Code == other.Code
 	}
 	return sets.New(r.Causes...).HasAll(other.Causes...)
-}
-
-// OnlyOmits reports whether all edits of the input remove a field, or give it an object without fields.
-func (in Input) OnlyOmits() bool {
-	return !slices.ContainsFunc(in.Edits, func(e edit.Edit) bool {
-		fields, isObject := e.Value.(Object)
-		return e.Op != edit.Remove && !(isObject && len(fields) == 0)
-	})
 }
 
 // Restores reports whether the mutating webhooks set a default for every value that the input

@@ -3,7 +3,6 @@ package check
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -71,29 +70,6 @@ func (c *Call) HasException() bool { return c.Crash != "" || len(c.StackTraces) 
 
 // IsUntrusted reports whether API servers reject the certificate of the server.
 func (c *Call) IsUntrusted() bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
-
-// IsUntrusted reports whether a call of the request failed for its certificate. r may be nil.
-func (r *Result) IsUntrusted() bool {
-	return r != nil && slices.ContainsFunc(r.Calls, (*Call).IsUntrusted)
-}
-
-// CauseUntrusted is the cause of each finding and each failed case with an untrusted certificate.
-const CauseUntrusted = "the webhook's certificate is not trusted"
-
-// FixForCertificate returns the fix for a request for which IsUntrusted is true.
-func (r *Result) FixForCertificate() string {
-	const orOurs = " A program that Gatehouse starts can also read tls.crt and tls.key from ${certDir}: pass this " +
-		"placeholder in a flag or in run.env."
-	err := r.Calls[slices.IndexFunc(r.Calls, (*Call).IsUntrusted)].Err
-	if wrongName, isWrongName := errors.AsType[x509.HostnameError](err); isWrongName {
-		return "Issue the certificate with " + wrongName.Host + " among its subject alternative names." + orOurs
-	}
-	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
-	if isInvalid && invalid.Reason == x509.Expired {
-		return "Issue a certificate that is valid now." + orOurs
-	}
-	return "If the webhook has its own certificate, give its CA with --ca FILE, or with ca in gatehouse.yaml." + orOurs
-}
 
 // HasConnected reports whether the review reached the program.
 func (c *Call) HasConnected() bool {
@@ -234,11 +210,6 @@ func hasValues(value any) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(fields)), hasValues)
 	}
 	return value != nil
-}
-
-// HasResponse reports whether a webhook has answered a call of the request with an HTTP status code.
-func (r *Result) HasResponse(code int) bool {
-	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Code == code })
 }
 
 // particulars matches the parts of a message that are often values, or the id of a request.

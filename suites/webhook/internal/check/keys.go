@@ -4,11 +4,31 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // This file gives the findings of a check the keys that baselines have.
+
+// KeyFor returns the key that the finding would have if its input had the given edits. A key
+// contains the paths of the edits, but not their values. It names only the kind of the sample, so
+// that it stays the same if samples are added or renamed, unless the rule is about the sample itself.
+func (f Finding) KeyFor(edits edit.Edits) string {
+	words := []string{"", f.KeyPart}
+	if f.Webhook != nil {
+		words[0] = f.Webhook.String()
+	}
+	switch sample := f.Input.Sample; {
+	case sample == nil, !f.Check.IsKeyedByInput:
+	case f.Check.Scope == Samples:
+		words = append(words, sample.String())
+	default:
+		kind := fmt.Sprint(sample.Object["apiVersion"], " ", sample.Object["kind"])
+		words = append(words, kind, sample.forKey(edits).Paths())
+	}
+	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
+}
 
 // withoutDuplicates returns the findings of a check with one for each key and bug. Several samples
 // of a kind can have the same finding, and so can several fields after [Check.Generalize].
@@ -27,10 +47,6 @@ func withoutDuplicates(findings []Finding) (kept []Finding) {
 		}
 	}
 	return kept
-}
-
-func (f Finding) isCoveredBy(others []Finding) bool {
-	return slices.ContainsFunc(others, func(other Finding) bool { return other.Covers(f) })
 }
 
 // withCausesOf returns the findings of a check, linked to those with the same keys among the
@@ -80,23 +96,6 @@ func (s *Sample) forKey(edits edit.Edits) edit.Edits {
 		}
 	}
 	return edits
-}
-
-// repeats reports whether f, a finding for a variation, shows the bug of other with the same request.
-// Their edited fields must be equal or nested, such as spec and spec.size, unless other is for an
-// unedited sample of that kind.
-func (f Finding) repeats(other Finding) bool {
-	if f.Webhook != other.Webhook || f.KeyPart != other.KeyPart || f.level() != other.level() {
-		return false
-	}
-	a, b := f.keyedField(), other.keyedField()
-	isNested := b != nil && (a.HasPrefix(b) || b.HasPrefix(a))
-	hasSameKind := f.KeyFor(nil) == other.KeyFor(nil)
-	isRelated := isNested || (b == nil && hasSameKind)
-	if f.IsCrash() && !f.Result.Broken.HasException() { // different bugs may look the same
-		isRelated = isNested && hasSameKind
-	}
-	return isRelated && f.Place() == other.Place() && other.showsBugOf(f) && (f.IsCrash() || f.Cause() == other.Cause())
 }
 
 // Numbered returns the findings of a check with unique keys. If several bugs share a key, the second

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -111,45 +109,6 @@ func (o Outcome) HasMoreThanNotes() bool {
 // IsNotChecked reports whether a part of the outcome could not be checked.
 func (o Outcome) IsNotChecked() bool {
 	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == notChecked })
-}
-
-// conclude records the outcome of a check for one input: it reports the findings, and counts the
-// state for each webhook concerned.
-func (p *Pass) conclude(o Outcome) {
-	reached := sets.New[string]()
-	for _, r := range p.used {
-		reached.Insert(r.reached()...)
-	}
-	if len(reached) == 0 {
-		reached.Insert(wholeRule)
-	}
-	for _, part := range o.parts {
-		if part.state == failed {
-			p.report(part.finding)
-		}
-		if part.tested != "" {
-			p.count(part)
-			continue
-		}
-		for part.tested = range reached {
-			p.count(part)
-		}
-	}
-}
-
-// count records the state of the rule for one webhook or sample, unless a state with higher
-// precedence is already recorded for this input.
-func (p *Pass) count(added part) {
-	key := ruleFor{p.check, added.tested}
-	if added.state >= p.states[key].state {
-		p.states[key] = added
-	}
-}
-
-// ruleFor is a map key that pairs a check with the name of a webhook or a sample.
-type ruleFor struct {
-	check  *Check
-	tested string
 }
 
 // Unanswered returns a NotChecked outcome if the request could not be sent or got no valid

@@ -1,16 +1,12 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // This file makes sure that no failed call goes unreported, even if no check evaluated its request,
@@ -25,56 +21,6 @@ func CallsRule() reports.Rule {
 			"warning if Gatehouse knows no harmless reason for a failed call, and no selected rule reports it.",
 		Fix: "Check the object before you use its fields, and deny it with a message if it is invalid.",
 	}
-}
-
-// failure classifies how a webhook failed. It is comparable, so that results with the same failure
-// can be grouped.
-type failure struct {
-	webhook *installation.Webhook
-	// isCrash is false for a patch or a conversion that the API server has rejected.
-	isCrash bool
-	defect  Defect
-	code    int
-	// ownStep is the step id if the webhook's own process sent the request, and "" otherwise.
-	ownStep string
-	// lacksSpec is true if the rejected patch was for an object without a spec. That finding may be
-	// only a note, so it must not stand in for other rejected patches.
-	lacksSpec bool
-}
-
-func failureOf(r *Result) failure {
-	switch {
-	case r.Assessment() == OwnRequest:
-		return failure{webhook: r.Broken.Webhook, isCrash: true, ownStep: r.ID}
-	case r.Broken != nil:
-		return failure{webhook: r.Broken.Webhook, isCrash: true, defect: r.Defect, code: r.Broken.Code}
-	case r.FailsInConversion():
-		return failure{webhook: r.Calls[len(r.Calls)-1].Webhook}
-	}
-	return failure{webhook: r.Patcher().Webhook, lacksSpec: r.Patcher().object()["spec"] == nil}
-}
-
-// showsFailureOf reports whether r failed in the same way as other. If the source location of
-// other's crash is known, r must have crashed there too.
-func (r *Result) showsFailureOf(other *Result) bool {
-	return r.MayBeWrong() && failureOf(r) == failureOf(other) &&
-		slices.Contains([]string{"", r.failedStackTraces().Place()}, other.failedStackTraces().Place())
-}
-
-// crashSymptom returns the symptom of the call that got no valid response.
-func (r *Result) crashSymptom() symptom { return symptomOf(Finding{Result: r, Reason: r.Problem}) }
-
-// crashSymptom is equal for the findings of all checks about one crash. It is empty if the message
-// varies by itself.
-func (f Finding) crashSymptom() symptom {
-	if f.symptom.reason == "" {
-		return symptom{}
-	}
-	return f.Result.crashSymptom()
-}
-
-func (r *Result) failedStackTraces() stacktrace.List {
-	return cmp.Or(r.FailedCall(), &Call{}).StackTraces
 }
 
 // callLog collects the failed calls of a run, for reportUnexplained.
@@ -168,12 +114,6 @@ func (r *run) readLateStackTraces() {
 			r.dropLaterSteps(late)
 		}
 	}
-}
-
-// repeatsCrash reports whether two requests for the same variation crashed at the same source
-// location.
-func (r *Result) repeatsCrash(first *Result) bool {
-	return r.Input.IsEdited() && reflect.DeepEqual(r.Input, first.Input) && r.showsFailureOf(first)
 }
 
 // dropLaterSteps removes the findings for the same crash in other steps of a variation. Those steps
@@ -278,7 +218,3 @@ func callFinding(c *Check, r *Result, message string) Finding {
 		Key: key, CausePart: key, StackTraces: r.failedStackTraces(), symptom: r.crashSymptom(),
 	}
 }
-
-// Failure describes why the request failed: the problem of the broken call, or else the message of
-// the denial or rejection.
-func (r *Result) Failure() string { return cmp.Or(r.Problem, r.Reason()) }

@@ -173,17 +173,6 @@ func (r *Result) hasDenialOf(other *Result) bool {
 		r.Denial.Status().Code == other.Denial.Status().Code && r.Reason() == other.Reason()
 }
 
-// ApplyTo applies the edits of the input to stored, the sample as it was stored after admission.
-// Edits that come from a denied pod replace whole lists, such as the containers. ApplyTo reduces
-// them to the fields that differ, because an update must keep what admission added to the list
-// items.
-func (in Input) ApplyTo(stored Object) Object {
-	if in.IsFromDenied && stored["kind"] == "Pod" {
-		return edit.Between(in.Sample.Object, in.Object()).Apply(stored)
-	}
-	return in.Edits.Apply(stored)
-}
-
 const editingID = "update"
 
 // Editing returns the UPDATE that applies the edits of the input to the stored sample.

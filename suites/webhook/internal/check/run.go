@@ -38,37 +38,6 @@ type Options struct {
 	Redactor secrets.Redactor
 }
 
-// attempt is the state that the checks share while they run on one input: their findings and the
-// cached results of their requests.
-type attempt struct {
-	findings []Finding
-	// blamedEdits are the edits of a batch that turned out to trigger findings; see run.narrow.
-	blamedEdits edit.Edits
-	states      map[ruleFor]part
-	// results caches the results of this attempt by their JSON-encoded steps. ofSample is the same
-	// cache for the unedited sample.
-	results, ofSample map[string]*Result
-	// latest maps a step id to the last result that sendObserved got for it.
-	latest map[string]*Result
-	// broken holds the ids of the steps that crashed the webhook. brokenForSample holds the ids of
-	// the steps that already crashed it for the unedited sample.
-	broken, brokenForSample sets.Set[string]
-	// hanging holds the verbs of the steps for which the webhook timed out.
-	hanging   sets.Set[Verb]
-	observers []*Check
-	// onlyStep, if not "", is the id of the only step to send besides the plain creation. Other
-	// steps are skipped.
-	onlyStep        string
-	awaitsInformers bool
-}
-
-// omits reports whether a step should be skipped: it already crashes the webhook for the unedited
-// sample, it would probably time out, or onlyStep excludes it.
-func (a *attempt) omits(step Step) bool {
-	return a.brokenForSample.Has(step.ID) || a.hanging.HasAny(step.Verb, Create) ||
-		(a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID)
-}
-
 // run is the state of a call of Run.
 type run struct {
 	Options
@@ -83,22 +52,6 @@ type run struct {
 	kinds      map[*Resource]*UnusableKind
 	callLog    callLog
 	statistics []string
-}
-
-// findingID identifies a finding during a run. Unlike the key, it tells unedited samples apart: what
-// one of them shows says nothing about the variations of another.
-type findingID struct {
-	check       *Check
-	key, sample string
-}
-
-// idFor returns the id that the finding would have if its input had the given edits.
-func (f Finding) idFor(edits edit.Edits) findingID {
-	id := findingID{check: f.Check, key: f.KeyFor(edits)}
-	if s := f.Input.Sample; s != nil && f.Check.IsKeyedByInput && len(edits) == 0 {
-		id.sample = fmt.Sprint(s.Object, s.User) // samples can share a name
-	}
-	return id
 }
 
 // Run runs checks. It returns their summaries in the same order, followed by one for CallsRule, and statistics on
@@ -270,141 +223,6 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	}
 	r.keepFindings(in, a)
 	r.readRecordedCalls()
-}
-
-// keepFindings reduces each finding of an attempt to the edits that trigger it, and then tries to
-// confirm it.
-func (r *run) keepFindings(in Input, a *attempt) {
-	for i, f := range a.findings {
-		switch {
-		case !f.Check.IsKeyedByInput || r.isSeen(f):
-		case in.IsBatch:
-			a.findings[i] = r.narrow(f)
-			a.blamedEdits = append(a.blamedEdits, a.findings[i].Input.Edits...)
-		case in.IsFromDenied: // a case also differs from the sample in unrelated fields
-			a.findings[i] = r.narrow(f)
-		}
-		a.findings[i] = r.withoutNeedlessEdits(a.findings[i])
-		if a.findings[i].KeyPart == raceKeyPart {
-			r.newPass(nil, in, a).replaceCrash(f.Result)
-		}
-	}
-	r.confirm(a.findings)
-}
-
-// isSeen reports whether f duplicates a finding that is already confirmed. That includes the same
-// finding for the unedited sample, because then the edits of f are not what triggers the bug.
-func (r *run) isSeen(f Finding) bool {
-	repeatsSample := f.Input.Sample == nil && f.KeyPart == creationID // in a check that runs once
-	return f.isShownBy(r.seen[f.idFor(f.Input.Edits)]) || (repeatsSample && r.isKnownRace(f)) || r.isSeenWithoutEdits(f)
-}
-
-// isSeenWithoutEdits reports whether f is already confirmed for its unedited sample.
-func (r *run) isSeenWithoutEdits(f Finding) bool {
-	unedited := f.idFor(nil)
-	t, isTried := r.ofSamples[unedited]
-	return f.isShownBy(r.seen[unedited]) &&
-		(!isTried || t.recurrence == Always || slices.ContainsFunc(t.found, f.isSameFailure))
-}
-
-// isShownBy reports whether one of the others shows the bug of f, at its level or a worse one.
-func (f Finding) isShownBy(others []Finding) bool {
-	return slices.ContainsFunc(others, func(other Finding) bool { return other.showsBugOf(f) && !f.outweighs(other) })
-}
-
-// confirm tries to reproduce each new finding by running its check again. Depending on the result,
-// it adds the finding to the Findings, Races or Unconfirmed of the check's summary.
-func (r *run) confirm(findings []Finding) {
-	repeated := map[findingID][]Finding{} // the findings of further runs of the check
-	var last *attempt                     // the last of those runs
-	for _, f := range findings {
-		if r.isSeen(f) {
-			continue
-		}
-		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key && !f.outweighs(other) }
-		id := f.idFor(f.Input.Edits)
-		if f.IsCertain {
-			repeated[id] = append(repeated[id], f)
-		}
-		effort, seen := Effort{Never: maxConfirmations, Always: 1}, Repetitions{}
-		if slices.ContainsFunc(repeated[id], isSame) { // the runs for an earlier finding count too
-			seen = Repetitions{Runs: 1, Found: 1}
-		}
-		how := rerunOptions{awaitsInformers: true, isShort: true}
-		recurrence := seen.Repeat(effort, func() bool {
-			if r.err() != nil {
-				return false
-			}
-			last, how.isShort = r.rerun(f, f.Input, how), false
-			for _, other := range last.findings {
-				id := other.idFor(other.Input.Edits)
-				repeated[id] = append(repeated[id], other)
-			}
-			return slices.ContainsFunc(last.findings, isSame)
-		})
-		if r.err() != nil {
-			return
-		}
-		switch {
-		case recurrence != Never:
-		case f.IsCrash() && r.tested.SkipReason(NeedWebhook).Reason != "": // the webhook is still down
-			repeated[id], recurrence = append(repeated[id], f), Always
-		case f.Result != nil:
-			seen = Repetitions{Runs: effort.Never, HasOtherCause: r.isChangedByController(f, last.latest[f.Result.ID])}
-			recurrence = seen.Recurrence(effort)
-		}
-		switch summary := r.summaries[f.Check]; recurrence {
-		case Always, Flaky:
-			r.addConfirmed(f, slices.DeleteFunc(slices.Clone(repeated[id]), f.outweighs))
-		case Unrelated:
-			summary.Races = append(summary.Races, f)
-		default:
-			summary.Unconfirmed = append(summary.Unconfirmed, f)
-		}
-	}
-}
-
-// addConfirmed adds the repetitions of the finding first to the summary of their check, except those
-// whose bugs are known.
-func (r *run) addConfirmed(first Finding, findings []Finding) {
-	id, summary := first.idFor(first.Input.Edits), r.summaries[first.Check]
-	isSteady := slices.ContainsFunc(findings, func(f Finding) bool { return f.symptom.matches(first.symptom) })
-	for _, f := range findings {
-		if !isSteady { // a message that varies by itself identifies no bug
-			f.symptom = symptom{}
-		}
-		if f.isShownBy(r.seen[id]) {
-			continue
-		}
-		r.seen[id] = append(r.seen[id], f)
-		summary.Findings = append(summary.Findings, f)
-		if r.OnConfirmed != nil {
-			f.Key = numberedKey(f.Key, len(r.seen[id]))
-			r.OnConfirmed(f)
-		}
-	}
-}
-
-// maxConfirmations is the maximum number of times that a check runs again to reproduce a finding.
-// Once is not enough, because a race does not show each time.
-const maxConfirmations = 3
-
-type rerunOptions struct {
-	awaitsInformers bool
-	// isShort speeds up the rerun for a finding of [Check.Observe]: only the creation and the step
-	// that showed the finding are sent. This misses a bug that depends on the skipped steps.
-	isShort bool
-}
-
-// rerun runs the check whose request led to f again, on the given input.
-func (r *run) rerun(f Finding, in Input, o rerunOptions) *attempt {
-	a := r.newAttempt()
-	a.awaitsInformers = o.awaitsInformers
-	if o.isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
-		a.onlyStep = f.Result.ID
-	}
-	r.newPass(f.Origin, in, a).run()
-	return a
 }
 
 // coverage counts what the variations have tried.

@@ -116,16 +116,14 @@ func (s symptom) checksum() uint32 {
 	return crc32.ChecksumIEEE(words)
 }
 
-// Covers reports whether other, a finding of the same check, is a duplicate of f: it has the same
-// key, and nothing shows that it is another bug.
-func (f Finding) Covers(other Finding) bool { return f.Key == other.Key && f.showsBugOf(other) }
+// crashSymptom returns the symptom of the call that got no valid response.
+func (r *Result) crashSymptom() symptom { return symptomOf(Finding{Result: r, Reason: r.Problem}) }
 
-// showsBugOf reports whether other has the place, the patch operation and the message of f, apart
-// from values. For a note only the place counts, because baselines do not have notes.
-func (f Finding) showsBugOf(other Finding) bool {
-	return f.hasPlaceOf(other) && (other.isNote() || f.symptom.matches(other.symptom))
-}
-
-func (f Finding) hasPlaceOf(other Finding) bool {
-	return other.Place() == "" || other.Place() == f.Place()
+// crashSymptom is equal for the findings of all checks about one crash. It is empty if the message
+// varies by itself.
+func (f Finding) crashSymptom() symptom {
+	if f.symptom.reason == "" {
+		return symptom{}
+	}
+	return f.Result.crashSymptom()
 }

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"regexp"
 	"slices"
 	"time"
 
@@ -10,29 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// The ranks of findings, by what their inputs do to a sample.
-const (
-	keeps = iota
-	removes
-	setsOne
-	editsSeveral
-	hasNoSample
-)
-
-// Rank says how far the request of a finding is from an unchanged sample. The lowest rank is 0.
-func (f Finding) Rank() int {
-	switch edits := f.Input.Edits; {
-	case f.Input.Sample == nil && f.Result != nil:
-		return hasNoSample
-	case len(edits) == 0:
-		return keeps
-	case len(edits) > 1:
-		return editsSeveral
-	case edits[0].Op == edit.Remove:
-		return removes
-	}
-	return setsOne
-}
+// This file shrinks the input of a finding to the edits that the bug needs.
 
 const (
 	// maxShrunk is the number of findings of a check whose input is shrunk.
@@ -175,24 +152,4 @@ func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 		}
 	}
 	return nil
-}
-
-var numbers = regexp.MustCompile(`\d+`)
-
-// isLike reports whether two findings have the same webhook and, apart from numbers, the same
-// message. Shrinking requires this, because a smaller input with a different message may show a
-// different bug.
-func (f Finding) isLike(other Finding) bool {
-	return f.Webhook == other.Webhook &&
-		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
-}
-
-// isSameFailure is like isLike, but if both findings are crashes, their source locations must not
-// differ either.
-func (f Finding) isSameFailure(other Finding) bool {
-	if !f.IsCrash() || !other.IsCrash() {
-		return f.isLike(other)
-	}
-	f.Message, other.Message = f.Result.Problem, other.Result.Problem // ignore the text that each check adds
-	return f.isLike(other) && (f.hasPlaceOf(other) || other.hasPlaceOf(f))
 }

@@ -1,0 +1,143 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// This file finds the patch operation that causes a finding.
+
+// Blame returns f with Operation and Webhook set to the patch operation that made a change. It
+// returns f unchanged if it finds no such operation.
+func (f Finding) Blame(change edit.Change) Finding {
+	field := change.Path
+	for _, isToBlame := range []func(Operation) bool{ // the best evidence first
+		func(o Operation) bool { return o.changes(field) && o.makes(change) },
+		func(o Operation) bool { return o.makes(change) },
+		func(o Operation) bool { return o.changes(field) },
+	} {
+		if slices.ContainsFunc(f.Result.Operations(), isToBlame) {
+			return f.blaming(isToBlame)
+		}
+	}
+	return f.blaming(func(o Operation) bool { // an operation that adds null has no Changes
+		return len(f.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
+	})
+}
+
+// blaming returns f with Operation and Webhook set to the first patch operation for which isToBlame
+// is true, if there is one.
+func (f Finding) blaming(isToBlame func(Operation) bool) Finding {
+	operations := f.Result.Operations()
+	if i := slices.IndexFunc(operations, isToBlame); i >= 0 {
+		f.Operation, f.Webhook = &operations[i], operations[i].Call.Webhook
+	}
+	return f
+}
+
+// BlameRejection returns f with Operation set to the patch operation that makes the API server
+// reject the request, if it can identify one. It repeats the request with only the first n
+// operations, in a fixed order, and searches for the smallest n that causes the rejection.
+func (p *Pass) BlameRejection(f Finding) Finding {
+	rejected := f.Result
+	if !rejected.patchesApply() {
+		return f.blaming(func(o Operation) bool { return o.Err != nil })
+	}
+	targets := rejected.targets()
+	withFirst := func(n int) *Result {
+		step := rejected.Step
+		step.WithoutOperations = targets[n:]
+		return p.Control(step, ValidatingWebhooks)
+	}
+	added := reasonsOf(rejected).Difference(reasonsOf(withFirst(0))).UnsortedList()
+	if len(added) == 0 || len(targets) == 0 {
+		return f
+	}
+	i := sort.Search(len(targets)-1, func(i int) bool { return reasonsOf(withFirst(i + 1)).HasAny(added...) })
+	isValidated := withFirst(i).Allowed() || len(withFirst(i).Causes) > 0
+	if !isValidated { // the request failed before validation, which may hide the same error
+		return f
+	}
+	alike := slices.DeleteFunc(slices.Clone(rejected.Operations()), func(o Operation) bool {
+		return o.target() != targets[i]
+	})
+	// If the patch writes this field in several list items, blame only an item that the error
+	// names.
+	return f.blaming(func(o Operation) bool {
+		return o.target() == targets[i] && (len(alike) == 1 || slices.ContainsFunc(rejected.InvalidFields(), o.changes))
+	})
+}
+
+// WithoutFaultyOperations returns a control for f, a result of [Pass.BlameRejection], in which the
+// patches lack the operations that the API server rejects. It can take several requests, because one
+// error can hide another. The API server rejects the control too if some operations remain unknown.
+func (p *Pass) WithoutFaultyOperations(f Finding) *Result {
+	r, step, faulty := f.Result, f.Result.Step, sets.New[string]()
+	if f.Operation != nil {
+		faulty.Insert(f.Operation.target())
+	}
+	for r.Rejected() {
+		faulty.Insert(r.faultyTargets()...)
+		if len(faulty) == len(step.WithoutOperations) {
+			break
+		}
+		step.WithoutOperations = sets.List(faulty)
+		r = p.Control(step, 0)
+	}
+	return r
+}
+
+// faultyTargets returns the targets of the operations that do not apply, or write an invalid field.
+func (r *Result) faultyTargets() (targets []string) {
+	invalid := r.InvalidFields()
+	for _, o := range r.Operations() {
+		if o.Err != nil || slices.ContainsFunc(invalid, o.changes) || slices.ContainsFunc(invalid, o.WritesNull) {
+			targets = append(targets, o.target())
+		}
+	}
+	return targets
+}
+
+func (r *Result) patchesApply() bool {
+	return !slices.ContainsFunc(r.Operations(), func(o Operation) bool { return o.Err != nil })
+}
+
+// targets returns the distinct targets (see Operation.target) of all patch operations, in the order
+// of the calls. Within a call they are sorted, because many webhooks list their operations in a
+// random order.
+func (r *Result) targets() (all []string) {
+	for _, c := range r.Calls {
+		own := sets.New[string]()
+		for _, o := range r.Operations() {
+			if o.Call == c {
+				own.Insert(o.target())
+			}
+		}
+		all = append(all, sets.List(own.Delete(all...))...)
+	}
+	return all
+}
+
+// reasonsOf returns the type and the field of each validation error of a rejected request, or else
+// its status code. The set is empty if the API server did not reject the request, or if a patch
+// could not be applied.
+func reasonsOf(r *Result) sets.Set[string] {
+	reasons := sets.New[string]()
+	if !r.Rejected() || !r.patchesApply() {
+		return reasons
+	}
+	for _, cause := range r.Causes {
+		reasons.Insert(fmt.Sprint(cause.Type, " ", cause.Field))
+	}
+	if len(reasons) == 0 {
+		reasons.Insert(strconv.Itoa(r.Code))
+	}
+	return reasons
+}
