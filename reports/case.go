@@ -100,9 +100,13 @@ type Case struct {
 	Behaviors []string `json:"behaviors,omitempty"`
 	// Mechanisms are the parts of admission that the case needs, such as validating-webhooks.
 	Mechanisms []model.Mechanism `json:"mechanisms,omitempty"`
-	// Missing lists the mechanisms that the case needs but the server lacks. If it is not empty,
-	// the case counts as failed, and none of its requests were sent.
+	// Missing lists the mechanisms that the case needs, but that have no effect on this server or
+	// ignore namespaceSelector. If it is not empty, the case counts as failed, and none of its
+	// requests were sent.
 	Missing []model.Mechanism `json:"missing,omitempty"`
+	// Untested lists the Behaviors that a failed case could not test, for example because the
+	// server rejected its setup. The case does not fail them, but keeps them from passing.
+	Untested []string `json:"untested,omitempty"`
 	// Fault is the id of the known fault of Kubernetes that the case tests for, if any.
 	Fault string `json:"fault,omitempty"`
 	// File is the fixture's path, relative to the repository or to the directory given with
@@ -233,6 +237,11 @@ func (c Case) Table() string { return path.Dir(c.ID) }
 // TableCause returns the Cause of a failure that shows nothing specific. A table tests one subject,
 // so such failures in one table probably come from the same bug.
 func (c Case) TableCause() string { return "wrong results in " + c.Table() }
+
+// LeftUntested reports whether the case failed without testing one of its behaviors.
+func (c Case) LeftUntested(behavior string) bool {
+	return c.Outcome == Fail && slices.Contains(c.Untested, behavior)
+}
 
 // isWaived reports whether a waiver applies to the case. Such a case might have failed if it had
 // run normally, so it is reported as a gap even if other cases cover its behaviors.

@@ -184,13 +184,15 @@ func (r Result) Tallies() []Tally {
 	for _, item := range r.Checked {
 		count(item).Checked++
 	}
-	isCounted := map[Item]bool{} // an item can have several gaps
+	unchecked := r.untested()
 	for _, gap := range r.Gaps {
-		for _, item := range gap.Items {
-			if !isCounted[item] {
-				isCounted[item] = true
-				count(item)
-			}
+		unchecked = append(unchecked, gap.Items...)
+	}
+	isCounted := map[Item]bool{} // an item can have several gaps
+	for _, item := range unchecked {
+		if !isCounted[item] {
+			isCounted[item] = true
+			count(item)
 		}
 	}
 	return tallies

@@ -159,14 +159,14 @@ type BehaviorVerdict string
 const (
 	// Passed: at least one case passed and none failed.
 	Passed BehaviorVerdict = "passed"
-	// Failed: a case failed, even if the baseline accepts that.
+	// Failed: a case tested the behavior and failed, even if the baseline accepts that.
 	Failed BehaviorVerdict = "failed"
 	// HasKnownFault: a case failed because of a known fault.
 	HasKnownFault BehaviorVerdict = "known-fault"
 	// IsOptional: a case failed, but a server need not have the behavior.
 	IsOptional BehaviorVerdict = "optional"
-	// NotChecked: no case of the behavior passed or failed, or one of its cases was flaky or was
-	// prevented from running by the cluster.
+	// NotChecked: no case of the behavior passed or failed, or one of its cases was flaky, was
+	// prevented from running by the cluster, or failed before it could test the behavior.
 	NotChecked BehaviorVerdict = "not-checked"
 	// NotApplicable: the target is not expected to have the behavior, because of its version or its
 	// profile.
@@ -183,7 +183,7 @@ func (BehaviorVerdict) Values() []string {
 
 // AddConformance adds the verdicts on the behaviors that the cases of the result cover, and the
 // known faults of the server. A behavior of the profile is checked if one of its cases has run.
-// Otherwise, it is a gap.
+// Otherwise, it is a gap, unless the failure of a case stands for it: see Case.Untested.
 func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(r.inFocus(listed), r.Target, r.Cases)
@@ -202,6 +202,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		}
 	}
 	var list Checklist
+	untested := sets.New(r.untested()...)
 	for _, b := range r.Conformance.Behaviors {
 		item := Item{Kind: KindBehavior, Name: b.ID}
 		isLeftOut := r.Selection.Partial() && !applicable.HasAny(b.Cases...)
@@ -210,6 +211,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		case b.Verdict != NotChecked && b.Verdict != NotApplicable:
 			list.Check(item)
 		case waived.HasAny(b.Cases...): // see addWaivedCases
+		case untested.Has(item): // the failed case is reported, and has the key for a baseline
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
 			list.Add(item, Gap{Reason: b.Reason})
@@ -220,6 +222,23 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.addFaults()
 	r.warnOfPlainProbes()
 	r.noteNewerServer(listed)
+}
+
+// untested returns the behaviors that were not checked because a case failed before it could test
+// them.
+func (r Result) untested() (behaviors []Item) {
+	ids := sets.New[string]()
+	for _, c := range r.Cases {
+		if c.Outcome == Fail {
+			ids.Insert(c.Untested...)
+		}
+	}
+	for _, b := range cmp.Or(r.Conformance, &Conformance{}).Behaviors {
+		if b.Verdict == NotChecked && ids.Has(b.ID) {
+			behaviors = append(behaviors, Item{Kind: KindBehavior, Name: b.ID})
+		}
+	}
+	return behaviors
 }
 
 // inFocus returns the list with only the behaviors that the cases selected by --focus cover.
@@ -454,7 +473,7 @@ func behaviorsOf(listed *model.BehaviorList, target TargetInfo, results []Case) 
 		for _, r := range covering[b.ID] {
 			b.Cases = append(b.Cases, r.ID)
 		}
-		b.Verdict, b.Reason = behaviorVerdict(covering[b.ID])
+		b.Verdict, b.Reason = behaviorVerdict(b.ID, covering[b.ID])
 		if excluded := exclusion(entry, target); b.Verdict == NotChecked && excluded != "" {
 			b.Verdict, b.Reason = NotApplicable, excluded
 		}
@@ -468,7 +487,7 @@ func behaviorsOf(listed *model.BehaviorList, target TargetInfo, results []Case) 
 
 // behaviorVerdict returns the verdict on a behavior from the results of the cases that cover it. If
 // the behavior has neither passed nor failed, it also returns the reason.
-func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
+func behaviorVerdict(id string, covering []Case) (BehaviorVerdict, string) {
 	count, reasons := CaseCounts{}, map[Outcome]string{}
 	var notRun *Case // a case that applies to this version but did not run; preferably a selected one
 	for i, r := range covering {
@@ -484,8 +503,10 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 	switch {
 	case len(covering) == 0:
 		return NotChecked, "no case covers this behavior"
-	case count.Fail > 0:
+	case slices.ContainsFunc(covering, func(c Case) bool { return c.Outcome == Fail && !c.LeftUntested(id) }):
 		return Failed, ""
+	case count.Fail > 0:
+		return NotChecked, "a case failed before it could test this behavior"
 	case slices.ContainsFunc(covering, mightHaveFailed):
 		return NotChecked, covering[slices.IndexFunc(covering, mightHaveFailed)].Reason
 	case count.KnownFault > 0:

@@ -10,6 +10,8 @@ func TestBehaviorVerdict(t *testing.T) {
 	of := func(o Outcome) Case { return Case{Outcome: o} }
 	notRun := func(c NotRunCause, reason string) Case { return Case{Outcome: NotRun, Cause: c, Reason: reason} }
 	version := notRun(CauseVersion, "since 1.40")
+	untested := func(o Outcome, id string) Case { return Case{Outcome: o, Untested: []string{id}} }
+	const inSetup = "a case failed before it could test this behavior"
 
 	for name, tc := range map[string]struct {
 		covering []Case
@@ -32,10 +34,15 @@ func TestBehaviorVerdict(t *testing.T) {
 		"all cases are of other versions": {[]Case{version, version}, NotApplicable, "since 1.40"},
 		"one case is of this version": {[]Case{version, notRun(CauseTarget, "target cannot: audit")}, NotChecked,
 			"target cannot: audit"},
-		"a pass beside another version": {[]Case{version, of(Pass)}, Passed, ""},
+		"a failed setup":                 {[]Case{untested(Fail, "b")}, NotChecked, inSetup},
+		"a failed setup beside a pass":   {[]Case{of(Pass), untested(Fail, "b")}, NotChecked, inSetup},
+		"a failed setup beside a fail":   {[]Case{untested(Fail, "b"), of(Fail)}, Failed, ""},
+		"another behavior is not tested": {[]Case{untested(Fail, "other")}, Failed, ""},
+		"a waived setup":                 {[]Case{untested(Optional, "b")}, IsOptional, ""},
+		"a pass beside another version":  {[]Case{version, of(Pass)}, Passed, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, reason := behaviorVerdict(tc.covering)
+			got, reason := behaviorVerdict("b", tc.covering)
 			if got != tc.want || reason != tc.reason {
 				t.Errorf("got %s (%s), want %s (%s)", got, reason, tc.want, tc.reason)
 			}

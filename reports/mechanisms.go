@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
@@ -14,8 +16,8 @@ import (
 type Probe struct {
 	// Effect says whether the mechanism works.
 	Effect Effect `json:"effect"`
-	// Evidence describes the request on which the configuration had no effect, and the server's
-	// response.
+	// Evidence describes the request on which the configuration did not have the expected effect,
+	// and the server's response.
 	Evidence string `json:"evidence,omitempty"`
 }
 
@@ -29,6 +31,9 @@ const (
 	// EffectPlain means that the default probe showed no effect, but a simpler probe did. The
 	// simpler probe creates a ConfigMap, and needs fewer features of the server.
 	EffectPlain Effect = "plain"
+	// EffectEverywhere means that a configuration has an effect even in a namespace that its
+	// namespaceSelector does not select. So it would disturb the requests of all cases.
+	EffectEverywhere Effect = "everywhere"
 	// EffectNone means that the server stores the configurations, but no probe showed an effect.
 	EffectNone Effect = "none"
 	// EffectNotStored means that the server does not serve the kind of the mechanism's
@@ -38,11 +43,16 @@ const (
 
 // Values returns all effects.
 func (Effect) Values() []string {
-	return []string{string(EffectSeen), string(EffectPlain), string(EffectNone), string(EffectNotStored)}
+	return []string{
+		string(EffectSeen), string(EffectPlain), string(EffectEverywhere), string(EffectNone), string(EffectNotStored),
+	}
 }
 
-// IsMissing reports whether the server is known to lack the mechanism.
-func (p Probe) IsMissing() bool { return p.Effect == EffectNone || p.Effect == EffectNotStored }
+// IsMissing reports whether the server is known to lack the mechanism, or the part of it that keeps
+// cases apart. No case can then use its effect.
+func (p Probe) IsMissing() bool {
+	return p.Effect == EffectEverywhere || p.Effect == EffectNone || p.Effect == EffectNotStored
+}
 
 // MechanismCounts count the selected cases that need a mechanism, and their behaviors. A case that
 // has failed because a mechanism is missing counts only for that mechanism.
@@ -50,25 +60,32 @@ type MechanismCounts struct {
 	// Mechanism is the name of the mechanism. It is also the label that selects its cases with
 	// --labels.
 	Mechanism model.Mechanism `json:"mechanism"`
-	// Missing is true if cases failed because the mechanism has no effect on this server.
+	// Missing is true if cases failed because the mechanism has no effect on this server, or ignores
+	// namespaceSelector. The mechanism's Probe says which.
 	Missing bool `json:"missing,omitempty"`
 	Counts
 }
 
 // mechanismsOf returns the counts of each mechanism that has a selected case.
 func mechanismsOf(listed *model.BehaviorList, target TargetInfo, all []Case) (rows []MechanismCounts) {
+	overall := behaviorsOf(listed, target, all)
 	for _, m := range model.Mechanisms() {
 		cases := slices.DeleteFunc(slices.Clone(all), func(c Case) bool { return !c.countsFor(m) })
 		if len(cases) == 0 {
 			continue
 		}
-		row := MechanismCounts{Mechanism: m}
+		row, runnable := MechanismCounts{Mechanism: m}, sets.New[string]()
 		for _, c := range cases {
+			if c.Cause != CauseTarget {
+				runnable.Insert(c.ID)
+			}
 			row.CaseCounts.Add(c.Outcome)
 			row.Missing = row.Missing || len(c.Missing) > 0
 		}
-		for _, b := range behaviorsOf(listed, target, cases) {
-			if len(b.Cases) > 0 {
+		for i, b := range behaviorsOf(listed, target, cases) {
+			// Leave out a behavior that other cases have checked, if the target cannot run those of this row.
+			isCheckedElsewhere := !runnable.HasAny(b.Cases...) && overall[i].Verdict != b.Verdict
+			if len(b.Cases) > 0 && !isCheckedElsewhere {
 				row.BehaviorCounts.add(b.Verdict)
 			}
 		}

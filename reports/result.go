@@ -299,8 +299,8 @@ type TargetInfo struct {
 	Probes map[model.Mechanism]Probe `json:"probes,omitempty"`
 }
 
-// ClusterInfo describes how an existing cluster's own webhooks, policies and authorization affect a
-// conformance run.
+// ClusterInfo describes what restricts a conformance run on an existing cluster, such as its own
+// webhooks, policies and authorization.
 type ClusterInfo struct {
 	// Mutating lists the names of the mutating policies and webhooks that existed before the run.
 	Mutating []string `json:"mutating,omitempty"`
@@ -313,6 +313,9 @@ type ClusterInfo struct {
 	// UserDenial is the error with which the cluster rejected an impersonated user even though RBAC
 	// grants the user permission. It is empty if the user's request was allowed.
 	UserDenial string `json:"userDenial,omitempty"`
+	// UnservedVersion says how the cluster failed to serve the second version of a CRD whose first
+	// version it served. It is empty if the cluster served both, or neither.
+	UnservedVersion string `json:"unservedVersion,omitempty"`
 	// Undeletable lists one leftover object for each kind that the cluster lets the run create but
 	// not delete.
 	Undeletable []Undeletable `json:"undeletable,omitempty"`

@@ -177,10 +177,11 @@ func (r Result) CasesInError() (ids []string) {
 }
 
 // hasEvaluated reports whether an item of the command's main kind (r.Unit) was checked. An item in
-// a gap counts too, if some requests were sent for it.
+// a gap counts too, if some requests were sent for it, and so does a behavior whose case failed
+// before it could test it.
 func (r Result) hasEvaluated() bool {
 	hasRequests := func(item Item) bool { return item.Kind == r.Unit && item.Requests > 0 }
-	return r.Tallies()[0].Checked > 0 ||
+	return r.Tallies()[0].Checked > 0 || len(r.untested()) > 0 ||
 		slices.ContainsFunc(r.Gaps, func(gap Gap) bool { return slices.ContainsFunc(gap.Items, hasRequests) })
 }
 

@@ -101,18 +101,23 @@ func TestNoRetryAfterFailedCleanup(t *testing.T) {
 
 // TestNoRetryAfterWriteWithoutEffect checks a wrong response after which the wait for the write fails.
 func TestNoRetryAfterWriteWithoutEffect(t *testing.T) {
+	dir := writeTable(t, `{title: t, behaviors: [demo.read], cases: [{name: wrong}], steps: [{
+  create: {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: "as.${case}.example.com"},
+    spec: {group: "${case}.example.com", scope: Cluster, names: {plural: as, kind: A},
+      versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}},
+  expect: {object: {spec: {scope: Cluster}}}}]}`)
 	inBubble(t, func(t *testing.T) {
 		var creates atomic.Int32
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/customresourcedefinitions") &&
-				strings.Contains(peekBody(t, r), "name-other") && creates.Add(1) == 1 {
+				strings.Contains(peekBody(t, r), "as.wrong-") && creates.Add(1) == 1 {
 				w.WriteHeader(http.StatusCreated)
 				_, _ = io.WriteString(w, `{"kind": "CustomResourceDefinition", "spec": "invalid"}`)
 				return
 			}
 			next.ServeHTTP(w, r)
 		})
-		cluster.expect(t, "--focus ^custom-resources/definitions/name-other$", reports.VerdictNotConformant)
+		cluster.expect(t, "--builtin "+dir, reports.VerdictNotConformant)
 	})
 }
 

@@ -97,6 +97,9 @@ func TestPlainProbe(t *testing.T) {
 				t.Errorf("%s: got %+v, want the plain probe", m, probe)
 			}
 		}
+		if strings.Contains(got.stdout, string(reports.LostUpdate)) {
+			t.Errorf("no update was lost, but got:\n%s", got.stdout)
+		}
 	})
 }
 
@@ -238,11 +241,15 @@ steps: [{http: {path: /api/v1/namespaces/kube-public}, eventually: true}]}`)
 	})
 }
 
-func TestUnwrittenBaselineNamesCases(t *testing.T) {
+func TestUnwrittenBaselineSaysWhatToSkip(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, rejecting(429, isCreateOfConfigMap))
-		cluster.expect(t, "--write-baseline --baseline "+filepath.Join(t.TempDir(), "b.yaml")+" --focus "+mutatingCase,
-			reports.VerdictError, "a baseline cannot accept errors, and 1 case ended in one (reinvocation/if-needed/never)")
+		flags := "--write-baseline --baseline " + filepath.Join(t.TempDir(), "b.yaml") +
+			" --focus " + strings.Join([]string{mutatingCase, deniedCase, validCase}, "|")
+		const skip = "one-false|^(reinvocation/if-needed/never)$"
+		cluster.expect(t, flags+" --skip one-false", reports.VerdictError,
+			"a baseline cannot accept errors, and 1 case ended in one", "--skip='"+skip+"'")
+		cluster.expect(t, flags+" --skip="+skip, reports.VerdictPassed, "wrote 0 entries")
 	})
 }
 

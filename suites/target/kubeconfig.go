@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -147,7 +148,8 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 }
 
 // tryOut finds out what the cases can do on the cluster: delete objects, create namespaces and
-// pods, impersonate users, and use each admission mechanism. It adds the results to t.info.
+// pods, impersonate users, use CRDs with several versions, and use each admission mechanism. It adds
+// the results to t.info.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) error {
 	namespaceLabels, err := options.namespaceLabels()
 	if err == nil && !t.isShared {
@@ -166,13 +168,24 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 	}
 	if t.isShared {
 		t.info.Cluster.UserDenial = options.Shared.Info.Cluster.UserDenial
-	} else {
-		t.info.Cluster.UserDenial = t.TryUsers(ctx)
-		if t.info.Probes, err = t.TryMechanisms(ctx, options.Mechanisms); err != nil {
-			return err
-		}
+		t.info.Cluster.UnservedVersion = options.Shared.Info.Cluster.UnservedVersion
+	} else if err := t.tryFeatures(ctx, options); err != nil {
+		return err
 	}
 	t.ofAllServers, err = t.ForAllServers(t.config, t.run, t.info)
+	return err
+}
+
+// tryFeatures is the part of tryOut that only the first process of a run does, because it takes a
+// minute to find out that a feature is missing.
+func (t *clusterTarget) tryFeatures(ctx context.Context, options Options) (err error) {
+	t.info.Cluster.UserDenial = t.TryUsers(ctx)
+	var versions sync.WaitGroup
+	defer versions.Wait()
+	if options.ClusterKinds.Has("CustomResourceDefinition") {
+		versions.Go(func() { t.info.Cluster.UnservedVersion = t.TryCRDVersions(ctx) })
+	}
+	t.info.Probes, err = t.TryMechanisms(ctx, options.Mechanisms)
 	return err
 }
 

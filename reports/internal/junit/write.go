@@ -251,8 +251,9 @@ func caseMessage(e layout.Entry) string {
 		}
 		message += values
 	}
-	if behaviors := e.Result.Behaviors; len(behaviors) > 0 && len(behaviors[0]+": "+message) <= messageLimit {
-		return behaviors[0] + ": " + message
+	tested := slices.DeleteFunc(slices.Clone(e.Result.Behaviors), e.Result.LeftUntested)
+	if len(tested) > 0 && len(tested[0]+": "+message) <= messageLimit {
+		return tested[0] + ": " + message
 	}
 	return message
 }

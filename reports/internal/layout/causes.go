@@ -66,10 +66,13 @@ func (e Entry) Row() (CauseRow, bool) {
 	}
 	var behaviors []model.Behavior
 	for _, other := range e.all() {
-		behaviors = append(behaviors, other.covered...)
+		isUntested := func(b model.Behavior) bool { return other.Result.LeftUntested(b.ID) }
+		behaviors = append(behaviors, slices.DeleteFunc(slices.Clone(other.covered), isUntested)...)
 	}
 	what := e.Cause
 	switch {
+	case e.IsGroupedByTable() && len(behaviors) == 0:
+		what = "the setup fails, so no behavior was tested"
 	case e.IsGroupedByTable():
 		what = "failed: " + commonestStatement(behaviors)
 	case e.Label == Error && e.Fix != "":

@@ -23,7 +23,7 @@ type Entry struct {
 	// Fails says that the entry fails the run.
 	Fails bool
 	// Result is the case that shows the finding, or nil. Behaviors describes each behavior that the
-	// case covers, as "ID (KIND): STATEMENT".
+	// case covers, as "ID (KIND): STATEMENT". KIND also says if the case could not test it.
 	Result    *reports.Case
 	Behaviors []string
 	// Rerun is the command line that shows the finding again, or "".
@@ -89,7 +89,11 @@ func (e *Entry) setCase(c reports.Case, behaviors map[string]model.Behavior) {
 	for _, id := range c.Behaviors {
 		text := id
 		if b, isListed := behaviors[id]; isListed {
-			text = fmt.Sprintf("%s (%s): %s", id, b.Kind, b.Statement)
+			remark := string(b.Kind)
+			if c.LeftUntested(id) {
+				remark += ", not tested"
+			}
+			text = fmt.Sprintf("%s (%s): %s", id, remark, b.Statement)
 			e.covered = append(e.covered, b)
 		}
 		e.Behaviors = append(e.Behaviors, text)

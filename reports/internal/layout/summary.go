@@ -147,9 +147,12 @@ func MechanismLines(r reports.Report) (lines []MechanismLine) {
 		if n.NotChecked > 0 {
 			text += fmt.Sprintf(", %d not checked", n.NotChecked)
 		}
-		if m.Missing {
+		switch {
+		case m.Missing && r.Target.Probes[m.Mechanism].Effect == reports.EffectEverywhere:
+			text = "ignores namespaceSelector; " + text
+		case m.Missing:
 			text = "no effect; " + text
-		} else if n.Applicable() == 0 {
+		case n.Applicable() == 0:
 			text = "not applicable"
 		}
 		mark := NewAreaCell(m.Counts).Mark

@@ -25,6 +25,9 @@ func NewRunID() string { return utilrand.String(8) }
 // Manager.
 const ManagedByLabel, Manager = "app.kubernetes.io/managed-by", "gatehouse"
 
+// EstablishTimeout is how long it may take until a server serves a new custom resource.
+const EstablishTimeout = time.Minute
+
 // RunLabels returns the labels of the objects that the run with this id creates.
 func RunLabels(id string) map[string]string {
 	return map[string]string{ManagedByLabel: Manager, RunLabel: id}
@@ -32,7 +35,7 @@ func RunLabels(id string) map[string]string {
 
 // BestWebhooks returns which webhooks, validating or mutating, the suite should use for its own
 // checks, such as whether a change is in effect. probes says how well each mechanism worked on this
-// server. It returns "" if neither has an effect.
+// server. It returns "" if neither can be used.
 func BestWebhooks(probes map[model.Mechanism]reports.Probe) model.Mechanism {
 	const untried = ""
 	for _, effect := range []reports.Effect{reports.EffectSeen, reports.EffectPlain, untried} {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
@@ -161,7 +163,7 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 }
 
 // whyIncomplete explains why no baseline is written for a run, and names the cases that ended in an
-// error.
+// error. For a conformance run, it adds the flag that leaves them out.
 func whyIncomplete(r reports.Result) string {
 	const maxNames = 20
 	inError := r.CasesInError()
@@ -169,8 +171,25 @@ func whyIncomplete(r reports.Result) string {
 		problem, _, _ := strings.Cut(r.Problem(), "\n")
 		return "the run is incomplete (" + problem + ")"
 	}
-	return fmt.Sprintf("a baseline cannot accept errors, and %s ended in one (%s)",
-		reports.Count(len(inError), reports.KindCase), reports.Some(inError, maxNames))
+	text := "a baseline cannot accept errors, and " + reports.Count(len(inError), reports.KindCase) + " ended in one"
+	if r.Conformance == nil { // only that command has --skip
+		return text + " (" + reports.Some(inError, maxNames) + ")"
+	}
+	return text + "; if the errors recur, run with " + skipFlag(r.Selection.Skip, inError)
+}
+
+// skipFlag returns the flag --skip, quoted for a shell, that leaves out the cases with these ids in
+// addition to those that the pattern of an earlier --skip matches.
+func skipFlag(earlier string, ids []string) string {
+	var patterns []string
+	for _, id := range ids {
+		patterns = append(patterns, regexp.QuoteMeta(id))
+	}
+	pattern := "^(" + strings.Join(patterns, "|") + ")$"
+	if earlier != "" {
+		pattern = earlier + "|" + pattern
+	}
+	return "--skip=" + shellescape.Quote(pattern)
 }
 
 // messagesByKey returns the messages of the failures and the warnings, and the reasons of the gaps.

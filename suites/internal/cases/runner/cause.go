@@ -55,7 +55,7 @@ func causeOf(r *run, err error, rejection string) string {
 	case r.journal.secretParts.Has(r.journal.part):
 		return ""
 	case hasResponse && len(r.journal.failures) > 0:
-		return causeOfMismatch(r, rejection)
+		return causeOfMismatch(r, cmp.Or(rejection, "no message"))
 	case hasResponse && cluster.CodeOf(err) == r.last.got.Code:
 		return causeOfCode(r.last.got.Code, r.journal.redactor().Text(r.last.got.Problem()), r.vars)
 	}
@@ -108,7 +108,9 @@ func causeOfMismatch(r *run, rejection string) string {
 	case isOtherError && !isDenial && cluster.IsUnavailable(got.Code):
 		return causeOfCode(got.Code, rejection, r.vars)
 	case got.Status().Reason == metav1.StatusReasonAlreadyExists: // an earlier request was wrongly allowed
-	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
+	case f.Path == "expect.error" && !got.Succeeded() && got.Field("kind") != "Status":
+		return "an error is not a Status object"
+	case f.Path == "expect.warnings" && len(got.Warnings) == 0 && len(r.c.Mechanisms) > 0:
 		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
 	case f.Path == "expect.error.code" && ending == Mismatch, f.Path == "expect.error.reason":
 		name := strings.TrimPrefix(f.Path, "expect.error.")

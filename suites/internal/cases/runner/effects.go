@@ -23,13 +23,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
-const (
-	// effectTimeout limits the wait for writes to take effect. It matters only if a target hangs:
-	// targets have a shorter timeout of their own, with a more specific error.
-	effectTimeout = 150 * time.Second
-	// establishTimeout is how long it may take until the server serves a new custom resource.
-	establishTimeout = 60 * time.Second
-)
+// effectTimeout limits the wait for writes to take effect. It matters only if a target hangs:
+// targets have a shorter timeout of their own, with a more specific error.
+const effectTimeout = 150 * time.Second
 
 // roles returns the resources that role bindings refer to.
 func roles() sets.Set[schema.GroupResource] {
@@ -198,16 +194,20 @@ func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *cl
 	if a.request.Method == http.MethodDelete {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cluster.EstablishTimeout)
 	defer cancel()
 	path := a.objectPath(got)
-	for _, v := range crd.Spec.Versions {
+	for i, v := range crd.Spec.Versions {
 		if !v.Served {
 			continue
 		}
 		served := schema.GroupVersionResource{Group: crd.Spec.Group, Version: v.Name,
 			Resource: crd.Spec.Names.Plural}
-		if err := e.waitForResource(ctx, path, served); err != nil {
+		waitFor := e.waitForResource
+		if i > 0 {
+			waitFor = e.waitForLaterVersion
+		}
+		if err := waitFor(ctx, path, served); err != nil {
 			return fmt.Errorf("wait until %s is served: %w", served, err)
 		}
 	}

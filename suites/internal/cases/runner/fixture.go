@@ -83,16 +83,30 @@ type fixture struct {
 	// hasSeenOutage reports whether an outage of the cluster has begun since the start of the run.
 	hasSeenOutage func() bool
 	sent          []format.Object // see Evidence
+	// untested lists the behaviors that the run did not get to test; see reports.Case.Untested.
+	untested []string
 }
 
 // execute is like run.execute. A serial case first waits until the deletions of earlier cases are in effect.
-func (f *fixture) execute(ctx context.Context) error {
-	if f.run.c.Serial {
-		if err := f.run.runner.WaitForConfigurations(ctx); err != nil {
-			return err
-		}
+func (f *fixture) execute(ctx context.Context) (err error) {
+	r := f.run
+	if r.c.Serial {
+		err = r.runner.WaitForConfigurations(ctx)
 	}
-	return f.run.execute(ctx)
+	if err == nil {
+		err = r.execute(ctx)
+	}
+	switch {
+	case errors.Is(err, errOnlyFirstVersion) && len(r.journal.failures) > 0: // the mismatch of the step stands
+		return nil
+	case errors.Is(err, errOnlyFirstVersion):
+		r.journal.fail(unservedVersion(r.runner.target.Info().Cluster))
+		f.untested = behaviorsExcept(r.c, eachVersionBehavior)
+		return nil
+	case !r.isSetUp:
+		f.untested = r.c.Behaviors
+	}
+	return err
 }
 
 // waitForServer lets the server recover after a case failed: it honors the Retry-After header of

@@ -1,18 +1,18 @@
 package runner
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
@@ -60,11 +60,9 @@ func (j *journal) rejection(err error) string {
 	if len(j.failures) == 0 && err != nil {
 		return err.Error()
 	}
-	var status metav1.Status
-	if step := j.lastStep(); step.Code >= http.StatusBadRequest {
-		_ = json.Unmarshal([]byte(step.Response), &status) // the message stays empty if this is not a Status
-	}
-	return status.Message
+	step := j.lastStep()
+	response := client.Response{Code: step.Code, Body: []byte(step.Response)}
+	return strings.TrimSpace(response.Status().Message)
 }
 
 // lastStep returns the last entry of the transcript, or the zero value if the running part of the

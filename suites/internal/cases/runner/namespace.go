@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
-	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -45,10 +44,8 @@ func uniqueName(id string) string {
 // createNamespace creates the case's namespace and waits until controllers have created the default
 // objects in it. Otherwise, the case could observe their creation.
 func (s *Runner) createNamespace(ctx context.Context, name string, settings format.Namespace) error {
-	labels := map[string]string{cluster.ManagedByLabel: cluster.Manager}
-	if s.release.Binary.LessThan(version.MajorMinor(1, 21)) { // later servers add this label themselves
-		labels[corev1.LabelMetadataName] = name
-	}
+	// Most cases select their namespace by the label with its name, which not every server adds.
+	labels := map[string]string{cluster.ManagedByLabel: cluster.Manager, corev1.LabelMetadataName: name}
 	maps.Copy(labels, s.target.Info().Cluster.NamespaceLabels)
 	maps.Copy(labels, s.target.Labels())
 	maps.Copy(labels, settings.Labels)

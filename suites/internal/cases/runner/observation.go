@@ -124,6 +124,7 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
 	err = cluster.JoinErrors(err, left)
 	r.addTo(&o.Case, err)
+	o.Untested = f.untested
 	if o.Ending != Passed && o.Failures[0].Cause == "" {
 		rejection = r.journal.redactor().Text(cmp.Or(rejection, r.journal.rejection(err)))
 		o.Failures[0].Cause = causeOf(r, err, rejection)

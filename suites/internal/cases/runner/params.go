@@ -20,7 +20,7 @@ import (
 // another process of the run already did, and waits until they are served. They stay until the
 // target stops.
 func (s *Runner) defineParams(ctx context.Context) (schema.GroupVersion, error) {
-	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cluster.EstablishTimeout)
 	defer cancel()
 	version := format.ParamsVersion(cmp.Or(s.target.Labels()[cluster.RunLabel], "suite"))
 	for _, crd := range format.ParamCRDs(version) {

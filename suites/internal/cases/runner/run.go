@@ -60,6 +60,8 @@ type run struct {
 	// staticOrder is the field staticOrder of the last step that restarted the API server. If it is
 	// set, cleanUp restarts the server with the default.
 	staticOrder format.StaticOrder
+	// isSetUp means that the setup is in effect, so the steps have begun.
+	isSetUp bool
 	// last is the request of the running step or of the setup, or nil.
 	last *lastRequest
 }
@@ -156,6 +158,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err := r.setUp(ctx, namespace); err != nil || len(r.journal.failures) > 0 {
 		return err
 	}
+	r.isSetUp = true
 	for i := range r.c.Steps {
 		r.journal.part = fmt.Sprintf("steps[%d]", i)
 		if err := r.step(ctx, i); err != nil || len(r.journal.failures) > 0 {

@@ -140,10 +140,7 @@ func (s *Runner) begin(ctx context.Context, c *format.LoadedCase, denial string)
 	if result.Cause, result.Reason = s.whyNotRun(ctx, c, denial); result.Reason != "" {
 		return result, false
 	}
-	result.Missing, result.Failures = missingMechanisms(c, s.target.Info().Probes)
-	if len(result.Missing) > 0 {
-		result.Outcome = reports.Fail
-	}
+	failIfMechanismIsMissing(&result, c, s.target.Info().Probes)
 	return result, len(result.Missing) == 0
 }
 
@@ -181,26 +178,6 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial str
 	return reports.CauseTarget, reason
 }
 
-// missingMechanisms returns the admission mechanisms, such as mutating policies, that a case needs
-// and the server lacks, with a failure for each.
-func missingMechanisms(
-	c *format.LoadedCase, probes map[model.Mechanism]reports.Probe,
-) (missing []model.Mechanism, failures []reports.Failure) {
-	for _, m := range c.Mechanisms {
-		probe := probes[m]
-		if !probe.IsMissing() || (probe.Effect == reports.EffectNone && !c.NeedsEffect) {
-			continue
-		}
-		cause := fmt.Sprintf("the mechanism %s has no effect", m)
-		missing = append(missing, m)
-		failures = append(failures, reports.Failure{
-			Message: cause + ": " + probe.Evidence, Cause: cause,
-			Fix: fmt.Sprintf("implement or enable it, or leave out its cases with --labels '!%s'", m),
-		})
-	}
-	return missing, failures
-}
-
 // missingResource returns a skip reason, as a cause and as text, if the server does not serve one
 // of the resources. Otherwise, both are empty.
 func (s *Runner) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
@@ -208,7 +185,7 @@ func (s *Runner) missingResource(ctx context.Context, resources []schema.GroupRe
 		// The case itself reports other errors, when it looks for the resource again.
 		_, err := s.client.ResourceNamed(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
 		if errors.As(err, new(*client.NotServedError)) {
-			return reports.CauseKind, "the target does not serve " + gr.String()
+			return reports.CauseKind, "the target does not serve " + gr.String() + " in v1"
 		}
 	}
 	return "", ""

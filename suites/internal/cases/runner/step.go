@@ -56,7 +56,8 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err != nil {
 		return r.failUnlessServed(ctx, err)
 	}
-	a.noWait = step.NoWait
+	// If the server wrongly stores an invalid object, it may never take effect, or block the wait.
+	a.noWait = step.NoWait || step.Expect.Fails()
 	if r.webhooks != nil {
 		r.webhooks.SetWriter(r.writerFor(a))
 		defer r.webhooks.SetWriter(nil)

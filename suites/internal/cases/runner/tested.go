@@ -84,7 +84,7 @@ func (u *userCase) deliver(ctx context.Context, a *action) (*client.Response, er
 		return u.tables.client.Do(cluster.SendOnce(ctx), a.request)
 	}
 	request := Request{
-		Request: *a.request, Case: u.run.vars.Case, Part: u.run.journal.part, IsSetup: !u.isSetUp,
+		Request: *a.request, Case: u.run.vars.Case, Part: u.run.journal.part, IsSetup: !u.run.isSetUp,
 		Resource: a.resource, Stores: a.writes, Object: a.objectPath(nil),
 	}
 	request.IsForeign = request.Object != "" && !u.run.left.owns(request.Object)

@@ -82,7 +82,6 @@ type userCase struct {
 	// undoLabels maps the API path of each namespace that labelNamespaces changed to the patch that
 	// restores its labels and annotations.
 	undoLabels map[string]*client.Request
-	isSetUp    bool
 	// responses holds the responses of the webhooks under test to the last request.
 	responses Responses
 }
@@ -136,7 +135,6 @@ func (u *userCase) writeStatus(ctx context.Context, created *action) error {
 }
 
 func (u *userCase) prepare(ctx context.Context, step format.Step) (*action, error) {
-	u.isSetUp = true
 	if err := cmp.Or(u.labelNamespaces(ctx), u.run.effects.wait(ctx)); err != nil {
 		return nil, err
 	}

@@ -104,7 +104,7 @@ func (u *userCase) labelNamespaces(ctx context.Context) error {
 	r := u.run
 	for _, name := range r.c.OtherNamespaces(r.vars) {
 		path := "/api/v1/namespaces/" + url.PathEscape(name)
-		if u.isSetUp && u.undoLabels[path] != nil {
+		if u.run.isSetUp && u.undoLabels[path] != nil {
 			continue
 		}
 		before := r.runner.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path})

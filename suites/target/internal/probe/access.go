@@ -62,7 +62,7 @@ func (s *sentinels) user(worker, token string) string { return s.sentinel(worker
 // readAsUser gets a ConfigMap as the user of a round, by impersonation, which cases use too. The
 // ConfigMap does not exist, so NotFound means that the user is authorized.
 func (s *sentinels) readAsUser(ctx context.Context, worker, token string) error {
-	return s.asUser.Send(ctx, &client.Request{
+	return s.asCase.Send(ctx, &client.Request{
 		Method: http.MethodGet, Path: "/api/v1/namespaces/" + s.name + "/configmaps/" + token,
 		User: &client.User{Username: s.user(worker, token)},
 	}).Err()

@@ -45,8 +45,7 @@ func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], names
 	s := p.sentinels
 	s.namespaceLabels = namespaceLabels
 	name := "gatehouse-inert-" + s.labels[cluster.RunLabel]
-	namespace := s.namespace()
-	namespace.SetName(name)
+	namespace := s.namespace(name)
 	p.tryDeletion(ctx, namespace)
 	if err := cluster.CheckDeletable(s.undeletable, namespace.GetKind()); err != nil {
 		return fmt.Errorf("each case needs a namespace, but %w: exempt namespaces with the label %s from it, "+

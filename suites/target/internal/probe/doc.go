@@ -17,7 +17,7 @@
 //   - A worker owns a sentinel, and runs one round at a time.
 //   - A mechanism is a part of admission that a server may lack, such as mutating policies.
 //   - The usual probe of a mechanism needs dry runs and several other features. The plain probe is
-//     the fallback for API server implementations that lack them.
+//     the fallback for API server implementations that lack them. Both need namespaceSelector.
 //
 // Three things make the wait reliable:
 //   - Each round changes the existing sentinel. kube-apiserver caches compiled webhook

@@ -39,7 +39,7 @@ func resourcesOf(m model.Mechanism) []schema.GroupVersionResource {
 	}[m]
 }
 
-// probesOfMechanism returns the probe that works for a mechanism, or none if the server lacks the mechanism.
+// probesOfMechanism returns the probe that works for a mechanism, or none if no case can use it.
 func (p *Prober) probesOfMechanism(m model.Mechanism) []probe {
 	switch found := p.found[m]; {
 	case found.IsMissing(), p.sentinels.isOffLimits(m):
@@ -70,6 +70,13 @@ func usualProbe(s *sentinels, m model.Mechanism) probe {
 func (p *Prober) TryMechanisms(
 	ctx context.Context, mechanisms []model.Mechanism,
 ) (map[model.Mechanism]reports.Probe, error) {
+	if len(mechanisms) == 0 {
+		return nil, nil
+	}
+	s := p.sentinels
+	if err := s.store(ctx, namespaces, s.namespace(s.unselected())); err != nil {
+		return nil, fmt.Errorf("%w: %v", errNoPlainProbe, err)
+	}
 	results := make([]reports.Probe, len(mechanisms))
 	group, groupCtx := errgroup.WithContext(ctx)
 	for i, m := range mechanisms {
@@ -80,7 +87,7 @@ func (p *Prober) TryMechanisms(
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil || len(mechanisms) == 0 {
+	if err := group.Wait(); err != nil {
 		return nil, err
 	}
 	p.found = map[model.Mechanism]reports.Probe{}
@@ -91,14 +98,11 @@ func (p *Prober) TryMechanisms(
 		if results[i].Effect != reports.EffectPlain {
 			continue
 		}
-		// Try this mechanism again alone. The probes above ran concurrently, so on a server that
-		// ignores selectors, the sentinel of another mechanism may have caused the effect.
-		switch alone, err := p.tryPlainProbe(ctx, m); {
-		case err != nil:
+		alone, err := p.tryAlone(ctx, m)
+		if err != nil {
 			return nil, fmt.Errorf("confirm that the server has %s: %w", m, err)
-		case alone.IsMissing():
-			p.found[m] = alone
 		}
+		p.found[m] = alone
 	}
 	return p.found, nil
 }
@@ -122,8 +126,18 @@ func (p *Prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.P
 	if p.tryUsualProbe(ctx, m, firstTryTimeout) == nil {
 		return reports.Probe{Effect: reports.EffectSeen}, nil
 	}
+	return p.tryPlainProbe(ctx, plainProbe(p.sentinels, m))
+}
+
+// tryAlone examines a mechanism for which only the plain probe worked. No other probe may run at the
+// same time: on a server that ignores selectors, the sentinel of another mechanism can cause an
+// effect, or hide one.
+func (p *Prober) tryAlone(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
 	start := time.Now()
-	plain, err := p.tryPlainProbe(ctx, m)
+	plain, err := p.tryNamespaceSelector(ctx, m)
+	if plain.Effect == reports.EffectEverywhere { // it must recur: a temporary error looks like a rejection
+		plain, err = p.tryNamespaceSelector(ctx, m)
+	}
 	if err != nil || plain.IsMissing() {
 		return plain, err
 	}
@@ -137,29 +151,57 @@ func (p *Prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.P
 
 // tryUsualProbe returns why the usual probe does not work, or nil.
 func (p *Prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout time.Duration) error {
-	usual := usualProbe(p.sentinels, m)
+	s := p.sentinels
+	usual := usualProbe(s, m)
 	usual.writeTwice = true // later rounds need updates
 	usual.check = func(ctx context.Context, worker, token string) (bool, string) {
-		if isEffective, response := p.sentinels.checkToken(ctx, worker, token); !isEffective {
+		if isEffective, response := s.checkToken(ctx, worker, token); !isEffective {
 			return false, response
 		}
+		if response := s.dryRunLeaseIn(ctx, s.unselected(), worker, token); isRejectedBy(response, token) {
+			return false, "the server rejects even a Lease that the namespaceSelector does not select: " + response
+		}
 		// The sentinel must ignore the Leases of other workers, or its error would mask theirs.
-		response := p.sentinels.dryRunLease(ctx, "other", token)
+		response := s.dryRunLease(ctx, "other", token)
 		return response == admitted,
 			"the server rejects even a Lease that the objectSelector does not select: " + response
 	}
 	return p.tryProbe(ctx, usual, timeout)
 }
 
-// tryPlainProbe finds out whether a mechanism has any effect.
-func (p *Prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
-	err := p.tryProbe(ctx, plainProbe(p.sentinels, m), effectTimeout)
+// tryNamespaceSelector is like tryPlainProbe, but also finds out whether the sentinel affects a
+// namespace that its namespaceSelector does not select. Almost all cases rely on that selector to
+// leave the requests of other cases alone.
+func (p *Prober) tryNamespaceSelector(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
+	s := p.sentinels
+	isIgnored := false
+	plain := plainProbe(s, m)
+	remove := plain.remove
+	plain.remove = func(ctx context.Context, worker string) error { // the sentinel is in effect now
+		isAffected, _ := s.createConfigMap(ctx, s.unselected(), worker)
+		err := remove(ctx, worker)
+		// An effect that stays without the sentinel comes from the cluster's own webhooks or policies.
+		_, without := s.createConfigMap(ctx, s.unselected(), worker)
+		isIgnored = isAffected && without == admitted
+		return err
+	}
+	found, err := p.tryPlainProbe(ctx, plain)
+	if err != nil || found.IsMissing() || !isIgnored {
+		return found, err
+	}
+	evidence := describePlainSentinel(m) + " also applied in a namespace that its namespaceSelector does not select"
+	return reports.Probe{Effect: reports.EffectEverywhere, Evidence: evidence}, nil
+}
+
+// tryPlainProbe finds out with a plain probe whether its mechanism has any effect.
+func (p *Prober) tryPlainProbe(ctx context.Context, plain probe) (reports.Probe, error) {
+	err := p.tryProbe(ctx, plain, effectTimeout)
 	switch {
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
 	case errors.Is(err, cluster.ErrNoEffect):
 		evidence := fmt.Sprintf("for %v, the server created ConfigMaps unchanged, although they match %s",
-			effectTimeout, describePlainSentinel(m))
+			effectTimeout, describePlainSentinel(plain.mechanism))
 		return reports.Probe{Effect: reports.EffectNone, Evidence: evidence}, nil
 	case isRejection(err) && !apierrors.IsForbidden(err) && !isFromAdmission(err):
 		return reports.Probe{Effect: reports.EffectNotStored, Evidence: err.Error()}, nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
@@ -15,10 +14,9 @@ import (
 )
 
 // The plain probe is the fallback for incomplete API server implementations. It does not need
-// Leases, dry runs, match conditions, updates or particular error messages, and works if either
-// namespaceSelector or objectSelector does. A round creates the sentinel, waits until a new
-// ConfigMap is rejected or changed, deletes the sentinel, and waits until a new ConfigMap is
-// admitted again.
+// Leases, dry runs, match conditions, updates, objectSelector or particular error messages. A round
+// creates the sentinel, waits until a new ConfigMap is rejected or changed, deletes the sentinel,
+// and waits until a new ConfigMap is admitted again.
 
 // errNoPlainProbe means that the setup or cleanup of the plain probe failed, such as the creation
 // of its namespace. So it is unknown whether the server has the mechanism.
@@ -41,7 +39,9 @@ func plainProbe(s *sentinels, m model.Mechanism) probe {
 			}
 			return s.writePlainSentinel(ctx, m, worker, token)
 		},
-		check: func(ctx context.Context, worker, _ string) (bool, string) { return s.createConfigMap(ctx, worker) },
+		check: func(ctx context.Context, worker, _ string) (bool, string) {
+			return s.createConfigMap(ctx, s.sentinel(worker), worker)
+		},
 		remove: func(ctx context.Context, worker string) error {
 			if err := discard(ctx, worker); err != nil {
 				return fmt.Errorf("%w: %v", errNoPlainProbe, err)
@@ -57,10 +57,7 @@ func plainProbe(s *sentinels, m model.Mechanism) probe {
 // preparePlainWorker creates the namespace of a worker, and checks that it admits ConfigMaps
 // without the sentinel.
 func (s *sentinels) preparePlainWorker(ctx context.Context, worker string) error {
-	namespace := s.namespace()
-	namespace.SetName(s.sentinel(worker))
-	setLabel(namespace, corev1.LabelMetadataName, namespace.GetName())
-	if err := s.store(ctx, namespaces, namespace); err != nil {
+	if err := s.store(ctx, namespaces, s.namespace(s.sentinel(worker))); err != nil {
 		return err
 	}
 	return s.waitUntilAdmitted(ctx, worker)
@@ -68,7 +65,7 @@ func (s *sentinels) preparePlainWorker(ctx context.Context, worker string) error
 
 func (s *sentinels) waitUntilAdmitted(ctx context.Context, worker string) error {
 	err := pollUntil(ctx, func() (bool, string) {
-		_, response := s.createConfigMap(ctx, worker)
+		_, response := s.createConfigMap(ctx, s.sentinel(worker), worker)
 		return response == admitted, response
 	})
 	if err != nil {
@@ -77,11 +74,12 @@ func (s *sentinels) waitUntilAdmitted(ctx context.Context, worker string) error 
 	return nil
 }
 
-// createConfigMap creates a ConfigMap that the worker's sentinel matches, and deletes it again. It
-// reports whether the server rejected the ConfigMap or added data to it, and returns the response.
-func (s *sentinels) createConfigMap(ctx context.Context, worker string) (isAffected bool, response string) {
-	resource := s.client.Resource(configMaps).Namespace(s.sentinel(worker))
-	object := s.object("v1", "ConfigMap", s.sentinel(worker), "probe-"+utilrand.String(8), nil)
+// createConfigMap creates a ConfigMap with the label that the worker's sentinel selects, and deletes
+// it again. It reports whether the server rejected the ConfigMap or added data to it, and returns
+// the response.
+func (s *sentinels) createConfigMap(ctx context.Context, namespace, worker string) (isAffected bool, response string) {
+	resource := s.client.Resource(configMaps).Namespace(namespace)
+	object := s.object("v1", "ConfigMap", namespace, "probe-"+utilrand.String(8), nil)
 	setLabel(object, workerLabel, s.sentinel(worker))
 	created, err := resource.Create(cluster.SendOnce(ctx), object, metav1.CreateOptions{})
 	if err != nil {

@@ -117,11 +117,16 @@ func (p *Prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 // returns the server's response. If the sentinel is in effect, its match condition fails, and the
 // error message names the annotation that the condition reads.
 func (s *sentinels) dryRunLease(ctx context.Context, worker, round string) string {
-	lease := s.object(leases.GroupVersion().String(), "Lease", s.name, s.name, nil)
+	return s.dryRunLeaseIn(ctx, s.name, worker, round)
+}
+
+// dryRunLeaseIn is like dryRunLease, for any namespace.
+func (s *sentinels) dryRunLeaseIn(ctx context.Context, namespace, worker, round string) string {
+	lease := s.object(leases.GroupVersion().String(), "Lease", namespace, s.name, nil)
 	setLabel(lease, workerLabel, s.sentinel(worker))
 	setLabel(lease, roundLabel, round)
 	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
-	_, err := s.client.Resource(leases).Namespace(s.name).Create(cluster.SendOnce(ctx), lease, dryRun)
+	_, err := s.client.Resource(leases).Namespace(namespace).Create(cluster.SendOnce(ctx), lease, dryRun)
 	if err == nil {
 		return admitted
 	}
@@ -241,6 +246,9 @@ func webhookProbe(s *sentinels, m model.Mechanism) probe {
 	}
 }
 
+// errNoWebhooks means that a probe needs webhooks, but the server has none that can be used.
+var errNoWebhooks = errors.New("it needs webhooks that honor their namespaceSelector")
+
 // namespaceProbe waits for changes of namespaces. All admission plugins read namespaces from one
 // cache. Odd and even rounds set different labels on the prober's namespace, and a webhook for each
 // label shows which one the server uses.
@@ -256,6 +264,9 @@ func namespaceProbe(s *sentinels, webhookKind model.Mechanism) probe {
 		name:       namespaces.Resource,
 		writeTwice: true,
 		write: func(ctx context.Context, worker, token string) error {
+			if webhookKind == "" {
+				return errNoWebhooks
+			}
 			if !written {
 				var webhooks []any
 				for _, value := range []string{"even", "odd"} {
@@ -270,7 +281,7 @@ func namespaceProbe(s *sentinels, webhookKind model.Mechanism) probe {
 				}
 				written = true
 			}
-			namespace := s.namespace()
+			namespace := s.namespace(s.name)
 			setLabel(namespace, roundLabel, parity(token))
 			return s.store(ctx, namespaces, namespace)
 		},

@@ -40,7 +40,7 @@ const (
 // sentinels writes the objects of a prober, and sends the requests that they match.
 type sentinels struct {
 	client dynamic.Interface
-	asUser *client.Client // for requests that impersonate a user
+	asCase *client.Client // sends requests as the cases do, with their impersonation and their discovery
 	mapper *restmapper.DeferredDiscoveryRESTMapper
 	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
 	labels map[string]string // set on every object that the prober creates
@@ -74,7 +74,7 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 		return nil, fmt.Errorf("create a client for the API server: %w", err)
 	}
 	return &sentinels{
-		client: objects, asUser: plain,
+		client: objects, asCase: plain,
 		mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discoveryClient)),
 		// The server calls webhooks of different configurations in the order of their names. The
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
@@ -87,21 +87,24 @@ func newSentinels(config *rest.Config, run string, server reports.TargetInfo) (*
 	}, nil
 }
 
-// namespace returns the prober's namespace. It sets the label kubernetes.io/metadata.name, because
-// servers before v1.21 do not add it.
-func (s *sentinels) namespace() *unstructured.Unstructured {
-	namespace := s.object("v1", "Namespace", "", s.name, nil)
+// namespace returns a namespace of the prober. It sets the label kubernetes.io/metadata.name, because
+// not every server adds it.
+func (s *sentinels) namespace(name string) *unstructured.Unstructured {
+	namespace := s.object("v1", "Namespace", "", name, nil)
 	namespace.SetLabels(labels.Merge(s.namespaceLabels, s.labels))
-	setLabel(namespace, corev1.LabelMetadataName, s.name)
+	setLabel(namespace, corev1.LabelMetadataName, name)
 	return namespace
 }
+
+// unselected returns the name of a namespace that no sentinel selects. TryMechanisms creates it.
+func (s *sentinels) unselected() string { return s.name + "-unselected" }
 
 // createNamespace creates the prober's namespace, unless an earlier call has done that.
 func (s *sentinels) createNamespace(ctx context.Context) error {
 	if s.hasNamespace.Load() {
 		return nil
 	}
-	if err := s.store(ctx, namespaces, s.namespace()); err != nil && !apierrors.IsAlreadyExists(err) {
+	if err := s.store(ctx, namespaces, s.namespace(s.name)); err != nil && !apierrors.IsAlreadyExists(err) {
 		return err
 	}
 	s.hasNamespace.Store(true)

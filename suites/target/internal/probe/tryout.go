@@ -169,10 +169,9 @@ func labelAsPrivileged(ctx context.Context, s *sentinels) bool {
 		return false
 	}
 	s.namespaceLabels = labels.Merge(before, privileged)
-	other := s.namespace() // a webhook or a policy may deny the label on CREATE, but not on UPDATE
-	other.SetName(s.name + "-new")
+	other := s.namespace(s.name + "-new") // a webhook or a policy may deny the label on CREATE, but not on UPDATE
 	_, err := s.client.Resource(namespaces).Create(ctx, other, dryRun)
-	if err != nil || s.store(ctx, namespaces, s.namespace()) != nil {
+	if err != nil || s.store(ctx, namespaces, s.namespace(s.name)) != nil {
 		s.namespaceLabels = before
 		return false
 	}

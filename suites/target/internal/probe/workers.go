@@ -60,6 +60,7 @@ type worker struct {
 	exists    bool // the sentinel exists on the server
 	hasWorked bool // a round has succeeded
 	stalled   int  // rounds that have timed out since then
+	rewrites  int  // updates that the current round has repeated; see probe.canBeLost
 	// unsupported is the reason why the probe does not work on this server, or nil. Once it is set,
 	// the worker sleeps instead of running rounds.
 	unsupported error
@@ -150,6 +151,9 @@ func (w *workerPool) runOrPause(worker *worker) error {
 		if err == nil {
 			worker.hasWorked, worker.stalled = true, 0
 			w.prober.noteEffect(w.probe, kind)
+			for range worker.rewrites { // only now: in a round that fails, the probe itself may not work
+				w.prober.monitor.Report(reports.LostUpdate, w.probe.name)
+			}
 			return nil
 		}
 		hasTimedOut := errors.Is(err, cluster.ErrNoEffect) || errors.Is(err, errOtherResponse)
@@ -160,7 +164,7 @@ func (w *workerPool) runOrPause(worker *worker) error {
 			return fmt.Errorf("%w: changes of %s took effect earlier, but now, %v", // not %w: it blames the server
 				cluster.ErrTooSlow, w.probe.name, err)
 		}
-		isUnsupported := hasTimedOut || isRejection(err)
+		isUnsupported := hasTimedOut || isRejection(err) || errors.Is(err, errNoWebhooks)
 		if !isUnsupported || worker.hasWorked || w.probe.mechanism != "" {
 			return fmt.Errorf("wait until changes of %s are in effect: %w", w.probe.name, err)
 		}
@@ -193,6 +197,7 @@ func (w *workerPool) runRound(ctx context.Context, worker *worker, timeout time.
 func (w *workerPool) tryRound(ctx context.Context, worker *worker, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherResponse)
 	defer cancel()
+	worker.rewrites = 0
 	names := []string{worker.name}
 	if worker.exists && w.probe.discard != nil && w.prober.monitor.IsExistingCluster() {
 		second := fmt.Sprint(worker.name, "-", worker.count)
@@ -247,7 +252,7 @@ func (w *workerPool) probeOnce(ctx context.Context, worker *worker, names []stri
 			return true, response
 		}
 		if !isEffective && w.probe.canBeLost && time.Since(writtenAt) > rewriteDelay {
-			w.prober.monitor.Report(reports.LostUpdate, w.probe.name)
+			worker.rewrites++
 			// Keep the token, so that the first write still counts on a server that is merely slow.
 			// Ignore an error: the write is repeated after the next rewriteDelay.
 			_ = w.probe.write(ctx, worker.name, token)
