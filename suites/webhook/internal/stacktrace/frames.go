@@ -24,7 +24,6 @@ var place = regexp.MustCompile(`(?m)` + strings.Join([]string{
 	`^[ \t]+at .*?\((.+?\.\w+):(\d+)(?::\d+)?\)`, // Java, and Node.js with a function
 	`^[ \t]+at (?:async )?(.+?\.\w+):(\d+):\d+`,  // Node.js without one
 	`(?:^|from |")(/[^:"\n]+\.rb):(\d+):in `,     // Ruby
-	`panicked at ([^'\n][^\n]*?\.rs):(\d+)`,      // Rust
 	` in (/[^:\n]+\.php):(\d+)`,                  // PHP
 	`([^\s"(]*\w\.\w+):(\d+)`,                    // anything else
 }, "|"))
@@ -48,9 +47,11 @@ const goStandard = `(archive|bufio|bytes|cmp|compress|container|context|crypto|d
 var goStandardFrame = regexp.MustCompile(`(^|["\s])(panic|` + goStandard + `(/[\w/]+)?\.[^\s/"]+)` +
 	`(\(.*\)| in goroutine \d+)?\n\t(.*/src/)?` + goStandard + `/`)
 
-// libraryFrame matches a frame in a dependency, or in the runtime of a language other than Go.
+// libraryFrame matches a frame in a dependency, or in the runtime of a language other than Go. A
+// frame of Java has no path, so it is known only by its package.
 var libraryFrame = regexp.MustCompile(`@v\d|[/\\](vendor|(site|dist)-packages|node_modules)[/\\]|/lib/python\d|` +
-	`node:|at (java|jdk|sun|org\.(apache|springframework))\.`)
+	`node:|at /rustc/|cargo[/\\](registry|git)[/\\]|` +
+	`at (\S*/)?(` + strings.ReplaceAll(strings.Join(javaLibraries(), "|"), ".", `\.`) + `)\.[^\s(]+\(`)
 
 // isInLibrary reports whether a frame is outside the webhook's own code.
 func isInLibrary(frame string) bool {
@@ -60,12 +61,17 @@ func isInLibrary(frame string) bool {
 // frameStart matches a line that is a frame already. A backslash in it belongs to a path of Windows.
 var frameStart = regexp.MustCompile(`^\s+(File "|at )`)
 
-// unescape restores the lines of the stack traces that a structured log has in a string. It also
-// replaces oldQuote in such a line.
+// unescape restores the lines of the stack traces that a structured log has in a string, or that
+// klog has indented. It also replaces oldQuote in such a line.
 func unescape(output, oldQuote, newQuote string) string {
 	replacer := strings.NewReplacer(`\n`, "\n", `\t`, "\t", oldQuote, newQuote)
 	var text strings.Builder
+	isIndented := false // klog puts a tab before each line of a value between "=<" and " >"
 	for line := range strings.Lines(output) {
+		if isIndented {
+			line, isIndented = strings.CutPrefix(line, "\t")
+		}
+		isIndented = isIndented || strings.HasSuffix(line, "=<\n")
 		if !frameStart.MatchString(line) {
 			line = replacer.Replace(line)
 		}

@@ -59,7 +59,7 @@ var goPanic = regexp.MustCompile(`(?m)^(panic\(|runtime\.gopanic\b|panic: )|http
 
 // exception matches the stack trace of an exception or a panic in languages other than Go.
 var exception = regexp.MustCompile(`(?m)Traceback \(most recent call last\):` + // Python
-	`|^\s+at .*(\.\w+:(line )?\d+(:\d+)?\)?|\(Unknown Source\))\s*$` + // Java, Node.js and .NET
+	`|^\s+at .*(\.\w+:(line )?\d+(:\d+)?\)?|\(Unknown Source\))( ~?\[.*\])?\s*$` + // Java, Node.js and .NET
 	`|\.rb:\d+:in |^thread '.*panicked at |^Stack trace:\s+#0 `) // Ruby, Rust and PHP
 
 // loggedStack matches the field in which a structured logger says from where it was called.
@@ -114,6 +114,34 @@ type List []Trace
 // stack matches the frames of one stack trace.
 var stack = regexp.MustCompile(`(?:` + frame.String() + `)+`)
 
+// section is an uninterrupted list of frames, with the output since the previous one.
+type section struct{ before, frames string }
+
+// sectionsOf splits a text into sections, and returns what follows the last one.
+func sectionsOf(text string) (sections []section, rest string) {
+	end := 0
+	for _, at := range stack.FindAllStringIndex(text, -1) {
+		sections = append(sections, section{before: text[end:at[0]], frames: text[at[0]:at[1]]})
+		end = at[1]
+	}
+	return sections, text[end:]
+}
+
+// outermostFirst returns the frames of a section in the reverse of the printed order.
+func (s section) outermostFirst() []string {
+	frames := frame.FindAllString(s.frames, -1)
+	slices.Reverse(frames)
+	return frames
+}
+
+// plainTrace returns a stack trace that has only one section.
+func plainTrace(s section) Trace {
+	message, frames := messageIn(s.before), s.outermostFirst()
+	t := newTrace(message+s.frames, frames)
+	t.exception = exceptionIn(message, frames[0])
+	return t
+}
+
 // Find returns the stack traces of exceptions and panics in some output. It finds one exactly if
 // HasCrash is true.
 func Find(output string) (found List) {
@@ -124,29 +152,24 @@ func Find(output string) (found List) {
 	for _, part := range strings.Split(text, pythonHeader)[1:] {
 		found = found.With(pythonTrace(part))
 	}
+	found = found.With(rustTraces(text)...)
 	if found != nil {
 		return found
 	}
-	end := 0
-	for _, at := range stack.FindAllStringIndex(text, -1) {
-		if HasCrash(text[end:at[1]]) {
-			frames := frame.FindAllString(text[at[0]:at[1]], -1)
-			slices.Reverse(frames)
-			message := messageIn(text[end:at[0]])
-			t := newTrace(message+text[at[0]:at[1]], frames)
-			t.exception = exceptionIn(message, frames[0])
-			found = found.With(t)
+	sections, rest := sectionsOf(text)
+	for len(sections) > 0 {
+		chain := sections[:1+continuations(sections)]
+		sections = sections[len(chain):]
+		switch first := chain[0]; {
+		case first.isJava():
+			found = found.With(javaTrace(chain))
+		case HasCrash(first.before + first.frames):
+			found = found.With(plainTrace(first))
 		}
-		end = at[1]
 	}
-	lines := append(strings.SplitAfter(text[end:], "\n"), "")
-	for i, line := range lines { // the frames of other languages
-		switch {
-		case !HasCrash(line):
-		case HasCrash(lines[i+1]):
+	for line := range strings.Lines(rest) { // the frames of other languages
+		if HasCrash(line) {
 			found = found.With(newTrace(line, []string{line}))
-		default: // Rust has the message in the next line
-			found = found.With(newTrace(line+lines[i+1], []string{line}))
 		}
 	}
 	if found == nil {
@@ -155,8 +178,8 @@ func Find(output string) (found List) {
 	return found
 }
 
-// afterCrash matches the line that Node.js or go run prints after the stack trace of a crash.
-var afterCrash = regexp.MustCompile(`(Node\.js v\S+|exit status \d+)\s*$`)
+// afterCrash matches the line that Node.js, go run or Java prints after the last frame of a crash.
+var afterCrash = regexp.MustCompile(`(Node\.js v\S+|exit status \d+|\.\.\. \d+ [a-z ]+)\s*$`)
 
 // AtEnd returns the stack trace with which the output of a process ends, or an empty list. If the
 // process went on after a stack trace, that one did not end it.
@@ -206,23 +229,27 @@ func messageIn(before string) string {
 	const usualLines = 3
 	lines := slices.Collect(strings.Lines(process.End(before)))
 	for i, line := range slices.Backward(lines) {
-		if HasCrash(line) {
+		if HasCrash(line) || strings.Contains(line, observedPanic) {
 			return strings.Join(lines[i:], "")
 		}
 	}
 	return strings.Join(lines[max(len(lines)-usualLines, 0):], "")
 }
 
-// panicValue matches the value of a Go panic, as the runtime and net/http print it.
-var panicValue = regexp.MustCompile(`(?m)(?:^panic|panic serving \S+): (.*)`)
+// observedPanic is the message with which k8s.io/apimachinery logs a panic.
+const observedPanic = "Observed a panic"
+
+// panicValue matches the value of a Go panic, or its first line. Each alternative has one group.
+var panicValue = regexp.MustCompile(`(?m)(?:^panic|panic serving \S+): (.*)|` + // the runtime and net/http
+	`\bpanic"?[=:] ?(?:"|<\n)(.*?)(?:"[ ,]+"?(?:panicGoValue|stacktrace)\b|$)`) // after observedPanic
 
 // exceptionIn returns the exception in a result of messageIn, or "" if it cannot tell. frame is one
 // of the frames after it.
 func exceptionIn(message, frame string) string {
 	if match := panicValue.FindStringSubmatch(message); match != nil {
-		return "panic: " + match[1]
+		return "panic: " + match[1] + match[2]
 	}
-	if strings.HasPrefix(strings.TrimSpace(frame), "at ") { // Node.js, Java and .NET
+	if strings.HasPrefix(strings.TrimSpace(frame), "at ") { // Node.js and .NET
 		return lastLine(message)
 	}
 	return ""

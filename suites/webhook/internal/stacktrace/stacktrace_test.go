@@ -80,14 +80,40 @@ func TestExceptionAndPlace(t *testing.T) {
 	const goFrames = "goroutine 1 [running]:\npanic()\n\t/go/src/runtime/panic.go:1\nmain.f()\n\t/app/main.go:3 +0x1\n"
 	const python = "Traceback (most recent call last):\n  File \"/app/a.py\", line 3, in f\n    a[b]\nKeyError: 'b'\n"
 	for output, want := range map[string]string{
-		"panic: nil map\n\n" + goFrames:                         "panic: nil map at /app/main.go:3",
-		"http: panic serving 127.0.0.1:1: nil map\n" + goFrames: "panic: nil map at /app/main.go:3",
-		"some log\n" + goFrames:                                 " at /app/main.go:3",
-		"some log\nTypeError: no b\n    at f (/app/a.js:3:1)\n": "TypeError: no b at /app/a.js:3",
-		python + "some log\n":                                   "KeyError: 'b' at /app/a.py:3",
+		"panic: nil map\n\n" + goFrames:                                    "panic: nil map at /app/main.go:3",
+		"http: panic serving 127.0.0.1:1: nil map\n" + goFrames:            "panic: nil map at /app/main.go:3",
+		"some log\n" + goFrames:                                            " at /app/main.go:3",
+		"some log\nTypeError: no b\n    at f (/app/a.js:3:1)\n":            "TypeError: no b at /app/a.js:3",
+		"thread 'main' panicked at 'no b', src/a.rs:3:1\n":                 "panic: no b at src/a.rs:3",
+		"TypeError: no b\n    at /app/java.js:3:1\n    at /app/a.js:9:1\n": "TypeError: no b at /app/java.js:3",
+		python + "some log\n":                                              "KeyError: 'b' at /app/a.py:3",
 	} {
 		if traces := Find(output); traces.Exception()+" at "+traces.Place() != want {
 			t.Errorf("got %s at %s, want %s", traces.Exception(), traces.Place(), want)
+		}
+	}
+}
+
+func TestFormsOfJava(t *testing.T) {
+	const (
+		header  = "shop.Invalid: a\n"
+		library = "\tat java.base/java.lang.Integer.parseInt(Integer.java:1)\n"
+		kafka   = "\tat org.apache.kafka.common.Config.parse(Config.java:2)\n"
+		rules   = "\tat app//org.apache.flink.rules.Rules.check(Rules.java:3)\n"
+		hook    = "\tat org.apache.flink.web.Hook.serve(Hook.java:4)\n"
+	)
+	for frames, want := range map[string]string{
+		library + rules + hook:                                  "Rules.java:3",
+		library + kafka + rules + hook:                          "Config.java:2 from Rules.java:3",
+		library + "\t... suppressed 4 lines\n" + rules:          "Rules.java:3",
+		rules + "\t... 2 more\nWrapped by: shop.Other\n" + hook: "Rules.java:3",
+		hook + "\tSuppressed: shop.Other\n\t" + rules:           "Hook.java:4",
+	} {
+		inJSON := `{"message":"failed: java.lang.Error: b","error.stack_trace":` + strconv.Quote(header+frames) + "}\n"
+		for _, output := range []string{header + frames, inJSON} {
+			if found := Find(output); found.Place() != want || found.Exception() != "shop.Invalid: a" {
+				t.Errorf("got %q at %q, want the place %q for:\n%s", found.Exception(), found.Place(), want, output)
+			}
 		}
 	}
 }
