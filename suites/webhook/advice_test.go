@@ -2,9 +2,11 @@ package webhook_test
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -65,6 +67,29 @@ func TestFixForAMissingObject(t *testing.T) {
 			}), nil
 		}
 		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: .*" + want: 1, "Optional fields": 0})
+	}
+}
+
+func TestFixForAWebhookWithItsOwnCluster(t *testing.T) {
+	t.Parallel()
+	deny := func(context.Context, admission.Request) admission.Response { return admission.Denied("no Secret") }
+	for name, handler := range map[string]http.Handler{
+		"a denial": &admission.Webhook{Handler: admission.HandlerFunc(deny)},
+		"an error": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "no Secret", http.StatusInternalServerError)
+		}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := httptest.NewTLSServer(handler)
+			defer server.Close()
+			ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+			o := project(t, nil, map[string]string{"gatehouse.yaml": onlySamples, "ca.crt": string(ca)})
+			o.Handler, o.URL, o.CA = nil, server.URL, filepath.Join(filepath.Dir(o.ConfigFile), "ca.crt")
+			o.Focus, o.Inputs = "contract.(samples.admitted|answers)$", 1
+			wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{
+				"fix: .*create them in its own cluster": 1, "fix: .*(in|to) the samples": 0,
+			})
+		})
 	}
 }
 

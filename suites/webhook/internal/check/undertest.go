@@ -50,6 +50,9 @@ type Environment struct {
 	Webhooks []*installation.Webhook
 	// Manifests are the objects of the installation.
 	Manifests []manifest.Object
+	// HasOwnCluster means that the webhook was already running, so it cannot read the objects on
+	// Gatehouse's API server.
+	HasOwnCluster bool
 	// User makes the requests for the samples that name no user.
 	User *User
 	// Controller is the user of the controllers in the webhook's process.

@@ -83,12 +83,12 @@ func isServed(_ *check.Pass, r *check.Result) check.Outcome {
 	return check.Passed(r)
 }
 
-func hasValidResponse(_ *check.Pass, r *check.Result) check.Outcome {
+func hasValidResponse(p *check.Pass, r *check.Result) check.Outcome {
 	switch {
 	case r.Defect == check.Untrusted, r.Defect == check.NotServed:
 		return check.Unanswered(r)
 	case r.Broken != nil:
-		return check.Failed(check.Finding{Result: r, Reason: r.Problem, Fix: fixForBrokenCall(r)})
+		return check.Failed(check.Finding{Result: r, Reason: r.Problem, Fix: fixForBrokenCall(p, r)})
 	}
 	return check.Passed(r)
 }
@@ -96,7 +96,7 @@ func hasValidResponse(_ *check.Pass, r *check.Result) check.Outcome {
 const expectAbsentFields = "Optional fields may be absent, and lists may be empty."
 
 // fixForBrokenCall returns the fix for the way in which r.Broken failed.
-func fixForBrokenCall(r *check.Result) string {
+func fixForBrokenCall(p *check.Pass, r *check.Result) string {
 	c := r.Broken
 	crashesForEdit := r.Input.IsEdited() && c.HasException()
 	missing := slices.IndexFunc(r.APIRequests, func(request apiproxy.Request) bool {
@@ -121,6 +121,8 @@ func fixForBrokenCall(r *check.Result) string {
 		return fmt.Sprintf("During the review, the webhook got status 404 for %s. If it needs that object, add it "+
 			"to the manifests or to the samples. Otherwise, look for the reason in its message and output.",
 			r.APIRequests[missing])
+	case !r.Input.IsEdited() && !c.HasException() && p.Environment().HasOwnCluster:
+		return "Look for the reason in the webhook's message and log. If it needs other objects, " + addToOwnCluster
 	case !r.Input.IsEdited() && !c.HasException():
 		return "Look for the reason in the webhook's message and output. If it needs another object, such as a " +
 			"ConfigMap, add that to the manifests or to the samples."

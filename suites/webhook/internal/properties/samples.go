@@ -15,8 +15,21 @@ import (
 // SamplesRule is the id of the check that only creates the samples.
 const SamplesRule = "contract.samples.admitted"
 
-const correctSample = "Make the webhook allow the object, or correct the sample. If it needs other objects, put " +
-	"them before it in the samples. Such an object may need a status: write it into its sample."
+const (
+	correctSample = "Make the webhook allow the object, or correct the sample. If it needs other objects, "
+	addToSamples  = "put them before it in the samples. Such an object may need a status: write it into its sample."
+	// addToOwnCluster replaces the advice to add objects if Environment.HasOwnCluster is true.
+	addToOwnCluster = "create them in its own cluster, or let Gatehouse start it: with --url, it cannot see the " +
+		"samples, the manifests or a setup."
+)
+
+// fixForSample returns the fix for a sample that the webhook does not allow.
+func fixForSample(p *check.Pass) string {
+	if p.Environment().HasOwnCluster {
+		return correctSample + addToOwnCluster
+	}
+	return correctSample + addToSamples
+}
 
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/REFERENCE.md"
@@ -36,7 +49,7 @@ func sampleChecks() []*check.Check {
 			Statement: "The samples, and the pods of their workloads, can be created. A note names each sample " +
 				"whose pod the mutating webhooks get, but do not change.",
 			Effect: "Users cannot create an object that the webhook must allow.",
-			Fix:    correctSample,
+			Fix:    correctSample + addToSamples,
 			Source: source,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
@@ -64,6 +77,9 @@ func admits(sources ...check.Source) check.Func {
 		}
 		r := p.Created()
 		f := check.Finding{Result: r, Position: p.Sample.Position, CausePart: p.Sample.String()}
+		if p.Sample.Source != check.OwnPod && (r.Denied() || r.Broken != nil) {
+			f.Fix = fixForSample(p)
+		}
 		switch h := failedCondition(p, r); {
 		case r.Allowed() && !r.HasReached():
 			return InOtherVersions(p, func(converted *check.Result) check.Outcome {
@@ -77,7 +93,7 @@ func admits(sources ...check.Source) check.Func {
 		case r.Denied():
 			f.Message, f.Reason = "the webhook denies the object", r.Reason()
 			if p.Sample.User == nil {
-				f.Fix = correctSample + " If only some users may create it, set user in gatehouse.yaml."
+				f.Fix = fixForSample(p) + " If only some users may create it, set user in gatehouse.yaml."
 			}
 		case r.Broken != nil:
 			f.Message, f.Reason = "the request fails", r.Problem

@@ -201,7 +201,7 @@ func (w *Webhook) Samples() samples.Set {
 func (w *Webhook) Environment() check.Environment {
 	serviceAccount := w.Manifests.WebhookServiceAccount()
 	return check.Environment{
-		Webhooks: w.Manifests.AllWebhooks(), Manifests: w.Manifests.All,
+		Webhooks: w.Manifests.AllWebhooks(), Manifests: w.Manifests.All, HasOwnCluster: w.Config.URL != "",
 		Controller:      check.ServiceAccount(serviceAccount.Namespace, serviceAccount.Name),
 		AddedFinalizers: w.Sender.AddedFinalizers,
 		HasFailed:       func(id string) bool { return w.Cases.ResultOf(id).Outcome == reports.Fail },
