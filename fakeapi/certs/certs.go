@@ -99,12 +99,17 @@ func ServerTemplate(hosts ...string) *x509.Certificate {
 // Sign creates a key and a certificate for it. The template needs no serial number and no key usage.
 // If NotAfter is zero, the certificate is valid for a year.
 func (a *Authority) Sign(template *x509.Certificate) (tls.Certificate, error) {
-	fail := func(err error) (tls.Certificate, error) {
-		return tls.Certificate{}, fmt.Errorf("create a certificate for %s: %w", template.Subject, err)
-	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return fail(err)
+		return tls.Certificate{}, fmt.Errorf("create a key for %s: %w", template.Subject, err)
+	}
+	return a.SignWithKey(template, key)
+}
+
+// SignWithKey is like Sign for an existing key.
+func (a *Authority) SignWithKey(template *x509.Certificate, key crypto.Signer) (_ tls.Certificate, err error) {
+	fail := func(err error) (tls.Certificate, error) {
+		return tls.Certificate{}, fmt.Errorf("create a certificate for %s: %w", template.Subject, err)
 	}
 	complete := *template
 	if complete.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
@@ -126,12 +131,14 @@ func (a *Authority) Sign(template *x509.Certificate) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, nil
 }
 
-// Encode returns a certificate and its key in PEM format, as in the files tls.crt and tls.key.
+// Encode returns a certificate and its key in PEM format, as in the files tls.crt and tls.key. The
+// key is in PKCS #8, which more libraries can read than the format of its algorithm.
 func Encode(pair tls.Certificate) (certificate, key []byte, err error) {
-	key, err = keyutil.MarshalPrivateKeyToPEM(pair.PrivateKey)
+	der, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
 	if err != nil {
 		return nil, nil, fmt.Errorf("encode the key of a certificate: %w", err)
 	}
+	key = pem.EncodeToMemory(&pem.Block{Type: keyutil.PrivateKeyBlockType, Bytes: der})
 	return encode(pair.Certificate[0]), key, nil
 }
 

@@ -1,6 +1,7 @@
 package certs_test
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"testing"
@@ -20,6 +21,9 @@ func TestServer(t *testing.T) {
 	certificate, key, err := certs.Encode(pair)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !bytes.HasPrefix(key, []byte("-----BEGIN PRIVATE KEY-----")) {
+		t.Errorf("the key is not in PKCS #8: %.40s", key)
 	}
 	read, err := tls.X509KeyPair(certificate, key)
 	if err != nil {

@@ -147,7 +147,13 @@ func runOperator(ctx context.Context) error {
 		const trace = "panic: nil map\nmain.reconcile()\n\t/src/controller.go:12\n"
 		go wait.Forever(func() { fmt.Print(trace) }, 5*time.Millisecond)
 	}
-	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
+	if *mode == "cluster-name" {
+		return errors.New("cannot connect to kubernetes.default.svc:443")
+	}
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(),
+		&clientcmd.ConfigOverrides{})
+	namespace, _, _ := loader.Namespace() // ClientConfig has the same errors
+	config, err := loader.ClientConfig()
 	if *mode == "in-cluster" {
 		config, err = rest.InClusterConfig()
 	}
@@ -156,7 +162,7 @@ func runOperator(ctx context.Context) error {
 	}
 	for _, path := range []string{
 		"/apis/example.com/v1/settings/default", "/apis/apps/v1/namespaces/shop/deployments/operator",
-		"/api/v1/namespaces/shop/pods/" + os.Getenv("OPERATOR_POD"),
+		"/api/v1/namespaces/" + namespace + "/pods/" + os.Getenv("OPERATOR_POD"),
 	} {
 		if err := kubernetes.NewForConfigOrDie(config).RESTClient().Get().AbsPath(path).Do(ctx).Error(); err != nil {
 			return err
@@ -186,6 +192,10 @@ func runOperator(ctx context.Context) error {
 		if isLeader {
 			crashAsLeader()
 		}
+		if *mode == "quotes-keystore" {
+			fmt.Println(quoteKeystore(*key))
+			return admission.Errored(http.StatusInternalServerError, errors.New("panic: "+quoteKeystore(*key)))
+		}
 		if *mode == "gives-up" {
 			giveUp()
 		}
@@ -201,6 +211,9 @@ func runOperator(ctx context.Context) error {
 		mux.Handle("/"+path, &admission.Webhook{Handler: admission.HandlerFunc(decide)})
 	} else {
 		mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
+	}
+	if filepath.Ext(*key) == ".p12" {
+		return serveWithKeystore("127.0.0.1"+*address, *key, mux)
 	}
 	return http.ListenAndServeTLS("127.0.0.1"+*address, *certificate, *key, mux)
 }
@@ -281,6 +294,14 @@ func TestContainerPaths(t *testing.T) {
 	}
 }
 
+func TestProgramThatNeedsTheNameOfTheAPIServer(t *testing.T) {
+	t.Parallel()
+	_, err := webhook.Check(t.Context(), operatorProject(t, "usual", "cluster-name"))
+	wantMatches(t, fmt.Sprint(err), map[string]int{
+		"likely cause: the name kubernetes.default.svc does not resolve here: .*KUBECONFIG": 1, "troubleshooting": 0,
+	})
+}
+
 func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 	t.Parallel()
 	neverReady := operatorProject(t, "usual", "never-ready")
@@ -290,8 +311,8 @@ func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 	}
 	for want, o := range map[string]webhook.Options{
 		"exited with status 0 twice":                     operatorProject(t, "usual", "exits"),
-		"is not ready after 3s":                          neverReady,
-		"unless you add --container-paths":               operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
+		"set run.ready.timeout":                          neverReady,
+		"REFERENCE.md#troubleshooting":                   operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
 		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),
 	} {
 		report, err := webhook.Check(t.Context(), o)

@@ -106,6 +106,8 @@ func (w Workload) ServiceAccount() ServiceAccount {
 
 // Certificate describes a cert-manager Certificate object.
 type Certificate struct {
+	// Object is the manifest.
+	Object manifest.Object
 	// Name is NAMESPACE/NAME, as in the annotation cert-manager.io/inject-ca-from.
 	Name string
 	// DNSNames are the names for which the certificate is valid.
@@ -231,7 +233,7 @@ func (s *Installation) add(o manifest.Object) error {
 		issuer, _, _ := unstructured.NestedNullCoercingStringMap(o.Object, "spec", "issuerRef")
 		s.Certificates = append(s.Certificates, Certificate{
 			Name: s.NamespaceOf(o) + "/" + o.GetName(), DNSNames: names, SecretName: secret, IsCA: isCA,
-			issuer: issuer,
+			Object: o, issuer: issuer,
 		})
 		if err := errors.Join(err, secretErr, isCAErr); err != nil {
 			return err

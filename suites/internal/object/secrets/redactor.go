@@ -80,6 +80,20 @@ func (r Redactor) Keeping(groups ...string) Redactor {
 	return r
 }
 
+// With returns a Redactor that also redacts more values, which may be binary. It does not redact their
+// pieces, because a keystore contains host names.
+func (r Redactor) With(values ...[]byte) Redactor {
+	r.values = slices.Clone(r.values)
+	for _, value := range values {
+		r.addWhole(string(value))
+		r.addEncoded(value)
+		r.addWrapped(value)
+	}
+	slices.Sort(r.values)
+	r.values = slices.Compact(r.values)
+	return r
+}
+
 // isInGroup reports whether text[start:end] lies within the name of a group that r keeps.
 func (r Redactor) isInGroup(text string, start, end int) bool {
 	return slices.ContainsFunc(r.groups, func(group string) bool {
@@ -120,8 +134,7 @@ func (r *Redactor) add(field string, value any) {
 func (r *Redactor) addText(value string) {
 	isBinary := !isText(value)
 	if isBinary || !utf8.ValidString(value) {
-		inJSON := string([]rune(value))
-		r.values = append(r.values, normalize(value), normalize(inJSON))
+		r.addWhole(value)
 	}
 	for piece := range strings.Lines(strings.ToValidUTF8(value, "\n")) {
 		piece = strings.TrimSpace(piece)
@@ -131,6 +144,12 @@ func (r *Redactor) addText(value string) {
 	}
 }
 
+// addWhole records a value as it is, and as JSON encoders write it if it is not valid UTF-8.
+func (r *Redactor) addWhole(value string) {
+	inJSON := string([]rune(value))
+	r.values = append(r.values, normalize(value), normalize(inJSON))
+}
+
 // addEncoded records the forms in which programs print bytes: base64, and the lists [1 2] of Go and
 // [1, 2] of Rust and Java.
 func (r *Redactor) addEncoded(value []byte) {
@@ -138,6 +157,18 @@ func (r *Redactor) addEncoded(value []byte) {
 	if len(value) >= minWord {
 		list := fmt.Sprint(value)
 		r.values = append(r.values, list, strings.ReplaceAll(list, " ", ", "))
+	}
+}
+
+// addWrapped records the lines of a value in base64, with the line lengths of PEM and of MIME.
+func (r *Redactor) addWrapped(value []byte) {
+	encoded := []byte(base64.StdEncoding.EncodeToString(value))
+	for _, length := range []int{64, 76} {
+		for line := range slices.Chunk(encoded, length) {
+			if len(line) >= minAnywhere {
+				r.values = append(r.values, string(line))
+			}
+		}
 	}
 }
 

@@ -246,3 +246,18 @@ func TestAmbiguousEscapes(t *testing.T) {
 		}
 	}
 }
+
+func TestWithBinaryValue(t *testing.T) {
+	store := []byte(strings.Repeat("\x82\tlocalhost\x82\x00\x01", 20))
+	r, encoded := Redactor{}.With(store), base64.StdEncoding.EncodeToString(store)
+	for text, want := range map[string]string{
+		string(store): mark,
+		encoded:       mark,
+		encoded[76:152] + "\n" + encoded[152:228]: mark + "\n" + mark,
+		"listening on localhost":                  "listening on localhost",
+	} {
+		if got := r.Text(text); got != want {
+			t.Errorf("got %q for %q, want %q", got, text, want)
+		}
+	}
+}

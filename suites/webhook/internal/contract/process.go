@@ -249,7 +249,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 		return check.Passed()
 	}
 	return check.Failed(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
-		"Gatehouse replaced tls.crt and tls.key, but the server does not present the new certificate within %s",
+		"Gatehouse replaced the files of the certificate, but the server does not present the new one within %s",
 		w.Waits.Rotation)})
 }
 

@@ -17,6 +17,7 @@ import (
 	"k8s.io/component-base/version"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
@@ -70,14 +71,35 @@ func portOf(probe *corev1.Probe) *intstr.IntOrString {
 	return &probe.TCPSocket.Port
 }
 
+// describe says what a probe waits for.
+func describe(probe *corev1.Probe) string {
+	if probe.HTTPGet != nil {
+		return fmt.Sprintf("GET %s on port %s succeeds", cmp.Or(probe.HTTPGet.Path, "/"), portOf(probe))
+	}
+	return fmt.Sprintf("it listens on port %s", portOf(probe))
+}
+
+// readyTimeout returns how long the process may take to become ready.
+func (c Command) readyTimeout() time.Duration {
+	const maxStartupTime = 5 * time.Minute // the manifests may be a stranger's
+	if c.Run.Ready.Timeout != "" {
+		return c.Run.ReadyTimeout()
+	}
+	return max(config.DefaultReadyTimeout, min(c.Container.StartupTime, maxStartupTime))
+}
+
 // waitUntilReady waits until the probes have succeeded and the webhook's port is open.
 func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
-	p, timeout, probes := s.program, c.Run.ReadyTimeout(), c.probes()
+	p, timeout, probes := s.program, c.readyTimeout(), c.probes()
 	open := &corev1.TCPSocketAction{Port: intstr.FromInt(c.portFor(c.Container.Port))}
 	probes = append(probes, corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: open}})
 	inTime, cancel := context.WithTimeout(ctx, timeout+time.Second) // the manifests choose the timeout of a probe
 	defer cancel()
 	deadline := time.After(timeout)
+	var slowStart <-chan time.Time
+	if timeout > config.DefaultReadyTimeout && c.Progress != nil {
+		slowStart = time.After(config.DefaultReadyTimeout)
+	}
 	for pause := 5 * time.Millisecond; len(probes) > 0; pause = min(2*pause, 100*time.Millisecond) {
 		err := s.runProbe(inTime, &probes[0])
 		if err == nil {
@@ -95,8 +117,12 @@ func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
 			if err := s.Err(); err != nil {
 				return err
 			}
-			err = fmt.Errorf("the webhook is not ready after %s: %w", timeout, err)
+			err = fmt.Errorf("the webhook is not ready after %s: %w; to wait longer, set run.ready.timeout in "+
+				"gatehouse.yaml", timeout, err)
 			return &StartError{Err: err, Output: p.Output()}
+		case <-slowStart:
+			awaited := describe(&probes[0])
+			c.Progress(fmt.Sprintf("the webhook is not ready yet: waiting up to %s until %s", timeout, awaited))
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(pause):

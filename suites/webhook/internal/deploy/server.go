@@ -232,7 +232,7 @@ func Connect(ctx context.Context, serverURL string, ca []byte) (*Endpoint, error
 
 // Serve serves a handler in this process. The authority signs a certificate for serverNames.
 func Serve(handler http.Handler, authority *certs.Authority, serverNames []string) (*Endpoint, error) {
-	certificate, err := serverCertificate(authority, serverNames)
+	certificate, err := authority.Sign(CertificateTemplate(serverNames))
 	if err != nil {
 		return nil, err
 	}

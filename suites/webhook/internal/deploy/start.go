@@ -36,6 +36,8 @@ type Command struct {
 	CA []byte
 	// OnStart, if not nil, gets the command line before the first process starts.
 	OnStart func(words []string)
+	// Progress, if not nil, gets a line if the start takes long.
+	Progress func(line string)
 
 	// ports maps ports in the manifests to the ports that the program uses instead. A restart keeps
 	// them.

@@ -3,7 +3,7 @@ package deploy
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
+	"crypto/x509"
 	"maps"
 	"time"
 
@@ -14,14 +14,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
 
-// serverCertificate returns a certificate for a webhook server with these names on this machine.
-func serverCertificate(authority *certs.Authority, names []string) (tls.Certificate, error) {
-	return authority.Server(append([]string{"localhost", "127.0.0.1", "::1"}, names...)...)
+// CertificateTemplate returns the template of a certificate for a webhook server with these names on
+// this machine.
+func CertificateTemplate(names []string) *x509.Certificate {
+	return certs.ServerTemplate(append([]string{"localhost", "127.0.0.1", "::1"}, names...)...)
 }
 
 // CertificateFiles returns tls.crt, tls.key and ca.crt for a new certificate of a webhook server.
 func CertificateFiles(authority *certs.Authority, names []string) (pod.Files, error) {
-	pair, err := serverCertificate(authority, names)
+	pair, err := authority.Sign(CertificateTemplate(names))
 	if err != nil {
 		return nil, err
 	}

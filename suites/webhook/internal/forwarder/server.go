@@ -45,7 +45,7 @@ type Server struct {
 	server   *deploy.Endpoint
 	mux      *http.ServeMux
 	caBundle []byte
-	redactor secrets.Redactor
+	redactor func() secrets.Redactor
 	calls    atomic.Int64 // of admission webhooks, in progress
 	pauses   atomic.Int32 // see Pause
 	recorded recordedCalls
@@ -75,7 +75,7 @@ type route struct {
 // Start starts a server on the loopback interface. Until Connect is called, forwarded calls fail
 // with check.ErrNotReady.
 func Start(p *project.Project, authority *certs.Authority) (*Server, error) {
-	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor()}
+	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor}
 	s.detector = crash.NewDetector(p, crash.Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
 	serviceAccount := p.Manifests.WebhookServiceAccount()
 	username := serviceaccount.MakeUsername(serviceAccount.Namespace, serviceAccount.Name)
@@ -202,7 +202,7 @@ func (s *Server) call(ctx context.Context, h *installation.Webhook, body []byte)
 		s.calls.Add(1)
 		defer s.calls.Add(-1)
 	}
-	c := &check.Call{Webhook: h, Review: body, Redactor: s.redactor}
+	c := &check.Call{Webhook: h, Review: body, Redactor: s.redactor()}
 	c.Err = check.ErrNotReady
 	if to := s.routeTo(h); to.client != nil {
 		c.Path = to.path
@@ -244,7 +244,7 @@ func (s *Server) resend(ctx context.Context, first *check.Call) *check.Call {
 // so far. It is safe for use during a restart.
 func (s *Server) follow() func() string {
 	output := cmp.Or(s.endpoint.Load(), &deploy.Endpoint{}).Follow()
-	return func() string { return s.redactor.Text(output()) }
+	return func() string { return s.redactor().Text(output()) }
 }
 
 // IsCalling reports whether an admission webhook is working on a review.

@@ -5,10 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
-	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,21 +23,21 @@ import (
 // startProcess starts the local command or the image, with the arguments, environment variables and
 // volumes of the webhook's container in the manifests.
 func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
-	kubeconfig, err := p.proxy.Kubeconfig()
+	namespace := p.namespace()
+	kubeconfig, err := p.proxy.Kubeconfig(namespace)
 	if err != nil {
 		return nil, err
 	}
 	command := deploy.Command{
 		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig,
 		APIServer: p.proxy.Address(), Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
-		CA: p.project.CA, OnStart: func(words []string) { p.info.CommandLine = words },
+		CA: p.project.CA, OnStart: func(words []string) { p.info.CommandLine = words }, Progress: p.project.Progress,
 	}
-	serviceAccount := p.project.Manifests.WebhookServiceAccount()
 	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
 	source.Data = func(ctx context.Context, kind, name string) (map[string][]byte, bool) {
-		return p.api.DataOf(ctx, kind, serviceAccount.Namespace, name)
+		return p.api.DataOf(ctx, kind, namespace, name)
 	}
-	command.Container.Mounts = []pod.Mount{pod.ServiceAccountMount(serviceAccount.Namespace, source)}
+	command.Container.Mounts = []pod.Mount{pod.ServiceAccountMount(namespace, source)}
 	if workload := p.project.Manifests.ServerWorkload(); workload != nil {
 		if err := p.readContainer(ctx, workload, source); err != nil {
 			return nil, err
@@ -85,9 +81,12 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 	return endpoint, err
 }
 
-// omit records a way in which the program does not run as in its pod.
-func (p *Program) omit(difference string) {
-	p.info.Container.Omitted = append(p.info.Container.Omitted, difference)
+// namespace returns the namespace of the program's pod.
+func (p *Program) namespace() string { return p.project.Manifests.WebhookServiceAccount().Namespace }
+
+// omit records ways in which the program does not run as in its pod.
+func (p *Program) omit(differences ...string) {
+	p.info.Container.Omitted = append(p.info.Container.Omitted, differences...)
 }
 
 // readContainer resolves the settings of the webhook's container into p.info.Container. First it
@@ -98,44 +97,18 @@ func (p *Program) readContainer(ctx context.Context, workload *installation.Work
 	index, ports := p.project.Manifests.ServerContainer(workload)
 	container := &workload.Template.Spec.Containers[index]
 	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
-	read, secrets := pod.Read, pod.Secrets(own, container)
+	read, readers := pod.Read, []*corev1.Container{container}
 	if p.project.Config.Run.Image {
-		read = pod.ReadForImage
-		for _, first := range pod.Preparers(own, container) {
-			secrets = append(secrets, pod.Secrets(own, first)...)
-		}
+		read, readers = pod.ReadForImage, append(readers, pod.Preparers(own, container)...)
 	}
-	for _, secret := range secrets {
-		data, exists := source.Data(ctx, pod.Secret, secret.Name)
-		isLeftToProcess := exists && p.MayChange(ctx, p.newSecret(secret.Name), "")
-		if secret.IsOptional { // its presence can change how the program works
-			isLeftToProcess = p.project.Manifests.MayWriteSecrets()
-		}
-		switch {
-		case p.isFromCertManager(secret) && len(data[corev1.TLSCertKey]) == 0:
-			p.ownSecrets = append(p.ownSecrets, secret)
-		case len(data) == 0 && !isLeftToProcess: // unlike cert-manager, a Job or a script can use any keys
-			secret.Keys = append(secret.Keys, commonKeys()...)
-			p.ownSecrets = append(p.ownSecrets, secret)
-		}
-	}
-	if err := p.writeOwnSecrets(ctx); err != nil {
+	p.ownSecrets = p.secretsToFill(ctx, pod.Secrets(own, readers...))
+	differences, err := p.writeOwnSecrets(ctx)
+	if err != nil {
 		return err
 	}
 	p.info.Container = *read(ctx, own, container, ports, source)
-	for _, secret := range p.ownSecrets {
-		if !p.isFromCertManager(secret) {
-			p.omit("Gatehouse put a certificate into the Secret " +
-				secret.Name + "; the manifests do not fill it, so in a cluster another program must fill it")
-		}
-	}
+	p.omit(differences...)
 	return nil
-}
-
-// isFromCertManager reports whether a Certificate in the manifests asks cert-manager to fill a Secret.
-func (p *Program) isFromCertManager(secret pod.MountedSecret) bool {
-	fills := func(c installation.Certificate) bool { return c.SecretName == secret.Name }
-	return slices.ContainsFunc(p.project.Manifests.Certificates, fills)
 }
 
 // createPod stores a Pod of a workload with the phase Running, and a ReplicaSet for a Deployment,
@@ -173,50 +146,4 @@ func (p *Program) createPod(ctx context.Context, workload *installation.Workload
 func referencesTo(owner Object) []metav1.OwnerReference {
 	u := &unstructured.Unstructured{Object: owner}
 	return []metav1.OwnerReference{*metav1.NewControllerRef(u, u.GroupVersionKind())}
-}
-
-// writeOwnSecrets writes a new certificate into the Secrets that cert-manager or a Job would fill.
-func (p *Program) writeOwnSecrets(ctx context.Context) error {
-	files, err := deploy.CertificateFiles(p.authority, p.project.Manifests.ServerNames())
-	for _, own := range p.ownSecrets {
-		data := maps.Clone(files)
-		for _, key := range own.Keys {
-			data[key] = files[certificateFile(key)]
-		}
-		secret := p.newSecret(own.Name)
-		secret["data"] = data
-		err = errors.Join(err, p.api.Install(ctx, secret))
-		err = errors.Join(err, p.api.Do(ctx, http.MethodPatch, p.api.PathOf(secret),
-			secret).Err())
-	}
-	return err
-}
-
-// commonKeys returns the names under which programs read a certificate and its key even if their
-// manifests do not say so. kube-webhook-certgen writes the first pair.
-func commonKeys() []string { return []string{"cert", "key", "cert.pem", "key.pem"} }
-
-// newSecret returns an empty Secret in the namespace of the program.
-func (p *Program) newSecret(name string) Object {
-	metadata := Object{"name": name, "namespace": p.project.Manifests.WebhookServiceAccount().Namespace}
-	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
-}
-
-// certificateFile guesses from the name of a key in a Secret whether it should hold tls.key, ca.crt
-// or tls.crt. For example, it returns "tls.key" for "key.pem".
-func certificateFile(key string) string {
-	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return r == '.' || r == '-' || r == '_' })
-	switch {
-	case strings.Contains(strings.ToLower(key), "key"):
-		return "tls.key"
-	case slices.ContainsFunc(words, func(word string) bool { return word == "ca" || strings.HasPrefix(word, "cacert") }):
-		return "ca.crt"
-	}
-	return "tls.crt"
-}
-
-// RotateCertificate replaces the serving certificate that Gatehouse issued, in the program's files
-// and in its Secrets.
-func (p *Program) RotateCertificate(ctx context.Context) error {
-	return errors.Join(p.endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
 }

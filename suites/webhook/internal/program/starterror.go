@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -53,6 +54,9 @@ func (e *StartError) Error() string {
 	}
 	if len(e.Differences) > 0 {
 		lines = append(lines, "it does not run exactly as in its pod:", indent(strings.Join(e.Differences, "\n")))
+	}
+	if e.Cause == "" && e.Forbidden == "" {
+		lines = append(lines, "for common causes, see the table in suites/webhook/REFERENCE.md#troubleshooting")
 	}
 	return strings.Join(lines, "\n")
 }
@@ -119,6 +123,7 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 		e.Forbidden, e.Cause = "", cause
 	}
 	if e.Forbidden == "" {
+		e.Cause = cmp.Or(e.Cause, p.causeInName(failed.Output))
 		e.Differences = p.differencesFromPod()
 	}
 	return e
@@ -127,10 +132,10 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 func (p *Program) differencesFromPod() []string {
 	differences := slices.Clone(p.info.Container.Omitted)
 	for _, secret := range p.ownSecrets {
-		if p.isFromCertManager(secret) { // it has the same keys in a cluster
+		if p.certificateOf(secret) != nil { // it has the same keys in a cluster
 			continue
 		}
-		keys := sets.New(secret.Keys...).Insert(corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
+		keys := sets.New(secret.Keys...).Delete(secret.Keystores...).Insert(corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
 		differences = append(differences, fmt.Sprintf("the Secret %s has the keys %s; if the program reads "+
 			"others, give the volume items such as [{key: server.crt, path: server.crt}, {key: server.key, path: "+
 			"server.key}]",
@@ -139,11 +144,6 @@ func (p *Program) differencesFromPod() []string {
 	if p.info.Images != nil {
 		return append(differences,
 			"Gatehouse lets it reach only the API server; in its manifests, turn off features that need other hosts")
-	}
-	isVolume := func(m pod.Mount) bool { return m.Path != pod.ServiceAccountDir }
-	hasVolume := slices.ContainsFunc(p.info.Container.Mounts, isVolume)
-	if hasVolume && !p.project.Config.Run.ContainerPaths { // not every program names a missing file
-		differences = append(differences, "Gatehouse puts its volumes at other paths, unless you add --container-paths")
 	}
 	if p.info.Container.Preparer != "" {
 		differences = append(differences, "if the init container "+p.info.Container.Preparer+" would make the "+
@@ -159,9 +159,7 @@ func (p *Program) causeInSetup(output string) string {
 	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
 		return ""
 	}
-	const lastLines = 5 // earlier lines may be warnings about optional files
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
+	end := lastLines(output)
 	signs := []string{pod.ServiceAccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
 	for _, m := range p.info.Container.Mounts {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
@@ -170,4 +168,28 @@ func (p *Program) causeInSetup(output string) string {
 		return "the program has a hard-coded path from its container: add --container-paths"
 	}
 	return ""
+}
+
+// causeInName returns a likely cause if the output suggests that the process tried to reach the API
+// server by its name in a cluster. Otherwise it returns "".
+func (p *Program) causeInName(output string) string {
+	const name = "kubernetes.default.svc"
+	const cause = "the name " + name + " does not resolve here: "
+	const useVariables = "make the program use KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT"
+	switch {
+	case !strings.Contains(lastLines(output), name):
+		return ""
+	case p.info.Images != nil:
+		return cause + useVariables + ", or run it as a local program, which gets KUBECONFIG and no token file"
+	case p.project.Config.Run.ContainerPaths:
+		return cause + useVariables + ", or remove --container-paths, so that it finds only KUBECONFIG"
+	}
+	return cause + "make the program use KUBECONFIG"
+}
+
+// lastLines returns the lines in which a program says why it fails. Earlier ones may be warnings.
+func lastLines(output string) string {
+	const count = 5
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	return strings.Join(lines[max(len(lines)-count, 0):], "\n")
 }

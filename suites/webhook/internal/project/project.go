@@ -49,8 +49,8 @@ type Project struct {
 	Progress, Status func(line string)
 	Waits            Waits
 
-	redactor     secrets.Redactor
-	readsSecrets sync.Once
+	mu       sync.Mutex
+	redactor *secrets.Redactor // nil before its first use
 }
 
 // New returns a project with the default waits, and without tables.
@@ -58,10 +58,26 @@ func New() *Project {
 	return &Project{Tables: &tables.Loaded{}, Progress: func(string) {}, Status: func(string) {}, Waits: DefaultWaits()}
 }
 
-// Redactor returns the redactor for the Secrets that the author has written.
+// Redactor returns the redactor for the Secrets that the author has written, and for the values
+// that were passed to Redact. It is safe for concurrent use.
 func (p *Project) Redactor() secrets.Redactor {
-	p.readsSecrets.Do(func() { p.redactor = secrets.NewRedactor(p.objects()...).Keeping(p.APIGroups()...) })
-	return p.redactor
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.currentRedactor()
+}
+
+// Redact makes later results of Redactor redact values that Gatehouse has put into a Secret.
+func (p *Project) Redact(values ...[]byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.redactor = new(p.currentRedactor().With(values...))
+}
+
+func (p *Project) currentRedactor() secrets.Redactor {
+	if p.redactor == nil {
+		p.redactor = new(secrets.NewRedactor(p.objects()...).Keeping(p.APIGroups()...))
+	}
+	return *p.redactor
 }
 
 // APIGroups returns the API group of each CRD in the manifests.

@@ -438,13 +438,14 @@ func (p *Proxy) RESTConfig() *rest.Config {
 	}
 }
 
-// Kubeconfig returns the content of a kubeconfig file that uses the proxy.
-func (p *Proxy) Kubeconfig() ([]byte, error) {
+// Kubeconfig returns the content of a kubeconfig file that uses the proxy. Its default namespace
+// should be that of the pod, as in the in-cluster configuration.
+func (p *Proxy) Kubeconfig(namespace string) ([]byte, error) {
 	const name = "gatehouse"
 	config := clientcmdapi.NewConfig()
 	config.Clusters[name] = &clientcmdapi.Cluster{Server: "https://" + p.address, CertificateAuthorityData: p.caBundle}
 	config.AuthInfos[name] = &clientcmdapi.AuthInfo{Token: p.token}
-	config.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name}
+	config.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name, Namespace: namespace}
 	config.CurrentContext = name
 	return clientcmd.Write(*config)
 }

@@ -87,7 +87,7 @@ func startProxy(t *testing.T, handler http.HandlerFunc) *apiproxy.Proxy {
 // TestProxy tests that the proxy forwards and records requests, including watches.
 func TestProxy(t *testing.T) {
 	proxy := startProxy(t, serveConfigMap)
-	kubeconfig, err := proxy.Kubeconfig()
+	kubeconfig, err := proxy.Kubeconfig("shop")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,7 +100,8 @@ type Ready struct {
 	// Port is the port for readiness requests if it is not the webhook's port. Gatehouse uses HTTP
 	// on this port.
 	Port int `json:"port,omitempty"`
-	// Timeout is how long Gatehouse waits for the server, such as 10s. The default is 30s.
+	// Timeout is how long Gatehouse waits for the server, such as 10s. The default is 30s, or what the
+	// container's startupProbe allows if that is longer, up to 5m.
 	Timeout string `json:"timeout,omitempty"`
 }
 

@@ -271,12 +271,15 @@ func (r Run) Uses(placeholder string) bool {
 	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, placeholder) })
 }
 
-// ReadyTimeout returns Ready.Timeout as a duration, or its default.
+// DefaultReadyTimeout is the default of Ready.Timeout for a container without a startup probe.
+const DefaultReadyTimeout = 30 * time.Second
+
+// ReadyTimeout returns Ready.Timeout as a duration, or DefaultReadyTimeout.
 func (r Run) ReadyTimeout() time.Duration {
 	if d, err := time.ParseDuration(r.Ready.Timeout); err == nil {
 		return d
 	}
-	return 30 * time.Second
+	return DefaultReadyTimeout
 }
 
 // MinCacheWait is the default and the minimum of File.CacheWait.

@@ -6,6 +6,8 @@ import (
 	"flag"
 	"os"
 	"reflect"
+	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/invopop/jsonschema"
@@ -82,5 +84,33 @@ func TestSchema(t *testing.T) {
 		if err := schema.Validate(value); (err == nil) != test.valid {
 			t.Errorf("%q: %v", test.text, err)
 		}
+	}
+}
+
+// fieldsOf returns the paths of the fields in a schema, such as run.ready.port.
+func fieldsOf(s *jsonschema.Schema, prefix string) (paths []string) {
+	for name, field := range s.Properties.FromOldest() {
+		if field.Properties == nil {
+			paths = append(paths, prefix+name)
+		} else {
+			paths = append(paths, fieldsOf(field, prefix+name+".")...)
+		}
+	}
+	return paths
+}
+
+func TestReferenceListsEachField(t *testing.T) {
+	page, err := os.ReadFile("../../../REFERENCE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := bytes.Cut(page, []byte("\n## gatehouse.yaml\n"))
+	var got []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `([\\w.]+)` \\|").FindAllSubmatch(section, -1) {
+		got = append(got, string(row[1]))
+	}
+	want := fieldsOf((&jsonschema.Reflector{DoNotReference: true}).Reflect(File{}), "")
+	if !slices.Equal(got, want) {
+		t.Errorf("the reference lists %q, but the schema has %q", got, want)
 	}
 }

@@ -86,7 +86,7 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 	if err := c.manage(slices.Concat([]string{"create", "--name=" + c.name}, flags)...); err != nil {
 		return nil, err
 	}
-	if err := c.copyIn(ctx, archiveFor(o)); err != nil {
+	if err := c.copyIn(ctx, e.archiveFor(o)); err != nil {
 		return nil, err
 	}
 	if err := c.attach(ctx); err != nil {
@@ -157,13 +157,16 @@ func (e *Engine) flagsFor(o Options) ([]string, error) {
 }
 
 // archiveFor returns a tar archive with the files that a container needs before it starts: the
-// agent, the mount points and the working directory.
-func archiveFor(o Options) io.Reader {
+// agent, the mount points, the working directory, and /etc/resolv.conf.
+func (e *Engine) archiveFor(o Options) io.Reader {
 	var buffer bytes.Buffer
 	archive := tar.NewWriter(&buffer)
 	add := func(path string, mode int64, content []byte) { // the engine rejects an archive that has an error
 		_ = archive.WriteHeader(&tar.Header{Name: path[1:], Mode: mode, Size: int64(len(content))})
 		_, _ = archive.Write(content)
+	}
+	if e.isPodman { // unlike docker and a kubelet, it provides none to a container without a network
+		add("/etc/resolv.conf", 0o644, []byte("nameserver 127.0.0.1\n"))
 	}
 	for _, dir := range o.Dirs { // runc gives a tmpfs the mode of the directory below it
 		add(dir+"/", 0o1777, nil)

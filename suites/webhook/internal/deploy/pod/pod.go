@@ -3,11 +3,14 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -37,6 +40,8 @@ type Container struct {
 	Ports []int
 	// Probes must succeed one after the other before the pod is ready. Their ports are numbers.
 	Probes []corev1.Probe
+	// StartupTime is how long the startup probe lets the container start. It is 0 without that probe.
+	StartupTime time.Duration
 	// Omitted describes, for the user, where Gatehouse does less than a kubelet, such as "the
 	// container proxy of the pod does not run".
 	Omitted []string
@@ -210,6 +215,9 @@ func isTrue(optional *bool) bool { return optional != nil && *optional }
 // readProbes adds the startup probe and the readiness probe. A process that runs a short time needs no
 // liveness probe.
 func (r *reader) readProbes() {
+	if r.container.StartupProbe != nil {
+		r.out.StartupTime = timeUntilFailure(r.container.StartupProbe)
+	}
 	for _, written := range []*corev1.Probe{r.container.StartupProbe, r.container.ReadinessProbe} {
 		if written == nil {
 			continue
@@ -232,4 +240,12 @@ func (r *reader) readProbes() {
 		*port = intstr.FromInt(installation.PortNumber(r.container, *port))
 		r.out.Ports, r.out.Probes = append(r.out.Ports, port.IntValue()), append(r.out.Probes, *probe)
 	}
+}
+
+// timeUntilFailure returns how long it can take until a kubelet gives up on a probe that keeps failing.
+func timeUntilFailure(probe *corev1.Probe) time.Duration {
+	const defaultPeriod, defaultThreshold = 10, 3
+	attempt := max(cmp.Or(probe.PeriodSeconds, defaultPeriod), probe.TimeoutSeconds)
+	seconds := int64(probe.InitialDelaySeconds) + int64(cmp.Or(probe.FailureThreshold, defaultThreshold))*int64(attempt)
+	return time.Duration(min(seconds, math.MaxInt32)) * time.Second
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
@@ -27,7 +28,7 @@ spec:
     - {name: URL, value: "https://$(APP_mode).$(NAMESPACE)"}
     - {name: GOMEMLIMIT, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
     - {name: TOKEN, valueFrom: {secretKeyRef: {name: absent, key: token}}}
-    startupProbe: {exec: {command: ["true"]}}
+    startupProbe: {exec: {command: ["true"]}, initialDelaySeconds: 5}
     readinessProbe: {httpGet: {port: health, path: /readyz}}
     volumeMounts: [{name: certs, mountPath: /certs/}, {name: all, mountPath: /etc/app}]
   volumes:
@@ -59,8 +60,9 @@ func TestRead(t *testing.T) {
 		"the port of the probe": {c.Probes[0].HTTPGet.Port.IntValue(), 8081},
 		"files": {c.Mounts[1].Files(t.Context()),
 			pod.Files{"conf/mode": []byte("fast"), "token": []byte("secret"), "app": []byte("hook")}},
-		"the token": {c.Mounts[2].Path, pod.ServiceAccountDir},
-		"omitted":   {len(c.Omitted), 3}, // TOKEN, the startup probe and the init container
+		"the time of a start": {c.StartupTime, 35 * time.Second},
+		"the token":           {c.Mounts[2].Path, pod.ServiceAccountDir},
+		"omitted":             {len(c.Omitted), 3}, // TOKEN, the startup probe and the init container
 		"Secrets": {pod.Secrets(&p, &p.Spec.Containers[0]),
 			[]pod.MountedSecret{{Name: "certs", Keys: []string{"key.pem"}}}},
 		"paths": {c.WithRoot("--a=/certs/a,/certsx,/etc/app --b=x/certs", "/r"), "--a=/r/certs/a,/certsx,/r/etc/app --b=x/certs"},
@@ -117,5 +119,23 @@ func TestWithPorts(t *testing.T) {
 		if got := pod.WithPorts("", text, replace); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
+	}
+}
+
+func TestKeystores(t *testing.T) {
+	var p corev1.Pod
+	const manifest = `spec:
+  containers:
+  - args: [/a/server.p12, /a/KeyStore, /a/truststore, /a/truststore.pem, /a/server.key]
+    volumeMounts: [{name: a, mountPath: /a}, {name: a, mountPath: /b/app.jks, subPath: app-key}, {name: c, mountPath: /c}]
+  volumes:
+  - {name: a, secret: {secretName: certs}}
+  - {name: c, secret: {secretName: certs, items: [{key: private-key, path: conf/keystore}]}}`
+	if err := yaml.UnmarshalStrict([]byte(manifest), &p); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"server.p12", "KeyStore", "truststore", "app-key", "private-key"}
+	if got := pod.Secrets(&p, &p.Spec.Containers[0]); len(got) != 1 || !cmp.Equal(got[0].Keystores, want) {
+		t.Errorf("got %+v, want one Secret with the keystores %q", got, want)
 	}
 }

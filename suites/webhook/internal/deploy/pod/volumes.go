@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -142,26 +143,41 @@ func (r *reader) project(ctx context.Context, sources []corev1.VolumeProjection)
 	return files
 }
 
-// MountedSecret is a Secret in a volume of a container.
+// MountedSecret is a Secret in the volumes of some containers.
 type MountedSecret struct {
-	Name       string
+	Name string
+	// IsOptional means that no volume requires the Secret.
 	IsOptional bool
-	// Keys are the keys that the container seems to need: the volume's items, or else its subPath
+	// Keys are the keys that the containers seem to need: the volume's items, or else its subPath
 	// and the files below the mount path that arguments and environment variables name.
 	Keys []string
+	// Keystores are the Keys that must be keystores, by their own names or by those of their files.
+	Keystores []string
 }
 
-// Secrets returns the Secrets in the volumes of a container.
-func Secrets(p *corev1.Pod, container *corev1.Container) (all []MountedSecret) {
-	words := slices.Concat(container.Command, container.Args)
-	for _, variable := range container.Env {
-		words = append(words, variable.Value)
+// Secrets returns the Secrets in the volumes of some containers, each once.
+func Secrets(p *corev1.Pod, containers ...*corev1.Container) (all []MountedSecret) {
+	add := func(source *corev1.SecretProjection, items []corev1.KeyToPath) {
+		i := slices.IndexFunc(all, func(s MountedSecret) bool { return s.Name == source.Name })
+		if i < 0 {
+			i, all = len(all), append(all, MountedSecret{Name: source.Name, IsOptional: true})
+		}
+		secret := &all[i]
+		secret.IsOptional = secret.IsOptional && isTrue(source.Optional)
+		for _, item := range items {
+			secret.Keys = append(secret.Keys, item.Key)
+			if storeName.MatchString(item.Key) || storeName.MatchString(path.Base(item.Path)) {
+				secret.Keystores = append(secret.Keystores, item.Key)
+			}
+		}
 	}
-	for _, mount := range container.VolumeMounts {
-		for _, volume := range p.Spec.Volumes {
-			for _, source := range installation.Projections(volume) {
-				if volume.Name == mount.Name && source.Secret != nil {
-					all = append(all, mountedSecret(source.Secret, mount, words))
+	for _, container := range containers {
+		for _, mount := range container.VolumeMounts {
+			for _, volume := range p.Spec.Volumes {
+				for _, source := range installation.Projections(volume) {
+					if volume.Name == mount.Name && source.Secret != nil {
+						add(source.Secret, neededItems(source.Secret, mount, container))
+					}
 				}
 			}
 		}
@@ -169,22 +185,29 @@ func Secrets(p *corev1.Pod, container *corev1.Container) (all []MountedSecret) {
 	return all
 }
 
-func mountedSecret(source *corev1.SecretProjection, mount corev1.VolumeMount, words []string) MountedSecret {
-	secret := MountedSecret{Name: source.Name, IsOptional: isTrue(source.Optional)}
-	for _, item := range source.Items {
-		secret.Keys = append(secret.Keys, item.Key)
-	}
+// neededItems returns the keys of a mounted Secret that a container seems to need, with their files.
+func neededItems(
+	source *corev1.SecretProjection, mount corev1.VolumeMount, container *corev1.Container,
+) (items []corev1.KeyToPath) {
 	if len(source.Items) > 0 {
-		return secret
+		return source.Items
 	}
 	if mount.SubPath != "" {
-		secret.Keys = append(secret.Keys, mount.SubPath)
+		items = append(items, corev1.KeyToPath{Key: mount.SubPath, Path: mount.MountPath})
+	}
+	words := slices.Concat(container.Command, container.Args)
+	for _, variable := range container.Env {
+		words = append(words, variable.Value)
 	}
 	for _, word := range words {
 		_, name, _ := strings.Cut(word, strings.TrimSuffix(mount.MountPath, "/")+"/")
 		if len(validation.IsConfigMapKey(name)) == 0 {
-			secret.Keys = append(secret.Keys, name)
+			items = append(items, corev1.KeyToPath{Key: name, Path: name})
 		}
 	}
-	return secret
+	return items
 }
+
+// storeName matches the name of a keystore or a truststore. A truststore in PEM is only a list of
+// certificates.
+var storeName = regexp.MustCompile(`(?i)key.?store|trust.?store$|\.(p12|pfx|pkcs12|jceks|(j|b|bcf)?ks)$`)
