@@ -73,7 +73,7 @@ func continuations(sections []section) (count int) {
 // part.
 func javaTrace(chain []section) Trace {
 	text, exception := messageIn(chain[0].before)+chain[0].frames, javaExceptionIn(chain[0].before)
-	inner, outer := chain[0].frames, "" // the frames of the root cause so far, and of what it has caused
+	inner, outer := chain[0].frames, "" // the frames of the deepest cause so far, and of its wrappers
 	for _, s := range chain[1:] {
 		text += s.before + s.frames
 		switch {

@@ -167,9 +167,14 @@ func Find(output string) (found List) {
 			found = found.With(plainTrace(first))
 		}
 	}
-	for line := range strings.Lines(rest) { // the frames of other languages
-		if HasCrash(line) {
+	lines := append(strings.SplitAfter(rest, "\n"), "")
+	for i, line := range lines { // the frames of other languages
+		switch {
+		case !HasCrash(line):
+		case HasCrash(lines[i+1]):
 			found = found.With(newTrace(line, []string{line}))
+		default: // the message may continue in the next line
+			found = found.With(newTrace(line+lines[i+1], []string{line}))
 		}
 	}
 	if found == nil {

@@ -183,3 +183,10 @@ func TestAtEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestAtEndWithASecondLine(t *testing.T) {
+	const inRuby = "/src/a.rb:3:in `<main>': undefined method `sise' (NoMethodError)\nDid you mean?  size\n"
+	if got := AtEnd(inRuby).Place(); got != "/src/a.rb:3" {
+		t.Errorf("got the place %q", got)
+	}
+}
