@@ -42,7 +42,7 @@ func Custom(
 	if version.Schema != nil && version.Schema.OpenAPIV3Schema != nil {
 		schema = version.Schema.OpenAPIV3Schema
 	}
-	object := objectOf(schema, 0)
+	object := objectOf("", schema, 0)
 	if spec, ok := schema.Properties["spec"]; ok && object["spec"] == nil {
 		object["spec"] = valueOf("spec", &spec, 0)
 	}
@@ -76,7 +76,7 @@ func valueOf(name string, s *Schema, depth int) any {
 	}
 	switch s.Type {
 	case "object", "":
-		return objectOf(s, depth)
+		return objectOf(name, s, depth)
 	case "array":
 		return arrayOf(s, depth)
 	case "boolean":
@@ -100,10 +100,11 @@ func decode(raw *apiextensionsv1.JSON) (any, bool) {
 	return v, json.Unmarshal(raw.Raw, &v) == nil && v != nil
 }
 
-func objectOf(s *Schema, depth int) Object {
-	out := Object{}
-	for _, name := range slices.Concat(requiredFields(s), table().Implied) {
-		if field, ok := s.Properties[name]; ok {
+// objectOf returns the smallest value for the struct or the map in the field parent.
+func objectOf(parent string, s *Schema, depth int) Object {
+	out, required := Object{}, requiredFields(s)
+	for name, field := range s.Properties {
+		if slices.Contains(required, name) || isImplied(parent, name) {
 			out[name] = valueOf(name, &field, depth+1)
 		}
 	}

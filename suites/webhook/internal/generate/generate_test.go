@@ -83,6 +83,56 @@ func TestVariations(t *testing.T) {
 	}
 }
 
+func TestVariationsOfAPod(t *testing.T) {
+	got := titles(Variations(parse[Object](t, `
+spec:
+  initContainers: [{image: "registry.example:5000/init@sha256:0a", volumeMounts: [{name: a}]}]
+  containers:
+  - {image: "registry.example:5000/web:v1"}
+  - {image: "registry.example:5000/logs", volumeMounts: [{name: a}]}
+  volumes: [{name: a}]`), nil))
+	for _, want := range []string{
+		"with spec.automountServiceAccountToken: false, without spec.volumes, without spec.containers[1].volumeMounts, " +
+			"without spec.initContainers[0].volumeMounts",
+		`with spec.containers[0].image: "registry.example:5000/web"`,
+		`with spec.initContainers[0].image: "registry.example:5000/init"`,
+	} {
+		if !slices.Contains(got, want) {
+			t.Errorf("no variation %s in\n%s", want, strings.Join(got, "\n"))
+		}
+	}
+	if cutAtPort := `with spec.containers[1].image: "registry.example"`; slices.Contains(got, cutAtPort) {
+		t.Errorf("got the variation %s", cutAtPort)
+	}
+}
+
+func TestProjectedVolumeHasItsSources(t *testing.T) {
+	schema := parse[*Schema](t, `
+properties:
+  spec:
+    properties:
+      projected: &projected {properties: {defaultMode: {type: integer}, sources: {type: array, items: {type: string}}}}
+      other: *projected`)
+	objects := []Object{parse[Object](t, "spec: {}"), parse[Object](t, "spec: {projected: {sources: [a]}, other: {sources: [a]}}")}
+	var made []Object
+	for _, object := range objects {
+		for _, edits := range Variations(object, schema) {
+			made = append(made, edits.Apply(object))
+		}
+		for _, added := range slices.Concat(Additions(object, schema)...) {
+			made = append(made, edit.Edits{added.Edit}.Apply(object))
+		}
+	}
+	for field, want := range map[string]bool{"projected": false, "other": true} {
+		lacksSources := func(o Object) bool {
+			return edit.Get(o, "spec", field) != nil && edit.Get(o, "spec", field, "sources") == nil
+		}
+		if got := slices.ContainsFunc(made, lacksSources); got != want {
+			t.Errorf("some input has %s without sources: %t, want %t", field, got, want)
+		}
+	}
+}
+
 func TestAdditions(t *testing.T) {
 	schema := parse[*Schema](t, widgetSchema)
 	var got []Object

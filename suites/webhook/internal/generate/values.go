@@ -50,6 +50,12 @@ func wellKnown(name string) []any {
 	return nil
 }
 
+// isImplied reports whether values.yaml says that a field is always set. parent is the name of the
+// struct that has it.
+func isImplied(parent, name string) bool {
+	return slices.Contains(table().Implied, name) || slices.Contains(table().Implied, parent+"."+name)
+}
+
 // Domain is the suffix of generated names with dots. The names of most objects may contain dots,
 // but the names of volumes and containers may not. So such a name breaks a webhook that, for
 // example, names a volume after a Secret.

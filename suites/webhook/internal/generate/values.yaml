@@ -20,8 +20,9 @@ references: [ref, reference, secret, configmap, claim, serviceaccount, class]
 # Condition types that variations set to True in status.conditions.
 conditions: [Ready, Complete]
 
-# Fields that a generated struct gets even if they are optional, because controllers always set them.
-implied: [lastTransitionTime]
+# Optional fields that controllers or users always set, as FIELD or PARENT.FIELD. A generated struct
+# gets them, and no variation removes them.
+implied: [lastTransitionTime, projected.sources]
 
 # Variations of the metadata, for objects of every kind.
 metadata:
@@ -33,7 +34,8 @@ metadata:
 - [{op: set, path: [metadata, ownerReferences], value: [{apiVersion: example.com/v1, kind: TrainingJob, name: owner, uid: 123e4567-e89b-42d3-a456-426614174000, controller: true}]}]
 - [{op: remove, path: [metadata, ownerReferences]}]
 
-# Variations of a pod spec, in a Pod or in a pod template. The paths are relative to the pod spec.
+# Variations of a pod spec, in a Pod or in a pod template. The paths are relative to the pod spec. A
+# removal inside a list item applies to all items of the list.
 pod:
 - - {op: append, path: [containers, 0, env], value: {name: GATEHOUSE_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}}
   - {op: append, path: [containers, 0, env], value: {name: GATEHOUSE_EMPTY}}
@@ -48,6 +50,12 @@ pod:
 - [{op: set, path: [nodeSelector, example.com/pool], value: fast}]
 - [{op: set, path: [hostNetwork], value: true}]
 - [{op: set, path: [automountServiceAccountToken], value: false}]
+- - {op: set, path: [automountServiceAccountToken], value: false} # the token is a volume too
+  - {op: remove, path: [volumes]}
+  - {op: remove, path: [containers, 0, volumeMounts]}
+  - {op: remove, path: [containers, 0, volumeDevices]}
+  - {op: remove, path: [initContainers, 0, volumeMounts]}
+  - {op: remove, path: [initContainers, 0, volumeDevices]}
 - - {op: set, path: [containers, 0, livenessProbe], value: {exec: {command: ["true"]}}}
   - {op: set, path: [containers, 0, readinessProbe], value: {tcpSocket: {port: 8080}}}
   - {op: set, path: [containers, 0, startupProbe], value: {grpc: {port: 8080}}}
@@ -58,6 +66,7 @@ pod:
     path: [affinity, nodeAffinity, requiredDuringSchedulingIgnoredDuringExecution, nodeSelectorTerms]
     value: [{matchExpressions: [{key: example.com/fast, operator: Exists}]}]
 - [{op: set, path: [containers, 0, resources], value: {limits: {example.com/gpu: "1"}, requests: {example.com/gpu: "1"}}}]
+- [{op: set, path: [containers, 0, resources], value: {requests: {cpu: "16", memory: 64Gi}}}] # above a default limit
 - - {op: append, path: [volumes], value: {name: gatehouse-claim, persistentVolumeClaim: {claimName: gatehouse}}}
   - {op: append, path: [volumes], value: {name: gatehouse-empty, emptyDir: {}}}
   - {op: append, path: [volumes], value: {name: gatehouse-driver, csi: {driver: csi.example.com}}}

@@ -63,9 +63,26 @@ func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
 		return nil
 	}
 	for _, edits := range table().Pod {
-		all = append(all, edits.Inside(path...))
+		all = append(all, withExistingRemovals(edits, fields).Inside(path...))
 	}
 	return all
+}
+
+// withExistingRemovals returns edits in which each removal is repeated for all list items of an
+// object that have its field. It leaves out the removals of absent fields.
+func withExistingRemovals(edits edit.Edits, object Object) (fitted edit.Edits) {
+	for _, e := range edits {
+		if e.Op != edit.Remove {
+			fitted = append(fitted, e)
+			continue
+		}
+		for _, path := range e.Path.InAllItems(object) {
+			if path.Get(object) != nil {
+				fitted = append(fitted, edit.Edit{Op: edit.Remove, Path: path})
+			}
+		}
+	}
+	return fitted
 }
 
 // variator collects variations.
@@ -131,11 +148,23 @@ func (v *variator) vary(fields Object, schema *Schema, path edit.Path) {
 		v.found = append(v.found, variation{edits, depth / 2})
 	}
 	for _, name := range sortedKeys(fields) {
-		if path := path.Child(name); isContent(path) {
-			v.add(depth/2, edit.Remove, path, nil)
-			v.varyValue(fields[name], edit.Property(schema, name), path)
+		field := path.Child(name)
+		if !isContent(field) {
+			continue
 		}
+		if !isImplied(nameOf(path), name) {
+			v.add(depth/2, edit.Remove, field, nil)
+		}
+		v.varyValue(fields[name], edit.Property(schema, name), field)
 	}
+}
+
+// nameOf returns the name of the field at a path, or that of its list. It is "" for the whole object.
+func nameOf(path edit.Path) string {
+	if field := path.Field(); len(field) > 0 {
+		return field[len(field)-1]
+	}
+	return ""
 }
 
 // varyValue adds the variations of a value that the object has.
@@ -143,7 +172,9 @@ func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
 	cost := v.depth(path) - 1
 	switch value := value.(type) {
 	case Object:
-		v.set(cost, path, value, Object{})
+		emptied := maps.Clone(value)
+		maps.DeleteFunc(emptied, func(name string, _ any) bool { return !isImplied(nameOf(path), name) })
+		v.set(cost, path, value, emptied)
 		v.vary(value, schema, path)
 	case []any:
 		if len(value) == 0 {
@@ -170,9 +201,21 @@ func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
 		for _, other := range everyday(value, schema) { // upper bounds are among the most common validations
 			v.found = append(v.found, variation{v.withinLimit(path, other), min(cost, 1)})
 		}
-		field := path.Field()
-		v.set(cost, path, value, scalars(field[len(field)-1], value, schema)...)
+		if image, isText := value.(string); isText && strings.HasSuffix(strings.ToLower(nameOf(path)), "image") {
+			v.set(min(cost, 1), path, value, withoutTag(image))
+		}
+		v.set(cost, path, value, scalars(nameOf(path), value, schema)...)
 	}
+}
+
+// withoutTag returns the name of an image without its tag and its digest. Unlike another image, it
+// still passes a webhook's check of the registry.
+func withoutTag(image string) string {
+	image, _, _ = strings.Cut(image, "@")
+	if colon := strings.LastIndex(image, ":"); colon > strings.LastIndex(image, "/") {
+		return image[:colon]
+	}
+	return image
 }
 
 // withinLimit returns the edits that set a field. If the field is a resource request that has a
@@ -306,7 +349,7 @@ func Status(schema *Schema, conditionType string) Object {
 		return Object{}
 	}
 	condition["type"], condition["status"] = conditionType, "True"
-	return edit.With(objectOf(schema, 0), []any{condition}, "conditions")
+	return edit.With(objectOf("status", schema, 0), []any{condition}, "conditions")
 }
 
 // identifiers are the fields by which programs recognize the items of a list, besides ports.
