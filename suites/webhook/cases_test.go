@@ -364,7 +364,7 @@ func TestReferences(t *testing.T) {
 			"test.yaml": "{cases: [{setup: [shelf.yaml], create: order.yaml}]}",
 		})
 		o.Focus = "samples.admitted|removable.references"
-		want := []string{"contract.removable.references validate.example.com ConfigMap finalize-without-setup"}
+		want := []string{"contract.removable.references validate.example.com ConfigMap finalize-without-ConfigMap"}
 		if diff := cmp.Diff(want, keys(checkWithClock(t, o, fake), reports.LevelFailure)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", input, diff)
 		}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -126,4 +127,28 @@ func TestCertificateUnderOtherNames(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPrintedCaseSilencesTheWarningForAnAnnotation(t *testing.T) {
+	t.Parallel()
+	table := `cases:
+- {name: plain, create: &pod {apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a}]}}}
+- {name: typo, create: *pod, merge: {metadata: {annotations: {threads: many}}}, expect: denied}
+`
+	checkTable := func() reports.Report {
+		o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
+			return admission.ValidationResponse(!strings.Contains(string(r.Object.Raw), "many"), "threads must be a number")
+		}, map[string]string{"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", "test.yaml": table},
+			"Validating", "Mutating", "CREATE, UPDATE", "CREATE", "configmaps", "pods")
+		o.Focus, o.Inputs = "^test/|contract.no-bypass$", 1
+		return checkWithClock(t, o, newFakeClock())
+	}
+	report := checkTable()
+	wantMatches(t, unwrapped(report), map[string]int{"^WARN contract.no-bypass": 1, "^FAIL": 0})
+	for _, evidence := range report.Findings[0].Evidence {
+		if strings.HasSuffix(evidence.Title, "add this case") {
+			table += evidence.Text
+		}
+	}
+	wantMatches(t, text(checkTable()), map[string]int{"^WARN": 0, "^passed: checked 3 of 3 cases": 1})
 }

@@ -140,3 +140,17 @@ func TestReportedBugHasNoWarningForItsCalls(t *testing.T) {
 		t.Errorf("got a finding for the dropped duplicate:\n%s", allText(report))
 	}
 }
+
+func TestKeyOfABypassIgnoresOtherLabels(t *testing.T) {
+	forLabelsAndAnnotations(t, func(t *testing.T, field string, with func(string) string) {
+		s := storeRun{rule: "no-bypass", inputs: 10, samples: []string{with("team: a")}}
+		s.cases = []string{"{name: without, expect: denied, create: " + store("a", "") + "}"}
+		s.validate = func(r storeReview) string {
+			return denyIf(r.old == nil && edit.Get(r.object["metadata"], field, "team") == nil, "name a team")
+		}
+		s.want(t, "Store -metadata."+field+".team")
+
+		s.samples = append(s.samples, with("team: b, tier: c"))
+		s.want(t, "Store -metadata."+field+".team")
+	})
+}

@@ -35,6 +35,7 @@ const (
 	WithoutDefaults Assessment = "without-defaults"
 	ExpectedByCase  Assessment = "expected-by-case"
 	NewIssuer       Assessment = "new-issuer"
+	FatalStatus     Assessment = "fatal-status"
 	Disturbed       Assessment = "disturbed"
 	OutsideSteps    Assessment = "outside-steps"
 )
@@ -47,6 +48,7 @@ func (a Assessment) waiver() string {
 		WithoutDefaults: "Gatehouse skipped the mutating webhooks, and with them the call does not fail",
 		ExpectedByCase:  "a case expects the error",
 		NewIssuer:       "the process had replaced its certificate, and the call succeeds with its new caBundle",
+		FatalStatus:     "the process had ended outside a review, for a status that Gatehouse made up",
 		Disturbed:       "the webhook was restarting, or Gatehouse was disturbing it on purpose",
 		OutsideSteps:    "Gatehouse did not send the request to check a rule",
 	}[a]
@@ -74,6 +76,8 @@ func (r *Result) Assessment() Assessment {
 		return ExpectedByCase
 	case BeforeNewIssuer:
 		return NewIssuer
+	case AfterFatalStatus:
+		return FatalStatus
 	}
 	if r.IsDirect && r.Broken != nil { // no API server stores the object
 		return InvalidInput
@@ -282,21 +286,34 @@ func (r *Result) hasReasonsOf(other *Result) bool {
 	return sets.New(r.Causes...).HasAll(other.Causes...)
 }
 
-// Restores reports whether the mutating webhooks set a default for every value that the input
-// removes from its sample. A zero value does not count as a default, because programs write zero
-// values whenever they encode their structs.
+// Restores reports whether every value that the input removes from its sample gets a default, and
+// at least one gets it from a mutating webhook. A zero value does not count as a default, because
+// programs write zero values whenever they encode their structs.
 func (in Input) Restores(r *Result) bool {
 	patcher := r.Patcher()
 	if patcher == nil || !in.IsEdited() || !in.OnlyOmits() {
 		return false
 	}
-	patched := patcher.Patched()
-	var omitted []edit.Path
+	omitted, received, patched := in.omittedFields(), r.beforePatches(), patcher.Patched()
+	lacksDefault := func(path edit.Path) bool { return edit.IsZero(path.Get(patched)) }
+	isPatched := func(path edit.Path) bool { return !reflect.DeepEqual(path.Get(received), path.Get(patched)) }
+	return !slices.ContainsFunc(omitted, lacksDefault) && slices.ContainsFunc(omitted, isPatched)
+}
+
+// GetsServerDefault reports whether the API server itself sets a default, such as that of a CRD, for
+// a value that the input removes from its sample.
+func (in Input) GetsServerDefault(r *Result) bool {
+	received := r.beforePatches()
+	return slices.ContainsFunc(in.omittedFields(), func(path edit.Path) bool { return !edit.IsZero(path.Get(received)) })
+}
+
+// omittedFields returns the paths of the values that the input removes, and of the empty objects
+// that it adds. OnlyOmits must be true.
+func (in Input) omittedFields() (omitted []edit.Path) {
 	for _, change := range edit.Diff(nil, in.Sample.Object, in.Object()) {
 		omitted = append(omitted, change.Path.Leaves(change.Old)...)
 	}
-	lacksDefault := func(path edit.Path) bool { return edit.IsZero(path.Get(patched)) }
-	return len(omitted) > 0 && !slices.ContainsFunc(omitted, lacksDefault)
+	return omitted
 }
 
 // WithDefaults applies the changes that the mutating webhooks make to the sample to the object of a

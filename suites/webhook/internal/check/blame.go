@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sort"
@@ -18,7 +19,10 @@ import (
 // returns f unchanged if it finds no such operation.
 func (f Finding) Blame(change edit.Change) Finding {
 	field := change.Path
+	f.blamedField = field.Field().Pointer()
+	isInList := func(o Operation) bool { return strings.HasPrefix(o.Pointer, field[:len(field)-1].Pointer()+"/") }
 	for _, isToBlame := range []func(Operation) bool{ // the best evidence first
+		func(o Operation) bool { return isInList(o) && o.writesNewItem(change) },
 		func(o Operation) bool { return o.changes(field) && o.makes(change) },
 		func(o Operation) bool { return o.makes(change) },
 		func(o Operation) bool { return o.changes(field) },
@@ -32,12 +36,20 @@ func (f Finding) Blame(change edit.Change) Finding {
 	})
 }
 
-// blaming returns f with Operation and Webhook set to the first patch operation for which isToBlame
-// is true, if there is one.
+// blaming returns f with Operation and Webhook set to a patch operation for which isToBlame is true,
+// if there is one. It prefers the first call, and then the first path, because many webhooks list their
+// operations in a random order.
 func (f Finding) blaming(isToBlame func(Operation) bool) Finding {
-	operations := f.Result.Operations()
-	if i := slices.IndexFunc(operations, isToBlame); i >= 0 {
-		f.Operation, f.Webhook = &operations[i], operations[i].Call.Webhook
+	var blamed *Operation
+	for _, o := range f.Result.Operations() {
+		isPreferred := blamed == nil || (o.Call == blamed.Call && o.Pointer < blamed.Pointer)
+		if isPreferred && isToBlame(o) {
+			blamed = &o
+		}
+	}
+	if blamed != nil {
+		f.Operation, f.Webhook = blamed, blamed.Call.Webhook
+		f.blamedField = cmp.Or(f.blamedField, withoutIndexes(blamed.Pointer))
 	}
 	return f
 }

@@ -57,9 +57,11 @@ type Call struct {
 var ErrNotReady = errors.New("the webhook is not ready yet")
 
 // ResponseLimit returns the time after which a call counts as a hang. It is longer than the
-// webhook's timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
+// webhook's timeout, so that a slow machine causes no findings. But it must end before the API server
+// stops waiting for the forwarder, after the longest timeout that a webhook can have.
 func ResponseLimit(h *installation.Webhook) time.Duration {
-	return min(h.Timeout()+5*time.Second, 25*time.Second)
+	const slack, latest = 5 * time.Second, 29500 * time.Millisecond
+	return min(h.Timeout()+slack, latest)
 }
 
 // HasHung reports whether the call did not end within its ResponseLimit.

@@ -63,8 +63,11 @@ type Finding struct {
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
 
-	symptom   symptom
-	impliedBy *Finding // see Check.ImpliedBy
+	// blamedField names the field for which Operation is blamed. Unlike the operation itself, it does
+	// not depend on the order of the patch.
+	blamedField string
+	symptom     symptom
+	impliedBy   *Finding // see Check.ImpliedBy
 }
 
 // Cause returns a string that is equal for all findings of one bug, so that reports can show them

@@ -25,7 +25,7 @@ func (f Finding) KeyFor(edits edit.Edits) string {
 		words = append(words, sample.String())
 	default:
 		kind := fmt.Sprint(sample.Object["apiVersion"], " ", sample.Object["kind"])
-		words = append(words, kind, sample.forKey(edits).Paths())
+		words = append(words, kind, f.forKey(edits).Paths())
 	}
 	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
 }
@@ -82,15 +82,19 @@ func (f Finding) keyedField() edit.Path {
 	if !f.Input.IsEdited() || !f.Check.IsKeyedByInput {
 		return nil
 	}
-	return f.Input.Sample.forKey(f.Input.Edits)[0].Path.Field()
+	return f.forKey(f.Input.Edits)[0].Path.Field()
 }
 
 // forKey returns edits of the sample as a key names them. An object without its only label has no
-// labels at all, because API servers drop the empty map. The same holds for annotations.
-func (s *Sample) forKey(edits edit.Edits) edit.Edits {
+// labels at all, because API servers drop the empty map. The same holds for annotations. But a bypass
+// is about the label that its denied case lacks, however many labels the sample has.
+func (f Finding) forKey(edits edit.Edits) edit.Edits {
+	if isBypass := f.Input.IsFromDenied && f.ShowsCase; isBypass {
+		return edits
+	}
 	edits = slices.Clone(edits)
 	for i, e := range edits {
-		entries, _ := e.Path[:len(e.Path)-1].Get(s.Object).(Object)
+		entries, _ := e.Path[:len(e.Path)-1].Get(f.Input.Sample.Object).(Object)
 		if e.Op == edit.Remove && e.Path.IsLabelOrAnnotation() && len(entries) == 1 {
 			edits[i].Path = e.Path[:2]
 		}

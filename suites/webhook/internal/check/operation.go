@@ -161,15 +161,18 @@ func (o Operation) WritesNull(field edit.Path) bool {
 // cause identifies the operation across requests, for [Finding.Cause]: by its webhook, its verb,
 // and its path without list indexes.
 func (o Operation) cause() string {
-	return fmt.Sprint(o.Call.Webhook, " ", o.Verb, " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
+	return fmt.Sprint(o.Call.Webhook, " ", o.Verb, " ", withoutIndexes(o.Pointer))
 }
 
 var indexInPointer = regexp.MustCompile(`/\d+\b`)
 
+// withoutIndexes returns a JSON pointer with - in place of each list index.
+func withoutIndexes(pointer string) string { return indexInPointer.ReplaceAllString(pointer, "/-") }
+
 // target identifies the webhook and the field that the operation writes. It ignores list indexes,
 // so /containers/0/image and /containers/1/image have the same target.
 func (o Operation) target() string {
-	return fmt.Sprint(o.Call.Webhook.Title(), " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
+	return fmt.Sprint(o.Call.Webhook.Title(), " ", withoutIndexes(o.Pointer))
 }
 
 // changes reports whether the operation changed the field, one of its children or one of its
@@ -191,6 +194,18 @@ func (o Operation) makes(change edit.Change) bool {
 			return reflect.DeepEqual(inside.Get(c.New), change.New)
 		}
 		return reflect.DeepEqual(inside.Get(c.Old), change.Old)
+	})
+}
+
+// writesNewItem reports whether the operation writes the list item that a change adds, or one of its
+// values. A patch that is a diff inserts an item by overwriting the old ones, field by field.
+func (o Operation) writesNewItem(change edit.Change) bool {
+	if change.Old != nil || !edit.IsIndex(change.Path[len(change.Path)-1]) {
+		return false
+	}
+	return slices.ContainsFunc(append(edit.Leaves(change.New), nil), func(inner edit.Path) bool {
+		isSameField := withoutIndexes(o.Pointer) == withoutIndexes(change.Path.Child(inner...).Pointer())
+		return isSameField && reflect.DeepEqual(o.Value, inner.Get(change.New))
 	})
 }
 

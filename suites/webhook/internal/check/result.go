@@ -89,6 +89,9 @@ const (
 	// had just replaced its CA. The certificate was trusted when the step was repeated with the new
 	// caBundle.
 	BeforeNewIssuer
+	// AfterFatalStatus means that the call failed because a controller had ended the process, for a
+	// status that Gatehouse made up; see package sender.
+	AfterFatalStatus
 )
 
 // Defect classifies the reasons for a failed call that need special handling. It is zero for all
@@ -198,6 +201,17 @@ func (r *Result) Patcher() *Call {
 	for _, c := range slices.Backward(r.Calls) {
 		if patch := string(c.Response.Patch); c.Webhook.Mutating && !slices.Contains([]string{"", "[]", "null"}, patch) {
 			return c
+		}
+	}
+	return nil
+}
+
+// beforePatches returns the object that the first mutating webhook got, or nil. Unlike Sent, it is
+// also known for an update.
+func (r *Result) beforePatches() Object {
+	for _, c := range r.Calls {
+		if c.Webhook.Mutating {
+			return c.object()
 		}
 	}
 	return nil

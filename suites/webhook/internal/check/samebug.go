@@ -15,7 +15,7 @@ import (
 // key, and nothing shows that it is another bug.
 func (f Finding) Covers(other Finding) bool { return f.Key == other.Key && f.showsBugOf(other) }
 
-// showsBugOf reports whether other has the place, the patch operation and the message of f, apart
+// showsBugOf reports whether other has the place, the patched field and the message of f, apart
 // from values. For a note only the place counts, because baselines do not have notes.
 func (f Finding) showsBugOf(other Finding) bool {
 	return f.hasPlaceOf(other) && (other.isNote() || f.symptom.matches(other.symptom))
@@ -48,7 +48,10 @@ func (f Finding) repeats(other Finding) bool {
 	if f.IsCrash() && !f.Result.Broken.HasException() { // different bugs may look the same
 		isRelated = isNested && hasSameKind
 	}
-	return isRelated && f.Place() == other.Place() && other.showsBugOf(f) && (f.IsCrash() || f.Cause() == other.Cause())
+	// The Cause of a patch names an operation, which can depend on the order of the patch.
+	blamesSameField := f.blamedField != "" && f.blamedField == other.blamedField
+	hasSameCause := f.IsCrash() || blamesSameField || f.Cause() == other.Cause()
+	return isRelated && f.Place() == other.Place() && other.showsBugOf(f) && hasSameCause
 }
 
 var numbers = regexp.MustCompile(`\d+`)

@@ -17,7 +17,7 @@ import (
 // symptom is how a bug shows, apart from the place of a crash. An empty text is not known, and
 // matches any other.
 type symptom struct {
-	reason, exception, operation string
+	reason, exception, field string
 	// values returns the values of the request, which the texts may quote. It is nil if all texts
 	// are empty.
 	values func() []string
@@ -37,9 +37,9 @@ func symptomOf(f Finding) (s symptom) {
 	default: // f.Reason has only the start of the response
 		s.reason = fmt.Sprint("status", c.Code, " ", c.Evidence().Response)
 	}
-	// The key for a lost field names it. Which operation loses it depends on its neighbors.
-	if o := f.Operation; o != nil && f.Check.Generalize == nil {
-		s.operation = o.Verb + " " + o.Pointer
+	// The key of a lost field names it, or joins several on purpose.
+	if f.blamedField != "" && f.Check.Generalize == nil {
+		s.field = f.blamedField
 	}
 	return s
 }
@@ -102,13 +102,13 @@ func (s symptom) matches(other symptom) bool {
 		values := slices.Concat(s.values(), other.values())
 		return slices.Equal(wordsOf(a, values), wordsOf(b, values))
 	}
-	return match(s.operation, other.operation) && match(s.reason, other.reason) && match(s.exception, other.exception)
+	return match(s.field, other.field) && match(s.reason, other.reason) && match(s.exception, other.exception)
 }
 
 // checksum differs for symptoms that do not match.
 func (s symptom) checksum() uint32 {
 	var words []byte
-	for _, text := range []string{s.reason, s.exception, s.operation} {
+	for _, text := range []string{s.reason, s.exception, s.field} {
 		if text != "" {
 			words = fmt.Appendln(words, wordsOf(text, s.values()))
 		}

@@ -105,7 +105,7 @@ const (
 	crd = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
-metadata: {name: widgets.example.com}
+metadata: {name: widgets.example.com, annotations: {cert-manager.io/inject-ca-from: webhook/webhook}}
 spec:
   group: example.com
   scope: Namespaced

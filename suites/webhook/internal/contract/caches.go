@@ -102,8 +102,8 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	return check.Each(early, func(r *check.Result) check.Outcome {
 		later := p.Repeat(r.Named("create-after-"+id, "CREATE a moment after "+needed))
 		var changes []edit.Change
-		if r.Allowed() && later.Allowed() && len(p.Diff(r.SortedMutated(), later.SortedMutated())) > 0 {
-			changes = properties.Lasting(p.Pass, r.SortedMutated(), later.SortedMutated(), varyingIn(p, later))
+		if r.Allowed() && later.Allowed() {
+			changes = lastingChanges(p, r, later)
 		}
 		switch {
 		case (later.Denied() || later.Rejected()) && id == "namespace":
@@ -123,12 +123,17 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	})
 }
 
-// varyingIn repeats a request after the webhook's caches are filled, and returns the fields of the
-// mutated object that still differ, such as timestamps.
-func varyingIn(p *pass, earlier *check.Result) []edit.Change {
-	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
-	if later := p.DoUnobserved(earlier.Step); later.Allowed() {
-		return p.Diff(earlier.SortedMutated(), later.SortedMutated())
+// lastingChanges returns how the mutated objects of two requests differ. It repeats the later one,
+// and ignores the fields that still differ then, such as timestamps.
+func lastingChanges(p *pass, early, later *check.Result) []edit.Change {
+	changes := p.Diff(early.SortedMutated(), later.SortedMutated())
+	if len(changes) == 0 {
+		return nil
 	}
-	return nil
+	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
+	varying, _ := properties.Varying(changes, func() ([]edit.Change, bool) {
+		repeated := p.DoUnobserved(later.Step)
+		return p.Diff(later.SortedMutated(), repeated.SortedMutated()), repeated.Allowed()
+	})
+	return properties.Lasting(p.Pass, early.SortedMutated(), later.SortedMutated(), varying)
 }

@@ -244,14 +244,14 @@ func answersInTime(p *pass) check.Outcome {
 }
 
 func sameUnderLoad(p *pass) check.Outcome {
-	const reviews, repetitions = 256, 5
+	const reviews = 256
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		originals, output := withOtherNames(p, r), p.webhook.Program.Follow()
 		sent, problems := make([]*check.Call, reviews), make([]string, reviews)
 		concurrently(p, reviews, func(i int) { sent[i], problems[i] = resend(p, originals[i%len(originals)]) })
 
 		outcome := check.NotCheckedf("the webhook answered none of Gatehouse's concurrent reviews in time")
-		alone := map[*check.Call][]*check.Call{}
+		varying := map[*check.Call][]edit.Change{} // without load
 		for i, c := range sent {
 			if c == nil || c.Took > c.Webhook.Timeout() { // another check reports the time
 				continue
@@ -259,15 +259,14 @@ func sameUnderLoad(p *pass) check.Outcome {
 			outcome = check.Passed()
 			original, problem := originals[i%len(originals)], problems[i]
 			if problem == "" && decisionOf(c) != decisionOf(original) {
-				for len(alone[original]) < repetitions {
-					again, _ := resend(p, original)
-					alone[original] = append(alone[original], again)
+				if _, isRepeated := varying[original]; !isRepeated {
+					alone, hasSameDecision := varyingWithoutLoad(p, original, sent)
+					if !hasSameDecision {
+						return check.NotCheckedf("identical reviews get different decisions, even without load")
+					}
+					varying[original] = alone
 				}
-				differs := func(again *check.Call) bool { return again.Response.Allowed != original.Response.Allowed }
-				if slices.ContainsFunc(alone[original], differs) {
-					return check.NotCheckedf("identical reviews get different decisions, even without load")
-				}
-				problem = differenceUnderLoad(p, original, c, alone[original])
+				problem = differenceUnderLoad(p, original, c, varying[original])
 			}
 			if problem != "" {
 				return failedCall(p, r, c, directStep{"concurrent", "concurrent reviews"},
@@ -278,28 +277,48 @@ func sameUnderLoad(p *pass) check.Outcome {
 	})
 }
 
+// varyingWithoutLoad is like properties.Varying for the review of a call. The suspects are the
+// differences in its copies among the concurrent calls.
+func varyingWithoutLoad(p *pass, original *check.Call, concurrent []*check.Call) ([]edit.Change, bool) {
+	const repetitions = 5
+	var suspects []edit.Change
+	for _, c := range concurrent {
+		if c != nil && c.Request == original.Request {
+			suspects = append(suspects, patchDifferences(p, original, c)...)
+		}
+	}
+	return properties.Varying(suspects, func() (differences []edit.Change, hasSameDecision bool) {
+		for range repetitions {
+			alone, _ := resend(p, original)
+			if alone.Response.Allowed != original.Response.Allowed {
+				return nil, false
+			}
+			differences = append(differences, patchDifferences(p, original, alone)...)
+		}
+		return differences, true
+	})
+}
+
 // differenceUnderLoad says how a concurrent response differs from the original. It returns "" if it
-// differs only in ways that also occur in the calls in alone, such as a timestamp in the patch. The
-// order in a list does not count: items from a Go map have the same order most of the time, so a few
-// calls would not show that it varies.
-func differenceUnderLoad(p *pass, original, concurrent *check.Call, alone []*check.Call) string {
+// differs only in fields that vary without load too, such as a timestamp in the patch.
+func differenceUnderLoad(p *pass, original, concurrent *check.Call, varying []edit.Change) string {
 	if concurrent.Response.Allowed != original.Response.Allowed {
 		return fmt.Sprintf("the response has allowed: %t, but without load it is %t",
 			concurrent.Response.Allowed, original.Response.Allowed)
 	}
-	usual := edit.SortAdded(nil, original.Patched())
-	changesIn := func(c *check.Call) []edit.Change { return p.Diff(usual, edit.SortAdded(nil, c.Patched())) }
-	var varying []edit.Change
-	for _, c := range alone {
-		varying = append(varying, changesIn(c)...)
-	}
-	for _, change := range edit.Except(changesIn(concurrent), varying) {
+	for _, change := range edit.Except(patchDifferences(p, original, concurrent), varying) {
 		isBesideIt := func(v edit.Change) bool { return areAddedToSameParent(change, v) }
 		if !slices.ContainsFunc(varying, isBesideIt) { // otherwise its key is random
 			return "the patched object differs from the one without load: " + change.String()
 		}
 	}
 	return ""
+}
+
+// patchDifferences compares the patched objects of two calls. The order in a list does not count,
+// because it is random for items from a Go map.
+func patchDifferences(p *pass, a, b *check.Call) []edit.Change {
+	return p.Diff(edit.SortAdded(nil, a.Patched()), edit.SortAdded(nil, b.Patched()))
 }
 
 // areAddedToSameParent reports whether both changes add an entry to the same map or list.

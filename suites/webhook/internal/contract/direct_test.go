@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -90,6 +91,31 @@ func directBugs() []Bug {
 				r.CrashIf(len(r.Body) == 3<<20)
 				r.DenyIf(len(r.Body) > 3<<20, "the body is too large")
 			}},
+	}
+}
+
+// TestJoinedStringMayVary has a webhook that joins a string from a Go map, which has another order
+// only now and then.
+func TestJoinedStringMayVary(t *testing.T) {
+	t.Parallel()
+	isSelected := func(id string) bool {
+		return slices.Contains([]string{"contract.consistent.load", "contract.idempotent", "contract.order.result"}, id)
+	}
+	// Each marks reviews that a rule compares with others, and sends only once at first.
+	for name, isUnusual := range map[string]func(*Review) bool{
+		"under load":      func(*Review) bool { return false },
+		"its own result":  func(r *Review) bool { return r.Get("metadata", "annotations", "defaults") != nil },
+		"after the other": func(r *Review) bool { return r.Get("metadata", "labels") != nil },
+	} {
+		f := Bug{Bare: "the defaulter would reinvoke it", Replace: []string{"IfNeeded", "Never"}, Mutate: func(r *Review) {
+			text := "cpu,memory"
+			isFirstOfItsKind := isUnusual(r) && countReviews(r, "unusual") == 1
+			if countReviews(r, "all")%30 == 0 || isFirstOfItsKind {
+				text = "memory,cpu"
+			}
+			r.Set(text, "metadata", "annotations", "defaults")
+		}}
+		t.Run(name, func(t *testing.T) { f.ExpectFixed(t, Options{Checks: isSelected}) })
 	}
 }
 

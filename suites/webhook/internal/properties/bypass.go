@@ -6,9 +6,11 @@ import (
 	"hash/crc32"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -17,14 +19,15 @@ func bypassChecks() []*check.Check {
 	const (
 		source = "k8s.io/api admissionregistration/v1 Rule.resources"
 		fix    = "Add the missing operation, version or subresource to the webhook rules, and deny there what you " +
-			"deny in a CREATE. Check all containers, including init and ephemeral ones. The object of a request " +
-			"for scale is a Scale."
+			"deny in a CREATE. For pods, do that in a validating webhook. Check all containers, including init " +
+			"and ephemeral ones. The object of a request for scale is a Scale."
 	)
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-bypass", Level: reports.LevelFailure,
 			Statement: "If a case expects a value to be denied, users cannot set it through an update, a " +
-				"subresource, another container or another API version.",
+				"subresource, another container or another API version. The finding is a warning for the " +
+				"annotations of a pod, if a mutating webhook denies them and gets no updates.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
 			Fix:    fix, Source: source,
 		},
@@ -97,6 +100,13 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	} else {
 		f.Message += ": " + denied.Reason()
 	}
+	if onlyConfiguresInjection(p, r) {
+		f.Level, f.CausePart = reports.LevelWarning, "annotations"
+		f.Effect = "Users can put the annotation on a pod that exists. That is harmless if the webhook reads it " +
+			"only to change new pods."
+		f.Fix = "If the annotation matters after the pod is created, deny it in a validating webhook that gets " +
+			"the updates of pods."
+	}
 	if !p.IsFromDenied && p.IsEdited() {
 		if f.Webhook.Mutating && !r.Called(f.Webhook) {
 			return check.NotApplicable("the mutating webhook only denies what it cannot change")
@@ -108,6 +118,18 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 		}
 	}
 	return check.Failed(f)
+}
+
+// onlyConfiguresInjection reports whether r only changes annotations of a pod, and does not reach the
+// mutating webhook that denies them in a new pod. Injectors take their settings from annotations.
+func onlyConfiguresInjection(p *check.Pass, r *check.Result) bool {
+	isOutsideAnnotations := func(e edit.Edit) bool { return !e.Path.HasPrefix(edit.Path{"metadata", "annotations"}) }
+	return skipsInjector(r, p.Created().Denial.Webhook) && !slices.ContainsFunc(p.Edits, isOutsideAnnotations)
+}
+
+// skipsInjector reports whether h is a mutating webhook, and r is an update of a pod that does not reach it.
+func skipsInjector(r *check.Result, h *installation.Webhook) bool {
+	return h.Mutating && check.IsPod(r.Old) && !r.Called(h)
 }
 
 const onlyIfNew = " Ignore this warning if the value is wrong only for a new object."
@@ -123,8 +145,12 @@ func fixForBypass(r, denied *check.Result) string {
 	case r.Verb == check.Create:
 		request = fmt.Sprint(r.Body["apiVersion"])
 	}
-	if r.Called(denied.Denial.Webhook) {
+	switch h := denied.Denial.Webhook; {
+	case r.Called(h):
 		return "Deny the value for " + request + " too."
+	case skipsInjector(r, h):
+		return "Deny the value in a validating webhook, for CREATE and for " + request + ". Do not let the " +
+			"mutating webhook get updates: API servers reject most of its changes to a pod that exists."
 	}
 	return "Make the webhook match " + request + ", and deny the value there too."
 }

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -117,6 +119,37 @@ func TestInjectorNeedsNoUpdates(t *testing.T) {
 	}
 	if found := injector.Run(t, Options{IsWhole: !testing.Short()}).Findings; len(found) > 0 {
 		t.Errorf("got the findings\n%s", Describe(found))
+	}
+}
+
+func TestInjectorThatDeniesNewPods(t *testing.T) {
+	t.Parallel()
+	const failure = ""
+	annotated := strings.Replace(Pod, "name: web}", "name: web, annotations: {threads: bad}}", 1)
+	inject := func(r *Review) {
+		r.DenyIf(r.Operation == "CREATE" && strings.Contains(fmt.Sprint(r.Object), "bad"), "cannot inject")
+	}
+	withUpdates := []string{Widgets, strings.Replace(Pods, "CREATE", "CREATE, UPDATE", 1)}
+	for name, test := range map[string]struct {
+		Bug
+		want reports.Level
+		fix  string
+	}{
+		"annotation": {Bug{Denied: annotated, Mutate: inject}, reports.LevelWarning, "in a validating webhook"},
+		"label": {
+			Bug{Denied: strings.Replace(annotated, "annotations", "labels", 1), Mutate: inject}, failure, "in a validating webhook",
+		},
+		"image":      {Bug{Denied: strings.Replace(Pod, "v1\"", "bad\"", 1), Mutate: inject}, failure, "in a validating webhook"},
+		"updates":    {Bug{Denied: annotated, Mutate: inject, Replace: withUpdates}, failure, "for UPDATE too"},
+		"validating": {Bug{Denied: annotated, Validate: inject}, failure, "match UPDATE"},
+	} {
+		f := test.Bug
+		f.Rule, f.Admitted, f.Replace = "no-bypass", Pod, append(f.Replace, ForPods...)
+		found := f.Run(t, Options{}).Findings
+		isWrong := func(got check.Finding) bool { return got.Level != test.want || !strings.Contains(got.Fix, test.fix) }
+		if len(found) == 0 || slices.ContainsFunc(found, isWrong) {
+			t.Errorf("%s: want the level %q and a fix with %q for\n%s", name, test.want, test.fix, Describe(found))
+		}
 	}
 }
 

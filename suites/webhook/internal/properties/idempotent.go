@@ -51,7 +51,18 @@ func idempotent(p *check.Pass) check.Outcome {
 	if !first.Allowed() || first.Mutated == nil {
 		return NotAllowed(p)
 	}
-	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of the webhook's own result"))
+	outcome := keepsOwnResult(p, first.Stored())
+	// A reinvocation comes before the API server generates the name, which may be what the webhook reacts to.
+	if outcome.HasFailed() && edit.NameOf(first.Mutated) == "" && isReinvoked(first.Patcher().Webhook) {
+		return check.Join(keepsOwnResult(p, first.Mutated), outcome)
+	}
+	return outcome
+}
+
+// keepsOwnResult sends the webhooks own, an object that they have made of the input.
+func keepsOwnResult(p *check.Pass, own object) check.Outcome {
+	first := p.Created()
+	second := p.Do(check.Creation(own).Named(ownResult, "CREATE of the webhook's own result"))
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
 	case second.Denied():
@@ -63,8 +74,8 @@ func idempotent(p *check.Pass) check.Outcome {
 		if len(changes) > 0 {
 			return forEachChange(repetition(p, second, changesAgain), changes)
 		}
-		return check.Join(check.Passed(first), recognizesOwnParts(p, "containers"),
-			recognizesOwnParts(p, "initContainers"))
+		return check.Join(check.Passed(first), recognizesOwnParts(p, own, "containers"),
+			recognizesOwnParts(p, own, "initContainers"))
 	case second.Rejected():
 		return check.NotCheckedf("the API server rejects the patched object when Gatehouse creates it again: %s",
 			second.ReasonWithoutName())
@@ -79,10 +90,10 @@ func repetition(p *check.Pass, r *check.Result, problem string) check.Finding {
 	if !r.Allowed() {
 		f.Reason = r.ReasonWithoutName()
 	}
-	if !getsOwnResult(p, p.Created().Patcher().Webhook) {
+	if !getsOwnResult(p, r.Body) {
 		f.Level = reports.LevelWarning
 		f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these webhook " +
-			"rules and this reinvocationPolicy, that is the only way in which the webhook gets its own result."
+			"rules and this reinvocationPolicy, that is the only way in which the webhook gets this object."
 	}
 	return f
 }
@@ -98,16 +109,17 @@ func forEachChange(general check.Finding, changes []edit.Change) check.Outcome {
 	})
 }
 
-// recognizesOwnParts sends the webhooks their result for the input, with another webhook's containers
-// at both ends of a list in the pod spec. They may change or deny those, but must add nothing again.
-func recognizesOwnParts(p *check.Pass, list string) check.Outcome {
+// recognizesOwnParts sends the webhooks own, their result for the input, with another webhook's
+// containers at both ends of a list in the pod spec. They may change or deny those, but must add
+// nothing again.
+func recognizesOwnParts(p *check.Pass, own object, list string) check.Outcome {
 	first := p.Created()
 	spec := podSpecPath(p.ResourceOf(first.Body))
 	peers := peerContainers(first, spec, list, list)
 	if peers == nil || spec.Child(list).Get(first.Mutated) == nil {
 		return check.Join()
 	}
-	step := check.Creation(peers.Apply(first.Stored()))
+	step := check.Creation(peers.Apply(own))
 	r := p.Do(step.Named(ownResultWithPeers, "CREATE of the webhook's own result, with more "+list))
 	changes := addedAgain(p, r)
 	if len(changes) == 0 {
@@ -209,15 +221,22 @@ func changedAgain(p *check.Pass, first, second *check.Result) []edit.Change {
 	}
 	step := first.Step
 	step.Body = edit.With(step.Body, edit.Get(second.Body, "metadata", "name"), "metadata", "name")
-	third := p.Repeat(step)
-	if !third.Allowed() {
-		return changes
-	}
-	return slices.DeleteFunc(Lasting(p, second.Sent, second.Mutated, p.Diff(first.Mutated, third.Mutated)), isHarmless)
+	varying, _ := Varying(changes, func() ([]edit.Change, bool) {
+		third := p.Repeat(step)
+		return p.Diff(first.Mutated, third.Mutated), third.Allowed()
+	})
+	return slices.DeleteFunc(Lasting(p, second.Sent, second.Mutated, varying), isHarmless)
 }
 
-// getsOwnResult reports whether API servers call a webhook with an object that it has changed.
-func getsOwnResult(p *check.Pass, h *installation.Webhook) bool {
-	isReinvoked := ptr.Deref(h.ReinvocationPolicy, "") == admissionregistrationv1.IfNeededReinvocationPolicy
-	return isReinvoked || h.MatchesResource(p.ResourceOf(p.Sample.Object).GroupVersionResource, "UPDATE")
+// getsOwnResult reports whether API servers call the webhook that has changed the input with own, its
+// result: in an update, or in a reinvocation unless own has a generated name.
+func getsOwnResult(p *check.Pass, own object) bool {
+	first := p.Created()
+	h, hasGeneratedName := first.Patcher().Webhook, edit.NameOf(own) != edit.NameOf(first.Mutated)
+	isUpdated := h.MatchesResource(p.ResourceOf(p.Sample.Object).GroupVersionResource, "UPDATE")
+	return isUpdated || (isReinvoked(h) && !hasGeneratedName)
+}
+
+func isReinvoked(h *installation.Webhook) bool {
+	return ptr.Deref(h.ReinvocationPolicy, "") == admissionregistrationv1.IfNeededReinvocationPolicy
 }

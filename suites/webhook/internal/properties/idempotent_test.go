@@ -2,7 +2,9 @@ package properties_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -202,5 +205,78 @@ func TestInjectorMayReactToOtherContainers(t *testing.T) {
 			react(r, containers[i].(object), slices.Delete(slices.Clone(containers), i, i+1))
 		}}
 		t.Run(name, func(t *testing.T) { f.ExpectFixed(t, Options{}) })
+	}
+}
+
+// TestReinvocationHasNoGeneratedName has an injector that also notes the name of a pod, if it has one.
+func TestReinvocationHasNoGeneratedName(t *testing.T) {
+	t.Parallel()
+	const failure = ""
+	for want, addsSidecarTwice := range map[reports.Level]bool{reports.LevelWarning: false, failure: true} {
+		f := Bug{Rule: "idempotent", Replace: ForPods, Admitted: strings.Replace(Pod, "name: web}", "generateName: web-}", 1)}
+		f.Mutate = func(r *Review) {
+			r.Set("yes", "metadata", "annotations", "seen")
+			if r.Name != "" {
+				r.Set(r.Name, "metadata", "annotations", "workload")
+			}
+			containers := itemsOf(r.Get("spec", "containers"))
+			if addsSidecarTwice || !edit.HasItemLike(containers, sidecar()) {
+				r.Set(append(containers, sidecar()), "spec", "containers")
+			}
+		}
+		if found := f.Run(t, Options{}).Findings; len(found) != 1 || found[0].Level != want {
+			t.Errorf("want one finding with the level %q:\n%s", want, Describe(found))
+		}
+	}
+}
+
+// TestKeysDependOnlyOnTheResult has a webhook with three bugs: for a pod that it has seen, it adds two
+// annotations, and two variables before the first. It writes these changes in many ways.
+func TestKeysDependOnlyOnTheResult(t *testing.T) {
+	SkipIfShort(t, "it checks a webhook several times")
+	t.Parallel()
+	const env = "/spec/containers/0/env"
+	operation := func(op, path string, value any) object { return object{"op": op, "path": path, "value": value} }
+	variable := func(name string) object { return object{"name": name, "value": "of-" + name} }
+	annotations := []object{operation("add", "/metadata/annotations/x", "1"), operation("add", "/metadata/annotations/y", "1")}
+	patches := [][]object{
+		append(annotations, operation("add", env+"/0", variable("C")), operation("add", env+"/1", variable("D"))),
+		{
+			operation("replace", "/metadata/annotations", object{"seen": "yes", "x": "1", "y": "1"}),
+			operation("replace", env, []any{variable("C"), variable("D"), variable("A"), variable("B")}),
+		},
+	}
+	random := rand.New(rand.NewPCG(1, 0))
+	for range 6 { // as a diff by index has it
+		diff := append(annotations,
+			operation("replace", env+"/0/name", "C"), operation("replace", env+"/0/value", "of-C"),
+			operation("replace", env+"/1/name", "D"), operation("replace", env+"/1/value", "of-D"))
+		random.Shuffle(len(diff), func(i, j int) { diff[i], diff[j] = diff[j], diff[i] })
+		patches = append(patches, append([]object{
+			operation("add", env+"/2", variable("A")), operation("add", env+"/3", variable("B")),
+		}, diff...))
+	}
+	want := []string{"metadata.annotations v1 Pod", "metadata.annotations v1 Pod#2", "spec.containers.env v1 Pod"}
+	for _, patch := range patches {
+		f := Bug{Rule: "idempotent", Bare: "it has no widgets", Replace: ForPods}
+		f.Admitted = strings.Replace(Pod, "image:", "env: [{name: A, value: of-A}, {name: B, value: of-B}], image:", 1)
+		f.Mutate = func(r *Review) {
+			if r.Get("metadata", "annotations") == nil {
+				r.Set("yes", "metadata", "annotations", "seen")
+			} else {
+				r.Response.Patch, _ = json.Marshal(patch) // plain data
+			}
+		}
+		var got []string
+		for _, found := range check.Numbered(f.Run(t, Options{}).Findings) {
+			got = append(got, strings.TrimPrefix(found.Key, "mutate.example.com create-result "))
+			if movesOldItem := edit.Get(found.Operation.Value, "name") == "A"; movesOldItem {
+				t.Errorf("%v: the faulty operation is the one for %s", patch, found.Operation.Pointer)
+			}
+		}
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
+			t.Errorf("%v: got the keys %q, want %q", patch, got, want)
+		}
 	}
 }

@@ -171,15 +171,16 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 	if len(changes) == 0 {
 		return check.Passed(after)
 	}
-	var varying []edit.Change // such as a time or a random name
 	for _, first := range []*check.Result{before, after} {
-		second := p.Repeat(first.Step)
-		if !second.Allowed() {
+		varying, isAllowed := Varying(changes, func() ([]edit.Change, bool) { // such as a time or a random name
+			second := p.Repeat(first.Step)
+			return diff(first, second), second.Allowed()
+		})
+		if !isAllowed {
 			return check.NotCheckedf("the request was allowed once, but failed when Gatehouse repeated it")
 		}
-		varying = append(varying, diff(first, second)...)
+		changes = edit.Except(changes, varying)
 	}
-	changes = edit.Except(changes, varying)
 	if len(changes) > 0 {
 		return check.Failedf(after, "Gatehouse simulated another webhook that adds metadata and, in pod specs, "+
 			"containers; the two orders give different objects: with that webhook last instead of first, %s",

@@ -1,7 +1,10 @@
 package properties
 
 import (
+	"maps"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -106,27 +109,67 @@ func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
 			removals = append(removals, r.Step)
 		}
 	}
-	protected := []object{}
+	if removals == nil {
+		return check.Join()
+	}
+	var deletable []object
 	for i, other := range setup {
 		step := Deleting(other)
 		step.Setup, step.Namespaces = append(slices.Delete(slices.Clone(setup), i, i+1), old), s.Namespaces
-		if removals != nil && p.Matches(p.ResourceOf(other), "", "DELETE") && p.DoUnobserved(step).Denied() {
-			protected = append(protected, other)
+		if !p.Matches(p.ResourceOf(other), "", "DELETE") || !p.DoUnobserved(step).Denied() {
+			deletable = append(deletable, other)
 		}
 	}
-	return check.Each(removals, func(step check.Step) check.Outcome {
-		step = step.Named(step.ID+"-without-setup", step.Title+", after the setup was deleted")
-		step.Setup = protected
-		r := p.Do(step)
-		if !r.Denied() {
-			return check.Passed(r)
-		}
-		stays := "stays forever"
-		if step.IsDeleting {
-			own := s.Complete(finalizingOwn(p, s, old))
-			own.Setup, own.Timing = protected, check.AfterCaches
-			stays = staysWith(p.DoUnobserved(own))
-		}
-		return failedForKind(p, r, "if the objects of its setup are deleted first, the object "+stays)
+	if deletable == nil {
+		return check.Passed()
+	}
+	return check.Each(removals, func(removal check.Step) check.Outcome {
+		return removeWithoutEachKind(p, s, removal, deletable)
 	})
+}
+
+// removeWithoutEachKind sends a step that removes the sample s, while the deletable objects of one
+// kind are gone from its setup. So one missing object hides no other. The kinds that are harmless
+// alone are then left out together, because a webhook may need only one of them.
+func removeWithoutEachKind(p *check.Pass, s *check.Sample, removal check.Step, deletable []object) check.Outcome {
+	byKind := map[string][]object{}
+	for _, other := range deletable {
+		r := p.ResourceOf(other)
+		kind := schema.GroupKind{Group: r.Group, Kind: r.Kind}.String()
+		byKind[kind] = append(byKind[kind], other)
+	}
+	var outcome check.Outcome
+	var harmless [][]object
+	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
+		step := removal.Named(removal.ID+"-without-"+kind, removal.Title+", after each "+kind+" was deleted")
+		alone := removeWithout(p, s, step, byKind[kind], "each "+kind+" in its setup is")
+		if !alone.HasFailed() {
+			harmless = append(harmless, byKind[kind])
+		}
+		outcome = check.Join(outcome, alone)
+	}
+	if len(harmless) < 2 {
+		return outcome
+	}
+	step := removal.Named(removal.ID+"-without-setup", removal.Title+", after the setup was deleted")
+	return check.Join(outcome, removeWithout(p, s, step, slices.Concat(harmless...), "the objects of its setup are"))
+}
+
+// removeWithout sends a step that removes the sample s, while some objects of its setup are gone.
+// subject names them for the message, with its verb.
+func removeWithout(p *check.Pass, s *check.Sample, step check.Step, gone []object, subject string) check.Outcome {
+	step.Setup = slices.DeleteFunc(slices.Clone(s.Setup), func(other object) bool {
+		return slices.ContainsFunc(gone, edit.IsSameAs(other))
+	})
+	r := p.Do(step)
+	if !r.Denied() {
+		return check.Passed(r)
+	}
+	stays := "stays forever"
+	if step.IsDeleting {
+		own := s.Complete(finalizingOwn(p, s, p.Do(s.Creation()).Stored()))
+		own.Setup, own.Timing = step.Setup, check.AfterCaches
+		stays = staysWith(p.DoUnobserved(own))
+	}
+	return failedForKind(p, r, "if "+subject+" deleted first, the object "+stays)
 }

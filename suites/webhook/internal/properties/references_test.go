@@ -2,6 +2,7 @@ package properties_test
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,21 +30,21 @@ func referenceBugs() []Bug {
 				}
 			}},
 		{Rule: "removable.references", Name: "needs another object until the end",
-			Key: "validate.example.com Widget finalize-without-setup", Want: "as Argo CD does: unknown color",
+			Key: "validate.example.com Widget finalize-without-ConfigMap", Want: "as Argo CD does: unknown color",
 			Setup: palette,
 			Validate: func(r *Review) {
 				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
 				r.DenyIf(err != nil && r.Object != nil && !(r.IsDeleting() && r.IsFixed), "unknown color")
 			}},
 		{Rule: "removable.references", Name: "needs another object for the finalizers of others",
-			Key: "validate.example.com Widget finalize-without-setup", Want: "only with other finalizers",
+			Key: "validate.example.com Widget finalize-without-ConfigMap", Want: "only with other finalizers",
 			Setup: palette, Finalizer: ownFinalizer,
 			Validate: func(r *Review) {
 				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
 				r.DenyIf(err != nil && r.Object != nil && !mayFinalize(r), "unknown color")
 			}},
 		{Rule: "removable.references", Name: "does not protect an object that it needs", Setup: palette,
-			Key: "validate.example.com Widget finalize-without-setup", Want: "as Argo CD does: unknown color",
+			Key: "validate.example.com Widget finalize-without-ConfigMap", Want: "as Argo CD does: unknown color",
 			Replace: []string{Widgets, Widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
 				`resources: [configmaps]}`},
 			Validate: func(r *Review) {
@@ -56,6 +57,40 @@ func referenceBugs() []Bug {
 				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
 				r.DenyIf(err != nil && r.Object != nil, "unknown color")
 			}},
+	}
+}
+
+func TestEachMissingKindHasAKey(t *testing.T) {
+	t.Parallel()
+	const setup = `{apiVersion: v1, kind: ConfigMap, metadata: {name: green}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: green}}
+---
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: green}}`
+	for name, test := range map[string]struct {
+		// denies gets which objects are missing.
+		denies func(configMap, secret, account bool) bool
+		want   []string
+	}{
+		"two kinds":    {func(c, s, _ bool) bool { return c || s }, []string{"ConfigMap", "Secret"}},
+		"all kinds":    {func(c, s, a bool) bool { return c && s && a }, []string{"setup"}},
+		"one, or two":  {func(c, s, a bool) bool { return c || (s && a) }, []string{"ConfigMap", "setup"}},
+		"by the other": {func(c, s, _ bool) bool { return !c && s }, []string{"Secret"}},
+	} {
+		f := Bug{Rule: "removable.references", Setup: setup, Validate: func(r *Review) {
+			lacks := func(resource string) bool {
+				path := "/api/v1/namespaces/" + r.Namespace + "/" + resource + "/green"
+				return r.Client.RESTClient().Get().AbsPath(path).Do(r.HTTP.Context()).Error() != nil
+			}
+			r.DenyIf(r.IsDeleting() && test.denies(lacks("configmaps"), lacks("secrets"), lacks("serviceaccounts")), "gone")
+		}}
+		var got []string
+		for _, found := range f.Run(t, Options{}).Findings {
+			got = append(got, strings.TrimPrefix(found.Key, "validate.example.com Widget finalize-without-"))
+		}
+		if !slices.Equal(got, test.want) {
+			t.Errorf("%s: got findings for %q, want them for %q", name, got, test.want)
+		}
 	}
 }
 

@@ -142,7 +142,8 @@ func fixForRejection(r *check.Result) string {
 	case len(invalid) == 0:
 		return ""
 	case slices.ContainsFunc(r.Operations(), writesNull):
-		return "Do not put null into the patch. In Go, give the field the tag omitempty, or a value."
+		return "Leave null out of the patch, or make the field nullable in the CRD. In Go, the tag omitempty " +
+			"leaves it out. If the type is not yours, remove the null values before you make the patch."
 	case r.Verb != check.Create && slices.ContainsFunc(r.Causes, isImmutable):
 		return "Make this change only in a CREATE: the field cannot change later."
 	}
@@ -206,7 +207,7 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 		return notChanged()
 	case !r.Denied() || r.Denial.Webhook.Mutating:
 		return check.Passed(r)
-	case !p.Restores(r) && !p.Control(p.WithDefaults(r.Step), check.MutatingWebhooks).Allowed():
+	case (!p.Restores(r) || p.GetsServerDefault(r)) && !p.Control(p.WithDefaults(r.Step), check.MutatingWebhooks).Allowed():
 		return check.NotApplicable("the validating webhook needs the field")
 	case conflictsWithUser(p):
 		return check.Passed(r)

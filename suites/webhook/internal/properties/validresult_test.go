@@ -1,6 +1,7 @@
 package properties_test
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,16 @@ func validResultBugs() []Bug {
 			Mutate: func(r *Review) {
 				if r.Operation == "CREATE" && (len(r.Name) < 64 || !r.IsFixed) {
 					r.Set(r.Name, "metadata", "labels", "name")
+				}
+			}},
+		{Rule: "valid-result", Name: "sets a limit below the request",
+			Edit: `spec.containers[0].resources: {"requests": {"cpu": "16", "memory": "64Gi"}}`,
+			Key:  "mutate.example.com create v1 Pod spec.containers[0].resources", Want: "less than or equal to cpu limit",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) {
+				resources := edit.Path{"spec", "containers", edit.Index(0), "resources"}
+				if r.Get(resources.Child("limits")...) == nil && (!r.IsFixed || r.Get(resources.Child("requests")...) == nil) {
+					r.Set("2", resources.Child("limits", "cpu")...)
 				}
 			}},
 		{Rule: "valid-result.generated-name", Name: "copies a name that does not exist yet",
@@ -266,6 +277,46 @@ func TestObjectWithoutItsSpec(t *testing.T) {
 	for _, isRequired := range []bool{false, true} {
 		if found := WithoutNotes(f.Run(t, Options{IsFixed: isRequired}).Findings); isRequired != (len(found) == 0) {
 			t.Errorf("spec is required: %t; got the findings\n%s", isRequired, Describe(found))
+		}
+	}
+}
+
+// TestDefaultOfTheCRD has a validator that denies the default color. The sample has another one.
+func TestDefaultOfTheCRD(t *testing.T) {
+	t.Parallel()
+	for _, change := range []string{"-spec.color", "spec: {}"} {
+		for _, isOfCRD := range []bool{false, true} {
+			f := Bug{Rule: "valid-result.defaults", Bare: "the project requires a field", Edit: change}
+			f.Mutate = func(r *Review) {
+				r.Set("yes", "metadata", "labels", "seen")
+				r.Set(cmp.Or[any](r.Get("spec", "size"), int64(1)), "spec", "size")
+				r.Set(cmp.Or[any](r.Get("spec", "color"), "red"), "spec", "color")
+			}
+			f.Validate = func(r *Review) { r.DenyIf(r.Get("spec", "color") == "red", "not red") }
+			if isOfCRD {
+				f.Replace = []string{"minLength: 1", "default: red"}
+			}
+			if found := f.Run(t, Options{}).Findings; isOfCRD != (len(found) == 0) {
+				t.Errorf("%s, with a default of the CRD: %t; got the findings\n%s", change, isOfCRD, Describe(found))
+			}
+		}
+	}
+}
+
+// TestSidecarMountsAVolumeOfThePod has a variation that is invalid anyway, and one that is valid.
+func TestSidecarMountsAVolumeOfThePod(t *testing.T) {
+	t.Parallel()
+	for change, want := range map[string]int{"spec.volumes[0].configMap: {}": 0, "-spec.volumes": 1} {
+		f := Bug{Rule: "valid-result", Replace: ForPods, Edit: change}
+		f.Admitted = strings.Replace(Pod, "spec: {", "spec: {volumes: [{name: logs, emptyDir: {}}], ", 1)
+		f.Mutate = func(r *Review) {
+			if containers := itemsOf(r.Get("spec", "containers")); !edit.HasItemLike(containers, sidecar()) {
+				mounts := []any{object{"name": "logs", "mountPath": "/logs"}}
+				r.Set(append(containers, edit.With(sidecar(), mounts, "volumeMounts")), "spec", "containers")
+			}
+		}
+		if found := f.Run(t, Options{}).Findings; len(found) != want {
+			t.Errorf("%s: got the findings\n%swant %d", change, Describe(found), want)
 		}
 	}
 }
