@@ -19,9 +19,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/sender"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
@@ -183,7 +185,8 @@ func (j *job) addSampleFindings(result *reports.Result) {
 }
 
 // addProgramFindings adds a warning if the program printed stack traces while it received no
-// review, for example because one of its controllers panicked.
+// review, for example because one of its controllers panicked. It adds another for each kind of
+// which a made-up status ended the process.
 func (j *job) addProgramFindings(result *reports.Result) {
 	test := reports.Test{Rule: stackTracesRule().ID}
 	if j.webhook.Counts.Requests() == 0 {
@@ -197,6 +200,29 @@ func (j *job) addProgramFindings(result *reports.Result) {
 			Message: withException(message, traces), Cause: check.CauseOfCrash(traces), Excerpt: placeOf(traces),
 			Evidence: []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
 		})
+	}
+	for _, status := range j.webhook.FatalStatuses() {
+		result.Add(stackTracesRule(), j.statusFinding(status))
+	}
+}
+
+// statusFinding returns the warning for a status that has ended the process.
+func (j *job) statusFinding(fatal *sender.FatalStatus) reports.Finding {
+	object, traces := j.webhook.Redactor().Object(fatal.Object, nil), stacktrace.AtEnd(fatal.Output)
+	message := fmt.Sprintf("outside a review, %s if a stored %s has a status that Gatehouse made up: %s",
+		fatal.Ending, object["kind"], edit.Brief(object["status"]))
+	status := cutAround(check.Object{"status": object["status"]}, nil)
+	return reports.Finding{
+		Key: fatal.Key(), Message: withException(message, traces),
+		Effect: "If another version of the operator or a restored backup leaves such a status, the process ends " +
+			"after each start.",
+		Fix: "Let the controller ignore a status that it does not expect. If no object can have this status, " +
+			"accept the warning in a baseline.",
+		Excerpt: append(placeOf(traces), reports.Evidence{Title: "the status", Text: strings.TrimSpace(status)}),
+		Evidence: []reports.Evidence{
+			{Title: "the stored object", Text: shorten(strings.TrimSpace(whole(object)))},
+			{Title: "output of the program", Text: shorten(strings.TrimSpace(stacktrace.WithOwnFrames(fatal.Output)))},
+		},
 	}
 }
 
@@ -255,6 +281,14 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 				"API server does not serve their kinds: " + reports.Some(unserved, maxNames),
 			Fix: "Add their CRDs to the manifests, or, if the program creates a CRD for another object, put " +
 				"that object first.",
+		})
+	}
+	if unvaried := j.webhook.Samples().Unvaried; len(unvaried) > 0 && j.Inputs != NoInputs {
+		result.Add(check.InputsRule(), reports.Finding{
+			Key: "patches",
+			Message: "Gatehouse did not vary the patched objects of these cases, because only the API server knows " +
+				"them: " + reports.Some(unvaried, maxNames),
+			Fix: "To get variations of such an object, also write it with create or update.",
 		})
 	}
 }

@@ -111,3 +111,22 @@ func TestRepeatedDenialGetsNoUpdate(t *testing.T) {
 		t.Errorf("want the crash for the update without data:\n%s", got)
 	}
 }
+
+func TestApplyIsLikeCreate(t *testing.T) {
+	t.Parallel()
+	const id = "patch: {apiVersion: v1, kind: ConfigMap, metadata: {name: sky}}"
+	applying := func(data string) string {
+		return id + ", apply: {apiVersion: v1, kind: ConfigMap, metadata: {name: sky}, data: " + data + "}"
+	}
+	o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
+		return admission.ValidationResponse(r.Operation != "CREATE" || !strings.Contains(string(r.Object.Raw), `"red"`), "not red")
+	}, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
+		"test.yaml": "cases:\n- {name: red, expect: denied, " + applying("{color: red}") + "}\n" +
+			"- {name: later, steps: [{" + applying("{color: blue}") + "}, {" + id + ", strategic: {data: {a: b}}}]}",
+	})
+	o.Focus, o.Inputs = "contract.no-bypass$", 3
+	wantMatches(t, allText(checkWithClock(t, o, newFakeClock())), map[string]int{
+		"^FAIL contract.no-bypass": 1, "did not vary the patched objects .*: test/later$": 1,
+	})
+}

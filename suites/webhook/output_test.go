@@ -64,7 +64,7 @@ func TestKindWithoutAnAllowedSample(t *testing.T) {
 		"an invalid object": {invalid, "agents", "", []string{gap}, map[string]int{
 			"Agent: invalid: .*no class": 1, `^Agent v1 +0 +0 +0 +0$`: 1, "^error: .*nothing was checked": 1,
 		}},
-		"a wildcard":        {namedStruct, `"*"`, "", nil, map[string]int{`^\* \(\d+ kinds\) `: 1, "^Agent": 0}},
+		"a wildcard":        {namedStruct, `"*"`, "", []string{gap}, map[string]int{`^\* \(\d+ kinds\) `: 1, "^Agent": 1}},
 		"an allowed sample": {namedStruct, "agents", "good", nil, map[string]int{`^Agent v1 +1 +[1-9]`: 1}},
 		"a denied sample": {namedStruct, "agents", "bad", []string{gap}, map[string]int{
 			"no release": 1, "^NOT CHECKED .* because of the findings above": 1,
@@ -230,7 +230,8 @@ func TestNullInAPatch(t *testing.T) {
 		return admission.Patched("", jsonpatch.NewOperation("add", "/spec/outer/access/roles", nil))
 	})
 	wantMatches(t, text(check(t, o)), map[string]int{
-		"fix: Do not put null": 1, `the faulty operation: .*"value":null`: 1, `with spec.outer.access: \{\}\)`: 1,
+		"fix: Leave null out": 1, "the type is not yours": 1,
+		`the faulty operation: .*"value":null`: 1, `with spec.outer.access: \{\}\)`: 1,
 	})
 }
 

@@ -1,6 +1,7 @@
 package webhook_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -179,6 +180,9 @@ func runOperator(ctx context.Context) error {
 		fmt.Println("the lease is held")
 		return errors.New("another process is running")
 	}
+	if *mode == "reads-status" || *mode == "reads-spec" {
+		go exitForSettings(ctx, config, strings.TrimPrefix(*mode, "reads-"))
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) {
 		if *mode == "never-ready" {
@@ -187,6 +191,9 @@ func runOperator(ctx context.Context) error {
 	})
 	decide := func(_ context.Context, r admission.Request) admission.Response {
 		if (*mode == "crashes" && r.Name == "sky") || *mode == "always-crashes" || *mode == "starts-once" {
+			os.Exit(1)
+		}
+		if *mode == "reviews-status" && bytes.Contains(r.OldObject.Raw, []byte(`"conditions"`)) {
 			os.Exit(1)
 		}
 		if isLeader {

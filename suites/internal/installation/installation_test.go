@@ -1,6 +1,7 @@
 package installation_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
@@ -156,6 +159,35 @@ func TestMatchesPattern(t *testing.T) {
 	} {
 		if got := installation.MatchesPattern(test.pattern, test.resource); got != test.want {
 			t.Errorf("%s matches %s: %t, want %t", test.pattern, test.resource, got, test.want)
+		}
+	}
+}
+
+func TestSpellOut(t *testing.T) {
+	crd := func(plural, scope, version string) string {
+		return fmt.Sprintf("---\n{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: "+
+			"{name: %[1]s.a.io}, spec: {group: a.io, scope: %s, names: {plural: %[1]s}, versions: [{served: true, %[3]s}]}}\n",
+			plural, scope, version)
+	}
+	set, err := read(t, crd("routes", "Namespaced", "name: v1, subresources: {status: {}}")+crd("meshes", "Cluster", "name: v2"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{
+		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*"]}`:                   "[routes.a.io meshes.a.io]",
+		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*/*"]}`:                 "[routes/*.a.io meshes/*.a.io]",
+		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*/status", "*/scale"]}`: "[routes/status.a.io */scale.a.io]",
+		`{apiGroups: [a.io], apiVersions: [v2], resources: ["*"]}`:                    "[meshes.a.io]",
+		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*"], scope: Cluster}`:   "[meshes.a.io]",
+		`{apiGroups: [a.io, apps], apiVersions: [v1], resources: ["*"]}`:              "[routes.a.io *.apps]",
+		`{apiGroups: ["*"], apiVersions: ["*"], resources: ["*"]}`:                    "[*.*]",
+	} {
+		var rule admissionregistrationv1.RuleWithOperations
+		if err := yaml.Unmarshal([]byte(text), &rule); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(installation.ResourcesIn(set.SpellOut(rule)...)); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}
 }

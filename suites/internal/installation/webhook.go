@@ -117,8 +117,13 @@ func (h *Webhook) DistinguishFrom(others ...*Webhook) {
 	}
 }
 
-// Field returns the path of the webhook in its configuration, such as webhooks[0].
-func (h *Webhook) Field() string { return fmt.Sprintf("webhooks[%d]", h.Index) }
+// Field returns the path of the webhook in its configuration or its CRD, such as webhooks[0].
+func (h *Webhook) Field() string {
+	if h.IsConversion {
+		return "spec.conversion.webhook"
+	}
+	return fmt.Sprintf("webhooks[%d]", h.Index)
+}
 
 // Timeout returns timeoutSeconds or its default, which depends on the version.
 func (h *Webhook) Timeout() time.Duration {

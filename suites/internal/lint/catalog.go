@@ -19,8 +19,8 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "service-reachable", Level: reports.LevelFailure,
-			Statement: "The Service in the configuration leads to the port of the webhook's pods.",
-			Effect:    "All requests that the webhook matches {fail}, because its configuration names the wrong Service or port.",
+			Statement: "The Service in a webhook configuration or a CRD leads to the port of the webhook's pods.",
+			Effect:    "All requests that the webhook matches {fail}, because clientConfig names the wrong Service or port.",
 			Fix: "Set clientConfig.service to the name and namespace of the Service of the webhook's pods and to one " +
 				"of its ports. The default port is 443.",
 			Source: api + "ServiceReference",
@@ -58,7 +58,7 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "ca-bundle", Level: reports.LevelWarning,
-			Statement: "The configuration has a caBundle, or an annotation that requests its injection.",
+			Statement: "A webhook, also that of a CRD, has a caBundle, or an annotation that requests its injection.",
 			Effect:    "All requests that the webhook matches {fail}, unless another program sets caBundle.",
 			Fix: "Set caBundle. Or let cert-manager set it, with the annotation cert-manager.io/inject-ca-from: " +
 				"NAMESPACE/CERTIFICATE.",
@@ -66,7 +66,7 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "service-exists", Level: reports.LevelWarning,
-			Statement: "The manifests contain the Service in the configuration.",
+			Statement: "The manifests contain the Service in a webhook configuration or a CRD.",
 			Effect:    "All requests that the webhook matches {fail}, unless the cluster already has the Service.",
 			Fix:       "Set clientConfig.service to the name and namespace of a Service in the manifests.",
 			Source:    api + "ServiceReference",

@@ -22,22 +22,20 @@ const renewBefore = 30 * 24 * time.Hour
 // minRSABits is the shortest RSA key that counts as strong.
 const minRSABits = 2048
 
-// certificates checks the certificates that the webhooks serve, and those in caBundle fields.
+// certificates checks the certificates that the webhook serves, and the one in its caBundle.
 func (c *checker) certificates() {
-	for _, h := range c.set.Webhooks {
-		c.webhook = h
-		for _, secret := range c.servedSecrets() {
-			c.servingCertificate(secret)
-		}
-		c.requestedCertificate()
-		if len(h.ClientConfig.CABundle) == 0 || c.injectsCABundle(h) { // an injected caBundle replaces this one
-			continue
-		}
-		if certificate, err := parseFirst(h.ClientConfig.CABundle); err != nil {
-			c.report("ca-bundle", "clientConfig.caBundle", "caBundle does not contain a certificate: %v", err)
-		} else if problem := c.whyRejected(certificate); problem != "" {
-			c.report("certificate-names", "clientConfig.caBundle", "the certificate in caBundle %s", problem)
-		}
+	h := c.webhook
+	for _, secret := range c.servedSecrets() {
+		c.servingCertificate(secret)
+	}
+	c.requestedCertificate()
+	if len(h.ClientConfig.CABundle) == 0 || c.injectsCABundle(h) { // an injected caBundle replaces this one
+		return
+	}
+	if certificate, err := parseFirst(h.ClientConfig.CABundle); err != nil {
+		c.report("ca-bundle", "clientConfig.caBundle", "caBundle does not contain a certificate: %v", err)
+	} else if problem := c.whyRejected(certificate); problem != "" {
+		c.report("certificate-names", "clientConfig.caBundle", "the certificate in caBundle %s", problem)
 	}
 }
 

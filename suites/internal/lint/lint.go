@@ -1,5 +1,5 @@
 // Package lint finds problems in the manifests of a webhook without running the webhook. [Rules]
-// returns its rules, and [Check] evaluates them all.
+// returns its rules, and [Check] and [CheckConversion] evaluate them.
 //
 // A webhook "fails closed" if its failurePolicy is Fail. A resource in a webhook rule is a "dead
 // entry" if API servers never call the webhook for it, for example because it is misspelled.
@@ -32,7 +32,8 @@ type Finding struct {
 	Level reports.Level
 }
 
-// Check returns the problems in the manifests. now is the time at which certificates must be valid.
+// Check returns the problems of the admission webhooks in the manifests. now is the time at which
+// certificates must be valid.
 func Check(set *installation.Installation, now time.Time) []Finding {
 	c := &checker{set: set, now: now}
 	for _, h := range set.Webhooks {
@@ -51,6 +52,18 @@ func Check(set *installation.Installation, now time.Time) []Finding {
 		}
 		c.weighDeadEntries()
 	}
+	for _, h := range set.Webhooks {
+		c.webhook = h
+		c.certificates()
+	}
+	return c.findings
+}
+
+// CheckConversion is like Check for the conversion webhook of a CRD. Only the rules about its Service
+// and its certificates apply.
+func CheckConversion(set *installation.Installation, h *installation.Webhook, now time.Time) []Finding {
+	c := &checker{set: set, now: now, webhook: h}
+	c.clientConfig()
 	c.certificates()
 	return c.findings
 }

@@ -22,16 +22,25 @@ func (c *checker) name() {
 
 // injectsCABundle reports whether some program is expected to set the caBundle of a webhook: the
 // caBundle is a dummy value, an annotation asks for its injection, or a role in the manifests
-// allows changing webhook configurations.
+// allows changing the object that has the caBundle.
 func (c *checker) injectsCABundle(h *installation.Webhook) bool {
 	hasPlaceholder := func(o manifest.Object) bool { return o.Position == h.Position && o.GetName() == h.Configuration }
 	if slices.ContainsFunc(c.set.Placeholders, hasPlaceholder) {
 		return true
 	}
 	return h.InjectsCABundle() || slices.ContainsFunc(c.set.Roles, func(role *rbacv1.ClusterRole) bool {
-		return slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool {
-			return contains(rule.APIGroups, "admissionregistration.k8s.io") &&
-				(contains(rule.Verbs, "update") || contains(rule.Verbs, "patch"))
-		})
+		return slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return allowsChanging(rule, h) })
 	})
+}
+
+// allowsChanging reports whether an RBAC rule allows changing webhook configurations or, for a
+// conversion webhook, its CRD.
+func allowsChanging(rule rbacv1.PolicyRule, h *installation.Webhook) bool {
+	isWrite := contains(rule.Verbs, "update") || contains(rule.Verbs, "patch")
+	if !h.IsConversion {
+		return isWrite && contains(rule.APIGroups, "admissionregistration.k8s.io")
+	}
+	hasName := len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, h.Configuration)
+	return isWrite && hasName && contains(rule.APIGroups, "apiextensions.k8s.io") &&
+		contains(rule.Resources, "customresourcedefinitions")
 }

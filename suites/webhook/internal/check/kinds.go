@@ -12,7 +12,8 @@ import (
 // This file finds the kinds without an allowed sample. Most rules need one, so such a kind is one
 // gap in place of theirs.
 
-// UnusableKind is a version of a kind that a webhook rule names, but of which no sample is allowed.
+// UnusableKind is a version of a kind that a webhook rule lists, but of which no sample is allowed;
+// see [Environment.ListedAs].
 type UnusableKind struct {
 	Resource *Resource
 	Gap      reports.Gap
@@ -53,16 +54,17 @@ func (r *run) unusableKind(p *Pass, outcome part) *UnusableKind {
 	if outcome.why.Key != allowedSampleKey {
 		return nil
 	}
-	resource := p.ResourceOf(p.Sample.Object)
-	if kind, isKnown := r.kinds[resource]; isKnown {
+	listedAs := p.Environment().ListedAs
+	resource := listedAs(p.ResourceOf(p.Sample.Object))
+	if kind, isKnown := r.kinds[resource]; isKnown || resource == nil {
 		return kind
 	}
 	isUsable := func(s *Sample) bool {
-		return s != p.Sample && s.IsVaried() && p.ResourceOf(s.Object) == resource &&
-			p.DoUnobserved(s.Creation()).Allowed()
+		isAlike := s.Object["kind"] == resource.Kind && listedAs(p.ResourceOf(s.Object)) == resource
+		return isAlike && s != p.Sample && s.IsVaried() && p.DoUnobserved(s.Creation()).Allowed()
 	}
 	var kind *UnusableKind
-	if p.Environment().IsNamed(resource) && !slices.ContainsFunc(r.Samples, isUsable) {
+	if !slices.ContainsFunc(r.Samples, isUsable) {
 		kind = &UnusableKind{Resource: resource, sample: p.Sample, Gap: outcome.why}
 		kind.Gap.Key = KindItem(resource).String()
 		kind.Gap.Reason = "most rules did not run for a kind without an allowed sample"

@@ -60,8 +60,10 @@ type Environment struct {
 	// AddedFinalizers returns the finalizers that the mutating webhooks, or the controllers in their
 	// process, add to a sample.
 	AddedFinalizers func(context.Context, *Sample) []string
-	// IsNamed reports whether a webhook rule names a resource, in its version and without a wildcard.
-	IsNamed func(*Resource) bool
+	// ListedAs returns the version of a resource that stands for it in the report. The versions with
+	// the same result need one allowed sample together. It returns nil if no webhook rule lists the
+	// resource, so that it needs none.
+	ListedAs func(*Resource) *Resource
 	// GetsOnlyPodsOf reports whether a resource is a workload of which the webhooks get only the
 	// pods.
 	GetsOnlyPodsOf func(*Resource) bool

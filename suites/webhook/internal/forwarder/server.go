@@ -47,6 +47,7 @@ type Server struct {
 	caBundle []byte
 	redactor func() secrets.Redactor
 	calls    atomic.Int64 // of admission webhooks, in progress
+	dropped  atomic.Int64 // see DroppedCalls
 	pauses   atomic.Int32 // see Pause
 	recorded recordedCalls
 	own      *ownRequests
@@ -208,6 +209,9 @@ func (s *Server) call(ctx context.Context, h *installation.Webhook, body []byte)
 		c.Path = to.path
 		c.HTTPResponse = to.client.Do(ctx, to.path+to.query, body, to.limit)
 	}
+	if c.Err != nil && c.HasConnected() {
+		s.dropped.Add(1)
+	}
 	if c.Code == http.StatusNotFound {
 		s.hasNotFound.Store(true)
 	} else if c.Code != 0 {
@@ -246,6 +250,9 @@ func (s *Server) follow() func() string {
 	output := cmp.Or(s.endpoint.Load(), &deploy.Endpoint{}).Follow()
 	return func() string { return s.redactor().Text(output()) }
 }
+
+// DroppedCalls returns the number of reviews that have reached the program and got no response.
+func (s *Server) DroppedCalls() int64 { return s.dropped.Load() }
 
 // IsCalling reports whether an admission webhook is working on a review.
 func (s *Server) IsCalling() bool { return s.calls.Load() > 0 }

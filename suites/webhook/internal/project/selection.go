@@ -23,7 +23,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
-type operation = admissionregistrationv1.OperationType
+type (
+	operation   = admissionregistrationv1.OperationType
+	webhookRule = admissionregistrationv1.RuleWithOperations
+)
 
 // Selection wraps a webhook with methods that evaluate its webhook rules and selectors.
 type Selection struct{ *installation.Webhook }
@@ -41,11 +44,10 @@ func (s Selection) Names(r *check.Resource) bool {
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
 }
 
-// WithoutWildcards returns the selection of only those resources that the webhook rules list by
-// name.
-func (s Selection) WithoutWildcards() Selection {
+// listedIn returns the selection of only those resources that the given webhook rules list by name.
+func (s Selection) listedIn(rules []webhookRule) Selection {
 	h := new(*s.Webhook)
-	h.Rules = slices.Clone(h.Rules)
+	h.Rules = slices.Clone(rules)
 	isWildcard := func(resource string) bool { return strings.HasPrefix(resource, "*") }
 	for i, rule := range h.Rules {
 		h.Rules[i].Resources = slices.DeleteFunc(slices.Clone(rule.Resources), isWildcard)
@@ -164,12 +166,29 @@ func (p *Project) Names(r *check.Resource) bool {
 	return slices.ContainsFunc(p.selections(), func(s Selection) bool { return s.Names(r) })
 }
 
-// NamesExactly reports whether a webhook of the program lists a resource by name, in its version.
-func (p *Project) NamesExactly(r *check.Resource) bool {
+// Lists reports whether a webhook of the program lists a resource by name. A wildcard counts for the
+// CRDs of the manifests, if the webhook rule names their group.
+func (p *Project) Lists(r *check.Resource) bool {
 	return slices.ContainsFunc(p.ServedSelections(), func(s Selection) bool {
-		exact := s.WithoutWildcards()
+		return s.listedIn(p.Manifests.SpellOut(s.Rules...)).Names(r)
+	})
+}
+
+// ListsExactly is like Lists, but the webhook rule must match the version of the resource.
+func (p *Project) ListsExactly(r *check.Resource) bool {
+	return slices.ContainsFunc(p.ServedSelections(), func(s Selection) bool {
+		exact := s.listedIn(p.Manifests.SpellOut(s.Rules...))
 		exact.MatchPolicy = new(admissionregistrationv1.Exact)
 		return exact.Names(r)
+	})
+}
+
+// ListsVersion reports whether a webhook of the program lists both a resource and its version,
+// without any wildcard for them.
+func (p *Project) ListsVersion(r *check.Resource) bool {
+	lacksVersion := func(rule webhookRule) bool { return !slices.Contains(rule.APIVersions, r.Version) }
+	return slices.ContainsFunc(p.ServedSelections(), func(s Selection) bool {
+		return s.listedIn(slices.DeleteFunc(slices.Clone(s.Rules), lacksVersion)).Names(r)
 	})
 }
 

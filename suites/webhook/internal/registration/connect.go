@@ -88,16 +88,24 @@ func (m *Manager) RestartAsInCluster(ctx context.Context) error {
 	return nil
 }
 
-// Recover restarts the webhook's process if it exited, as a kubelet would. It returns a description
-// of the exit and the last output for a finding. ending is "" if the process is still running.
-func (m *Manager) Recover(ctx context.Context) (ending, output string) {
-	exit := m.program.Endpoint().Exit(ctx)
-	if exit == nil {
+// Ending returns a description of the exit of the webhook's process, and its last output, for a
+// finding. ending is "" if the process is still running.
+func (m *Manager) Ending(ctx context.Context) (ending, output string) {
+	switch exit := m.program.Endpoint().Exit(ctx); {
+	case exit == nil:
 		return "", ""
+	case errors.Is(exit, container.ErrMemoryLimit):
+		return "the webhook's process is " + exit.Error(), m.program.LastOutput()
+	default:
+		return "the webhook's process ends with " + exit.Error(), m.program.LastOutput()
 	}
-	ending, output = "the webhook's process ends with "+exit.Error(), m.program.LastOutput()
-	if errors.Is(exit, container.ErrMemoryLimit) {
-		ending = "the webhook's process is " + exit.Error()
+}
+
+// Recover is like Ending, but restarts the process if it exited, as a kubelet would.
+func (m *Manager) Recover(ctx context.Context) (ending, output string) {
+	ending, output = m.Ending(ctx)
+	if ending == "" {
+		return "", ""
 	}
 	m.api.Fail(m.program.Lost())
 	if m.api.Err() == nil && m.program.MayRecover() {

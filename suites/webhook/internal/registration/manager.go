@@ -243,7 +243,7 @@ func (m *Manager) follow(ctx context.Context, look func(context.Context) (hasCha
 // adoptServices adds to the project's Manifests the Services that webhooks refer to and that exist
 // only on the API server, because the program created them.
 func (m *Manager) adoptServices(ctx context.Context) {
-	for _, h := range m.project.Manifests.Webhooks {
+	for _, h := range m.project.Manifests.AllWebhooks() {
 		ref := h.ClientConfig.Service
 		if ref == nil || m.project.Manifests.Service(ref) != nil {
 			continue

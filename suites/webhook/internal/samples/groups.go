@@ -12,7 +12,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -31,11 +33,13 @@ type caseGroup struct {
 	Samples []*check.Sample
 	// Named are the namespaces that the cases name explicitly, with the metadata that they give them.
 	Named []check.Object
+	// Unvaried has the id of a case for each allowed patch whose result only the API server knows.
+	Unvaried []string
 }
 
 // groupsOf groups the cases of all tables by namespace settings and setup. It omits cases that
 // create policies or CRDs themselves. The result does not depend on the order of the cases.
-func groupsOf(all []*tables.Table) []*caseGroup {
+func groupsOf(all []*tables.Table, installed *installation.Installation) []*caseGroup {
 	type tableCase struct {
 		table *tables.Table
 		*format.LoadedCase
@@ -43,7 +47,7 @@ func groupsOf(all []*tables.Table) []*caseGroup {
 	bySetup := map[string][]tableCase{}
 	for _, table := range all {
 		for _, c := range table.Cases {
-			if s := groupOf(table, c, check.Namespace); s != nil {
+			if s := groupOf(table, c, check.Namespace, installed); s != nil {
 				key := fmt.Sprint(len(s.Objects), s.Objects, s.Namespace, s.Named)
 				bySetup[key] = append(bySetup[key], tableCase{table, c})
 			}
@@ -54,10 +58,12 @@ func groupsOf(all []*tables.Table) []*caseGroup {
 		cases := bySetup[key]
 		slices.SortFunc(cases, func(a, b tableCase) int { return cmp.Compare(a.ID, b.ID) })
 		namespace := fmt.Sprintf("%s-%d", check.Namespace, i+1) // each group has its own, because the labels differ
-		group := groupOf(cases[0].table, cases[0].LoadedCase, namespace)
-		group.Samples = nil
+		group := groupOf(cases[0].table, cases[0].LoadedCase, namespace, installed)
+		group.Samples, group.Unvaried = nil, nil
 		for _, c := range cases {
-			for _, sample := range groupOf(c.table, c.LoadedCase, namespace).Samples {
+			own := groupOf(c.table, c.LoadedCase, namespace, installed)
+			group.Unvaried = append(group.Unvaried, own.Unvaried...)
+			for _, sample := range own.Samples {
 				group.merge(sample)
 			}
 		}
@@ -103,7 +109,9 @@ func (s *caseGroup) namespace() string { return format.Object(s.Namespace).Unstr
 
 // groupOf returns a group with the samples of one case. It returns nil if the case is invalid, or
 // creates CRDs or admission configurations.
-func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *caseGroup {
+func groupOf(
+	table *tables.Table, c *format.LoadedCase, namespace string, installed *installation.Installation,
+) *caseGroup {
 	vars := format.Vars{Case: CaseName, Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
@@ -117,12 +125,20 @@ func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *caseG
 	s := &caseGroup{Namespace: own, Objects: tables.Objects(table.Manifests)}
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	stored := slices.Clone(setup) // the latest state of an object comes first
+	existing := slices.Clone(setup)
+	for _, object := range slices.Concat(s.Objects, workloads.DefaultObjects(namespace, nil), []Object{own}) {
+		existing = append(existing, object)
+	}
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
 		if err != nil { // it refers to the response of another step
 			stored = nil
 			continue
 		}
+		if step.Apply != nil && !slices.ContainsFunc(existing, isSameAs(step.Patch)) && !installed.Has(step.Patch) {
+			step = asCreation(step)
+		}
+		existing = existingAfter(step, existing)
 		if object := writtenBy(step, stored); object != nil {
 			sample := s.add(object, step, shared)
 			if source, isExpected := sourceOf(step); isExpected {
@@ -132,7 +148,7 @@ func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *caseG
 				stored = slices.Insert(stored, 0, object)
 			}
 		} else if (step.Patch != nil || step.Apply != nil) && step.Subresource == "" && !step.Expect.Fails() {
-			stored = nil // only the API server knows the result
+			stored, s.Unvaried = nil, append(s.Unvaried, c.ID) // only the API server knows the result
 		}
 		for _, object := range setup {
 			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
@@ -149,6 +165,28 @@ func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *caseG
 	s.Named = namedNamespaces(s.Objects, c.OtherNamespaces(vars), settings)
 	s.Objects = slices.DeleteFunc(s.Objects, isNamespace)
 	return s
+}
+
+// asCreation returns the create step that does the same as the apply of an object that does not exist.
+func asCreation(step format.Step) format.Step {
+	step.Create = step.Apply
+	if namespace := step.Patch.Unstructured().GetNamespace(); namespace != "" {
+		step.Create = edit.With(step.Apply, namespace, "metadata", "namespace")
+	}
+	step.Patch, step.Apply = nil, nil
+	return step
+}
+
+// existingAfter returns the objects that exist after a step, if the given ones exist before it.
+func existingAfter(step format.Step, existing []format.Object) []format.Object {
+	switch {
+	case step.Expect.Fails(), step.DryRun, step.Subresource != "":
+	case step.Create != nil:
+		return append(existing, step.Create)
+	case step.Delete != nil:
+		return slices.DeleteFunc(existing, isSameAs(step.Delete))
+	}
+	return existing
 }
 
 // namedNamespaces returns the namespaces that a case declares or labels, sorted by name: those among

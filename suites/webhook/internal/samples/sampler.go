@@ -41,6 +41,7 @@ type Sampler struct {
 	usable     []*check.Sample
 	namespaces namespaces
 	unserved   sets.Set[string]
+	unvaried   sets.Set[string]
 }
 
 // NewSampler returns a sampler for a running program.
@@ -60,7 +61,10 @@ func NewSampler(p *project.Project, api *apiclient.Client, program *program.Prog
 // their *check.Sample pointers, so that the request counts of both passes add up.
 func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
-	set := Set{Usable: s.usable, Unserved: sets.List(s.unserved), namespaces: maps.Clone(s.namespaces)}
+	set := Set{
+		Usable: s.usable, Unserved: sets.List(s.unserved), Unvaried: sets.List(s.unvaried),
+		namespaces: maps.Clone(s.namespaces),
+	}
 	for _, sample := range s.written {
 		set.Written = append(set.Written, *sample)
 	}
@@ -83,7 +87,7 @@ type group struct {
 
 func (s *Sampler) collect(ctx context.Context) error {
 	s.sender.Clear(ctx)
-	s.unserved = sets.New[string]()
+	s.unserved, s.unvaried = sets.New[string](), sets.New[string]()
 	lasting := s.storedWebhooks()
 	written, err := s.writtenGroup(ctx)
 	if err == nil && len(written.added) > 0 { // the added webhooks may match more samples
@@ -153,7 +157,8 @@ func (s *Sampler) writtenGroup(ctx context.Context) (group, error) {
 
 // caseGroups returns the samples of the cases.
 func (s *Sampler) caseGroups(ctx context.Context) (groups []group) {
-	for _, set := range groupsOf(s.project.Tables.Tables) {
+	for _, set := range groupsOf(s.project.Tables.Tables, s.project.Manifests) {
+		s.unvaried.Insert(set.Unvaried...)
 		set.Named = s.installNamed(ctx, set.Named)
 		g := group{namespace: set.namespace(), settings: settingsOf(set.Namespace)}
 		g.setup, g.originals = s.setupOf(ctx, set)

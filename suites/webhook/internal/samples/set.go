@@ -18,6 +18,9 @@ type Set struct {
 	// Unserved lists the kind and the name of each object that was left out of a setup, because the
 	// API server does not serve its kind.
 	Unserved []string
+	// Unvaried lists the ids of the cases with an allowed patch whose result is not a sample, because
+	// only the API server knows it.
+	Unvaried []string
 
 	namespaces namespaces
 }

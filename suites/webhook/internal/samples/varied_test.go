@@ -132,6 +132,8 @@ func TestEqualInputsAreVariedOnce(t *testing.T) {
 	a, inShop := with(configMap, "name: a"), with(configMap, "name: a, namespace: shop")
 	key, workload := with(secret, "name: a"), with(deployment, "name: a")
 	create, stored := "create: "+a, identity(configMap, "name: a")+", setup: ["+a+"]"
+	apply := "patch: " + identity(configMap, "name: a") + ", apply: " + a
+	applyOther := strings.Replace(apply, "a: b", "a: c", 1)
 	for name, test := range map[string]struct {
 		manifests      string
 		written, cases []string
@@ -144,6 +146,14 @@ func TestEqualInputsAreVariedOnce(t *testing.T) {
 		"changed setup": {
 			cases: []string{create, "delete: " + stored, "merge: {data: {a: c}}, patch: " + stored}, want: 2,
 		},
+		"apply that creates": {cases: []string{apply}, want: 1},
+		"apply and create":   {cases: []string{apply, create}, want: 1},
+		"apply that updates": {cases: []string{"steps: [{" + create + "}, {" + applyOther + "}]"}, want: 1},
+		"apply after a deletion": {
+			cases: []string{"steps: [{" + create + "}, {delete: " + identity(configMap, "name: a") + "}, {" + applyOther + "}]"},
+			want:  2,
+		},
+		"apply to a default object": {cases: []string{strings.ReplaceAll(apply, "name: a", "name: kube-root-ca.crt")}},
 		"namespace in the setup": {
 			cases: []string{"create: " + inShop, "create: " + inShop + ", setup: [" + with(namespace, "name: shop") + "]"},
 			want:  1,

@@ -57,6 +57,7 @@ type Sender struct {
 
 	storage    *storage
 	exits      exits
+	statuses   statuses
 	denials    denials
 	reconnects int
 	// finalizers caches the results of AddedFinalizers.
@@ -87,6 +88,7 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 		return known
 	}
 	r := s.sendOnce(ctx, step)
+	r = s.repeatAfterFatalStatus(ctx, r)
 	r = s.repeatWithNewIssuer(ctx, r)
 	r = s.repeatWhileCachesFill(ctx, r)
 	r = s.repeatWhileCachesAreStale(ctx, r)
@@ -131,6 +133,13 @@ func (s *Sender) mayLackSetup(step check.Step) bool {
 }
 
 func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
+	if stored, hasStatus := s.statusStoredBy(step); hasStatus {
+		if fatal := s.statuses.fatalFor(stored.Old); fatal != nil {
+			fatal.Skipped++
+			return &check.Result{Step: step, Gap: fatal.Gap()}
+		}
+		s.statuses.remember(stored)
+	}
 	if step.IsDeleting && s.canSend(step) {
 		defer s.holdControllers(ctx, step)()
 	}
@@ -254,7 +263,7 @@ func (s *Sender) roundTrip(
 		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
 	}
 	if hasNoResponse {
-		ending, last := s.registration.Recover(ctx)
+		ending, last := s.restartIfEnded(ctx, r)
 		r.LastOutput = last
 		if ending != "" && r.FailedCall() != nil {
 			r.Problem = ending
@@ -378,7 +387,7 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 		method, path, body = http.MethodDelete, resource.CollectionPath(object), apiclient.DeleteNow()
 		query.Set("fieldSelector", "metadata.name="+edit.NameOf(object))
 	}
-	isDryRun := body != nil && (step.Mode == check.DryRun || (step.Mode == check.Auto && !s.storage.needsRealWrites))
+	isDryRun := body != nil && s.isDryRun(step)
 	switch {
 	case isDryRun && method == http.MethodDelete:
 		body["dryRun"] = []string{metav1.DryRunAll}
@@ -404,15 +413,21 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	}
 }
 
+func (s *Sender) isDryRun(step check.Step) bool {
+	return step.Mode == check.DryRun || (step.Mode == check.Auto && !s.storage.needsRealWrites)
+}
+
 // canSend reports whether a step can be sent: the environment has not failed, and a request other
 // than CREATE has an object. Some checks leave Old empty if they have nothing to try.
 func (s *Sender) canSend(step check.Step) bool {
 	return s.api.Err() == nil && (step.Verb == check.Create || edit.NameOf(step.Old) != "")
 }
 
-// ChooseWrites decides whether steps are dry runs or real writes by default. They are dry runs only
-// if no webhook declares side effects, and the samples get the same result both ways.
-func (s *Sender) ChooseWrites(ctx context.Context, samples []*check.Sample) {
+// UseSamples gives the sender the samples of the checks. It also decides whether steps are dry runs
+// or real writes by default. They are dry runs only if no webhook declares side effects, and the
+// samples get the same result both ways.
+func (s *Sender) UseSamples(ctx context.Context, samples []*check.Sample) {
+	s.statuses.samples = samples
 	hasSideEffects := slices.ContainsFunc(s.project.Manifests.Webhooks, (*installation.Webhook).HasSideEffects)
 	s.storage.needsRealWrites = hasSideEffects ||
 		slices.ContainsFunc(samples, func(sample *check.Sample) bool {

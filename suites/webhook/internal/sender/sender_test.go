@@ -54,7 +54,7 @@ func TestSideEffectsNeedRealWrites(t *testing.T) {
 		t.Run(sideEffects, func(t *testing.T) {
 			w := start(t, strings.Replace(checktest.ConfigMaps, "None", sideEffects, 1))
 			sample := &check.Sample{Object: checktest.ConfigMap("a")}
-			w.Sender.ChooseWrites(t.Context(), []*check.Sample{sample})
+			w.Sender.UseSamples(t.Context(), []*check.Sample{sample})
 			w.Sender.Send(t.Context(), sample.Creation())
 			if got := exists(t, w, "a"); got != isReal {
 				t.Errorf("the object is stored: %t, want %t", got, isReal)

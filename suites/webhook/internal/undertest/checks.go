@@ -150,7 +150,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 	}
 	if sendsInputs {
 		w.announceLongRun(o)
-		w.Sender.ChooseWrites(ctx, w.Samples().Usable)
+		w.Sender.UseSamples(ctx, w.Samples().Usable)
 	}
 	o.Samples, o.Redactor, w.hasVaried = w.Samples().Usable, w.Redactor(), o.Inputs > 0
 	summaries, statistics, err := check.Run(ctx, w, o)
@@ -206,7 +206,7 @@ func (w *Webhook) Environment() check.Environment {
 		AddedFinalizers: w.Sender.AddedFinalizers,
 		HasFailed:       func(id string) bool { return w.Cases.ResultOf(id).Outcome == reports.Fail },
 		Managers:        w.Program.Managers, IsExpectedDenial: w.Cases.ExpectsDenial, ExpectedLike: w.Cases.ExpectedLike,
-		User: w.API.User(), IsNamed: w.NamesExactly, GetsOnlyPodsOf: w.GetsOnlyPodsOf,
+		User: w.API.User(), ListedAs: w.listedAs, GetsOnlyPodsOf: w.GetsOnlyPodsOf,
 	}
 }
 
@@ -298,6 +298,24 @@ func (w *Webhook) Lint() (findings []lint.Finding) {
 		add()
 	} else {
 		w.Registration.InEachState(add)
+	}
+	for _, h := range w.Manifests.Conversions {
+		findings = append(findings, w.lintConversion(h)...)
+	}
+	return findings
+}
+
+// lintConversion returns the findings for a conversion webhook. They are at most warnings if another
+// server answers it, because its CRD may belong to another installation.
+func (w *Webhook) lintConversion(h *installation.Webhook) []lint.Finding {
+	if !h.IsStored() {
+		return nil
+	}
+	findings := lint.CheckConversion(w.Manifests, h, w.Waits.Clock.Now())
+	for i, f := range findings {
+		if !w.Serves(h) && f.Level != reports.LevelNote {
+			findings[i].Level = reports.LevelWarning
+		}
 	}
 	return findings
 }

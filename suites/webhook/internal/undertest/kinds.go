@@ -5,12 +5,14 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/version"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/sender"
 )
 
 // This file says what happened to each kind.
@@ -27,16 +29,33 @@ func (w *Webhook) Kinds() (all []reports.KindCounts) {
 	for _, r := range w.API.Resources() {
 		k := w.Counts.OfKind(r)
 		k.Samples = written[r]
-		isExpected := w.hasVaried && w.Counts.HasCallsForInputs() && w.NamesExactly(r)
+		isExpected := w.hasVaried && w.Counts.HasCallsForInputs() && w.listedAs(r) == r
 		if k == (reports.KindCounts{}) && !isExpected && w.unusable[r.GroupVersionResource] == nil {
 			continue
 		}
-		lists := func(s project.Selection) bool { return s.WithoutWildcards().Names(r) }
 		k.Group, k.Version, k.Kind = r.Group, r.Version, r.Kind
-		k.Wildcard = w.Names(r) && !slices.ContainsFunc(w.ServedSelections(), lists) && !r.HasConversionWebhook()
+		k.Wildcard = w.Names(r) && !w.Lists(r) && !r.HasConversionWebhook()
 		all = append(all, k)
 	}
 	return all
+}
+
+// listedAs implements check.Environment.ListedAs. The versions that only a wildcard matches are
+// joined with a version that a webhook rule lists, or else with the preferred one.
+func (w *Webhook) listedAs(r *check.Resource) *check.Resource {
+	switch {
+	case !w.ListsExactly(r):
+		return nil
+	case w.ListsVersion(r):
+		return r
+	}
+	versions := slices.DeleteFunc(w.API.Resources(), func(other *check.Resource) bool {
+		return other.GroupResource() != r.GroupResource() || !w.ListsExactly(other)
+	})
+	slices.SortFunc(versions, func(a, b *check.Resource) int {
+		return version.CompareKubeAwareVersionStrings(b.Version, a.Version)
+	})
+	return versions[max(slices.IndexFunc(versions, w.ListsVersion), 0)]
 }
 
 // reviewedResource returns the resource for which a sample counts: its own, or that of pods if the
@@ -50,15 +69,31 @@ func (w *Webhook) reviewedResource(sample Object) *check.Resource {
 }
 
 // ListKinds puts the kinds that a webhook rule names on the checklist, if they have no allowed
-// sample, or if a request was answered. For the others, their resource or their webhook is the gap.
+// sample, or if a request was answered. For the others, their resource or their webhook is the gap. It
+// also adds the kinds whose made-up statuses were skipped.
 func (w *Webhook) ListKinds(list *reports.Checklist) {
 	for _, r := range w.API.Resources() {
+		listed := w.listedAs(r)
 		if kind := w.unusable[r.GroupVersionResource]; kind != nil {
 			list.Add(check.KindItem(r), kind.Gap)
-		} else if w.Counts.OfKind(r) != (reports.KindCounts{}) && w.NamesExactly(r) {
-			list.Check(check.KindItem(r))
+		} else if listed != nil && w.unusable[listed.GroupVersionResource] == nil &&
+			w.Counts.OfKind(r) != (reports.KindCounts{}) {
+			list.Check(check.KindItem(listed))
 		}
 	}
+	for _, status := range w.FatalStatuses() {
+		if status.Skipped > 0 {
+			list.Skip(check.KindItem(w.ResourceOf(status.Object)), status.Gap())
+		}
+	}
+}
+
+// FatalStatuses returns the made-up statuses for which the process ended outside a review.
+func (w *Webhook) FatalStatuses() []*sender.FatalStatus {
+	if w.Sender == nil { // only the manifests are checked
+		return nil
+	}
+	return w.Sender.FatalStatuses()
 }
 
 // gapsOfKinds returns the gaps of the kinds that a webhook gets for some entries of its webhook
@@ -73,7 +108,7 @@ func (w *Webhook) gapsOfKinds(h *installation.Webhook, entries ...schema.GroupRe
 		case !slices.ContainsFunc(entries, isEntry) || !(project.Selection{Webhook: h}).Names(r):
 		case kind != nil:
 			gaps = append(gaps, kind.Gap)
-		case w.NamesExactly(r) || w.Counts.OfKind(r).Allowed > 0:
+		case w.listedAs(r) == r || w.Counts.OfKind(r).Allowed > 0:
 			return nil
 		}
 	}

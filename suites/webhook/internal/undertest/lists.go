@@ -293,14 +293,16 @@ const kindResource reports.ItemKind = "resource"
 func (w *Webhook) listResources(
 	list *reports.Checklist, h *installation.Webhook, earlier []webhookRule, causeOf causeFunc,
 ) (omitted []Omission) {
-	rules := slices.Concat(h.AllRules(), earlier)
+	written := slices.Concat(h.AllRules(), earlier)
+	rules := w.Manifests.SpellOut(written...)
 	matchable := w.matchableResources(h, rules)
-	current, ofSetups := installation.ResourcesIn(h.Rules...), installation.ResourcesIn(h.SetupRules...)
+	current := installation.ResourcesIn(w.Manifests.SpellOut(h.Rules...)...)
+	ofSetups := installation.ResourcesIn(w.Manifests.SpellOut(h.SetupRules...)...)
 	shortLived := reports.Gap{Reason: "the program registered the webhook rule only temporarily", Fix: addToSetup}
 	for _, named := range installation.ResourcesIn(rules...) {
 		item := reports.Item{Kind: kindResource, Name: named.String() + " of " + h.Title(), Position: h.Position}
 		item.Requests = w.Counts.CallsFor(h, named)
-		appearance := registration.AppearanceOf(h).For(named)
+		appearance := registration.AppearanceOf(h).For(entryFor(named, written))
 		isCurrent := h.IsStored() && slices.Contains(current, named)
 		isRegistered := isCurrent || w.Registration.IsRegisteredForSamples(appearance)
 		isOnlyOfCase := !isRegistered && slices.Contains(ofSetups, named)
@@ -333,4 +335,15 @@ func (w *Webhook) listResources(
 		}
 	}
 	return omitted
+}
+
+// entryFor returns a resource as the webhook rules have it: by name, or as the wildcard that matches it.
+func entryFor(named schema.GroupResource, rules []webhookRule) schema.GroupResource {
+	entries := installation.ResourcesIn(rules...)
+	if slices.Contains(entries, named) {
+		return named
+	}
+	return entries[slices.IndexFunc(entries, func(entry schema.GroupResource) bool {
+		return entry.Group == named.Group && installation.MatchesPattern(entry.Resource, named.Resource)
+	})]
 }
