@@ -19,7 +19,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
@@ -185,8 +184,8 @@ func (j *job) addSampleFindings(result *reports.Result) {
 }
 
 // addProgramFindings adds a warning if the program printed stack traces while it received no
-// review, for example because one of its controllers panicked. It adds another for each kind of
-// which a made-up status ended the process.
+// review, for example because one of its controllers panicked. It also adds one for each made-up
+// status that ended the process.
 func (j *job) addProgramFindings(result *reports.Result) {
 	test := reports.Test{Rule: stackTracesRule().ID}
 	if j.webhook.Counts.Requests() == 0 {
@@ -209,8 +208,8 @@ func (j *job) addProgramFindings(result *reports.Result) {
 // statusFinding returns the warning for a status that has ended the process.
 func (j *job) statusFinding(fatal *sender.FatalStatus) reports.Finding {
 	object, traces := j.webhook.Redactor().Object(fatal.Object, nil), stacktrace.AtEnd(fatal.Output)
-	message := fmt.Sprintf("outside a review, %s if a stored %s has a status that Gatehouse made up: %s",
-		fatal.Ending, object["kind"], edit.Brief(object["status"]))
+	message := fmt.Sprintf("outside a review, %s if a stored %s has a status that Gatehouse made up",
+		fatal.Ending, object["kind"])
 	status := cutAround(check.Object{"status": object["status"]}, nil)
 	return reports.Finding{
 		Key: fatal.Key(), Message: withException(message, traces),

@@ -180,8 +180,8 @@ func runOperator(ctx context.Context) error {
 		fmt.Println("the lease is held")
 		return errors.New("another process is running")
 	}
-	if *mode == "reads-status" || *mode == "reads-spec" {
-		go exitForSettings(ctx, config, strings.TrimPrefix(*mode, "reads-"))
+	if _, field, isReader := strings.Cut(*mode, "reads-"); isReader {
+		go exitForSettings(ctx, config, field)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) {
@@ -193,8 +193,8 @@ func runOperator(ctx context.Context) error {
 		if (*mode == "crashes" && r.Name == "sky") || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
 		}
-		if *mode == "reviews-status" && bytes.Contains(r.OldObject.Raw, []byte(`"conditions"`)) {
-			os.Exit(1)
+		if strings.HasPrefix(*mode, "reviews-") && bytes.Contains(r.OldObject.Raw, []byte(`"conditions"`)) {
+			exitForCondition()
 		}
 		if isLeader {
 			crashAsLeader()

@@ -30,17 +30,22 @@ func exitForSettings(ctx context.Context, config *rest.Config, field string) {
 	for event := range watcher.ResultChan() {
 		object, isObject := event.Object.(*unstructured.Unstructured)
 		if isObject && strings.Contains(fmt.Sprint(object.Object[field]), "conditions") {
-			fmt.Print("panic: unknown condition\nmain.reconcile()\n\t/src/controller.go:12\n")
-			os.Exit(2)
+			exitForCondition()
 		}
 	}
+}
+
+func exitForCondition() {
+	fmt.Print("panic: unknown condition\nmain.next()\n\t/src/controller.go:12\n")
+	os.Exit(2)
 }
 
 // checkSettings checks the operator in a mode, with a webhook for Settings. subresources is the field
 // of their CRD, and fields are those of the sample.
 func checkSettings(t *testing.T, mode, subresources, fields string) reports.Report {
 	t.Helper()
-	conditions := structOf("conditions: {type: array, items: " + structOf("type: {type: string}, status: {type: string}") + "}")
+	condition := structOf("type: {type: string}, status: {type: string}")
+	conditions := structOf("conditions: {type: array, items: " + condition + "}")
 	o := operatorProject(t, "usual", mode,
 		"schema: {openAPIV3Schema: {type: object}}", "subresources: "+subresources+", schema: {openAPIV3Schema: "+
 			structOf("spec: {type: object, x-kubernetes-preserve-unknown-fields: true}, status: "+conditions)+"}",
@@ -59,11 +64,13 @@ func TestMadeUpStatusEndsTheProcess(t *testing.T) {
 	t.Parallel()
 	report := checkSettings(t, "reads-status", "{status: {}}", "spec: {}")
 	got := slices.Concat(keys(report, reports.LevelFailure, reports.LevelWarning), gapKeys(report))
-	if want := []string{"webhook.traces status Settings.example.com", "gap status Settings.example.com"}; !slices.Equal(got, want) {
+	want := []string{"webhook.traces status Settings.example.com", "gap status Settings.example.com"}
+	if !slices.Equal(got, want) {
 		t.Errorf("got the keys %q, want %q:\n%s", got, want, allText(report))
 	}
 	wantMatches(t, text(report), map[string]int{
-		`^  outside a review, .*exit status 2 .*\{"conditions":.*unknown condition`: 1, "at /src/controller.go:12": 1,
+		"^  outside a review, .*exit status 2 .*unknown condition": 1, "at /src/controller.go:12": 1,
+		`the status:\s+status:\s+conditions:`: 1,
 	})
 }
 
@@ -73,6 +80,7 @@ func TestOtherExitsWithAStatusFail(t *testing.T) {
 	const status, conditions = "{status: {}}", `{conditions: [{type: Ready, status: "True"}]}`
 	for name, test := range map[string]struct{ mode, subresources, fields string }{
 		"in a review":                {"reviews-status", status, "spec: {}"},
+		"in a review and outside":    {"reviews-and-reads-status", status, "spec: {}"},
 		"users can write the status": {"reads-status", "{}", "spec: {}"},
 		"the status of the sample":   {"reads-status", status, "status: " + conditions},
 		"also without a status":      {"reads-spec", status, "spec: " + conditions},

@@ -177,6 +177,7 @@ func TestSpellOut(t *testing.T) {
 		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*"]}`:                   "[routes.a.io meshes.a.io]",
 		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*/*"]}`:                 "[routes/*.a.io meshes/*.a.io]",
 		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*/status", "*/scale"]}`: "[routes/status.a.io */scale.a.io]",
+		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*status", "**"]}`:       "[*status.a.io **.a.io]",
 		`{apiGroups: [a.io], apiVersions: [v2], resources: ["*"]}`:                    "[meshes.a.io]",
 		`{apiGroups: [a.io], apiVersions: ["*"], resources: ["*"], scope: Cluster}`:   "[meshes.a.io]",
 		`{apiGroups: [a.io, apps], apiVersions: [v1], resources: ["*"]}`:              "[routes.a.io *.apps]",

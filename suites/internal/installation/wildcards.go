@@ -1,6 +1,7 @@
 package installation
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -11,9 +12,9 @@ import (
 
 type webhookRule = admissionregistrationv1.RuleWithOperations
 
-// SpellOut returns webhook rules with one group and one resource each. In a group that is named, the
-// CRDs of the manifests replace a wildcard for the resource, so "*/status" becomes "routes/status". The
-// wildcard stays if it matches no such CRD.
+// SpellOut returns webhook rules with one group and one resource each. In a group that is named,
+// the CRDs of the manifests replace a wildcard for the resource, so "*/status" becomes
+// "routes/status". The wildcard stays if it matches no such CRD.
 func (s *Installation) SpellOut(rules ...webhookRule) (spelled []webhookRule) {
 	for _, rule := range rules {
 		for _, entry := range ResourcesIn(rule) {
@@ -29,10 +30,10 @@ func (s *Installation) SpellOut(rules ...webhookRule) (spelled []webhookRule) {
 
 // namesFor returns what replaces a resource of a webhook rule in SpellOut.
 func (s *Installation) namesFor(rule webhookRule, resource string) (names []string) {
-	subresource, isWildcard := strings.CutPrefix(resource, "*")
+	parent, subresource, _ := strings.Cut(resource, "/")
 	for _, crd := range s.CRDs {
-		if isWildcard && matchesCRD(rule, crd, strings.TrimPrefix(subresource, "/")) {
-			names = append(names, crd.Spec.Names.Plural+subresource)
+		if parent == "*" && matchesCRD(rule, crd, subresource) {
+			names = append(names, path.Join(crd.Spec.Names.Plural, subresource))
 		}
 	}
 	if names == nil {

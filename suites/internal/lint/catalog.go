@@ -58,7 +58,7 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "ca-bundle", Level: reports.LevelWarning,
-			Statement: "A webhook, also that of a CRD, has a caBundle, or an annotation that requests its injection.",
+			Statement: "Each admission or conversion webhook has a caBundle, or an annotation that requests its injection.",
 			Effect:    "All requests that the webhook matches {fail}, unless another program sets caBundle.",
 			Fix: "Set caBundle. Or let cert-manager set it, with the annotation cert-manager.io/inject-ca-from: " +
 				"NAMESPACE/CERTIFICATE.",

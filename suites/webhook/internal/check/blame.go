@@ -15,8 +15,8 @@ import (
 
 // This file finds the patch operation that causes a finding.
 
-// Blame returns f with Operation and Webhook set to the patch operation that made a change. It
-// returns f unchanged if it finds no such operation.
+// Blame returns f with Operation and Webhook set to the patch operation that made a change. They
+// stay unchanged if it finds no such operation.
 func (f Finding) Blame(change edit.Change) Finding {
 	field := change.Path
 	f.blamedField = field.Field().Pointer()
@@ -36,9 +36,9 @@ func (f Finding) Blame(change edit.Change) Finding {
 	})
 }
 
-// blaming returns f with Operation and Webhook set to a patch operation for which isToBlame is true,
-// if there is one. It prefers the first call, and then the first path, because many webhooks list their
-// operations in a random order.
+// blaming returns f with Operation and Webhook set to a patch operation for which isToBlame is
+// true, if there is one. It prefers the first call, and then the first path, because many webhooks
+// list their operations in a random order.
 func (f Finding) blaming(isToBlame func(Operation) bool) Finding {
 	var blamed *Operation
 	for _, o := range f.Result.Operations() {

@@ -107,14 +107,15 @@ func TestJoinedStringMayVary(t *testing.T) {
 		"its own result":  func(r *Review) bool { return r.Get("metadata", "annotations", "defaults") != nil },
 		"after the other": func(r *Review) bool { return r.Get("metadata", "labels") != nil },
 	} {
-		f := Bug{Bare: "the defaulter would reinvoke it", Replace: []string{"IfNeeded", "Never"}, Mutate: func(r *Review) {
+		f := Bug{Bare: "the defaulter would reinvoke it", Replace: []string{"IfNeeded", "Never"}}
+		f.Mutate = func(r *Review) {
 			text := "cpu,memory"
 			isFirstOfItsKind := isUnusual(r) && countReviews(r, "unusual") == 1
 			if countReviews(r, "all")%30 == 0 || isFirstOfItsKind {
 				text = "memory,cpu"
 			}
 			r.Set(text, "metadata", "annotations", "defaults")
-		}}
+		}
 		t.Run(name, func(t *testing.T) { f.ExpectFixed(t, Options{Checks: isSelected}) })
 	}
 }

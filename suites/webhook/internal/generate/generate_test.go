@@ -92,8 +92,8 @@ spec:
   - {image: "registry.example:5000/logs", volumeMounts: [{name: a}]}
   volumes: [{name: a}]`), nil))
 	for _, want := range []string{
-		"with spec.automountServiceAccountToken: false, without spec.volumes, without spec.containers[1].volumeMounts, " +
-			"without spec.initContainers[0].volumeMounts",
+		"with spec.automountServiceAccountToken: false, without spec.volumes, " +
+			"without spec.containers[1].volumeMounts, without spec.initContainers[0].volumeMounts",
 		`with spec.containers[0].image: "registry.example:5000/web"`,
 		`with spec.initContainers[0].image: "registry.example:5000/init"`,
 	} {

@@ -121,13 +121,16 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 }
 
 // onlyConfiguresInjection reports whether r only changes annotations of a pod, and does not reach the
-// mutating webhook that denies them in a new pod. Injectors take their settings from annotations.
+// mutating webhook that denies them in a new pod. Injectors take their settings from annotations. It
+// is false if a validating webhook denies them too.
 func onlyConfiguresInjection(p *check.Pass, r *check.Result) bool {
 	isOutsideAnnotations := func(e edit.Edit) bool { return !e.Path.HasPrefix(edit.Path{"metadata", "annotations"}) }
-	return skipsInjector(r, p.Created().Denial.Webhook) && !slices.ContainsFunc(p.Edits, isOutsideAnnotations)
+	denied := p.Created()
+	return skipsInjector(r, denied.Denial.Webhook) && !slices.ContainsFunc(p.Edits, isOutsideAnnotations) &&
+		!p.Control(p.WithDefaults(denied.Step), check.MutatingWebhooks).Denied()
 }
 
-// skipsInjector reports whether h is a mutating webhook, and r is an update of a pod that does not reach it.
+// skipsInjector reports whether r is an update of a pod that does not reach h, a mutating webhook.
 func skipsInjector(r *check.Result, h *installation.Webhook) bool {
 	return h.Mutating && check.IsPod(r.Old) && !r.Called(h)
 }

@@ -139,9 +139,10 @@ func TestInjectorThatDeniesNewPods(t *testing.T) {
 		"label": {
 			Bug{Denied: strings.Replace(annotated, "annotations", "labels", 1), Mutate: inject}, failure, "in a validating webhook",
 		},
-		"image":      {Bug{Denied: strings.Replace(Pod, "v1\"", "bad\"", 1), Mutate: inject}, failure, "in a validating webhook"},
-		"updates":    {Bug{Denied: annotated, Mutate: inject, Replace: withUpdates}, failure, "for UPDATE too"},
-		"validating": {Bug{Denied: annotated, Validate: inject}, failure, "match UPDATE"},
+		"image":         {Bug{Denied: strings.Replace(Pod, "v1\"", "bad\"", 1), Mutate: inject}, failure, "in a validating webhook"},
+		"both webhooks": {Bug{Denied: annotated, Mutate: inject, Validate: inject}, failure, "in a validating webhook"},
+		"updates":       {Bug{Denied: annotated, Mutate: inject, Replace: withUpdates}, failure, "for UPDATE too"},
+		"validating":    {Bug{Denied: annotated, Validate: inject}, failure, "match UPDATE"},
 	} {
 		f := test.Bug
 		f.Rule, f.Admitted, f.Replace = "no-bypass", Pod, append(f.Replace, ForPods...)

@@ -52,17 +52,17 @@ func idempotent(p *check.Pass) check.Outcome {
 		return NotAllowed(p)
 	}
 	outcome := keepsOwnResult(p, first.Stored())
-	// A reinvocation comes before the API server generates the name, which may be what the webhook reacts to.
+	// The webhook may only react to the generated name, which a reinvocation does not have.
 	if outcome.HasFailed() && edit.NameOf(first.Mutated) == "" && isReinvoked(first.Patcher().Webhook) {
 		return check.Join(keepsOwnResult(p, first.Mutated), outcome)
 	}
 	return outcome
 }
 
-// keepsOwnResult sends the webhooks own, an object that they have made of the input.
-func keepsOwnResult(p *check.Pass, own object) check.Outcome {
+// keepsOwnResult creates patched, an object that the webhooks have made of the input.
+func keepsOwnResult(p *check.Pass, patched object) check.Outcome {
 	first := p.Created()
-	second := p.Do(check.Creation(own).Named(ownResult, "CREATE of the webhook's own result"))
+	second := p.Do(check.Creation(patched).Named(ownResult, "CREATE of the webhook's own result"))
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
 	case second.Denied():
@@ -74,8 +74,8 @@ func keepsOwnResult(p *check.Pass, own object) check.Outcome {
 		if len(changes) > 0 {
 			return forEachChange(repetition(p, second, changesAgain), changes)
 		}
-		return check.Join(check.Passed(first), recognizesOwnParts(p, own, "containers"),
-			recognizesOwnParts(p, own, "initContainers"))
+		return check.Join(check.Passed(first), recognizesOwnParts(p, patched, "containers"),
+			recognizesOwnParts(p, patched, "initContainers"))
 	case second.Rejected():
 		return check.NotCheckedf("the API server rejects the patched object when Gatehouse creates it again: %s",
 			second.ReasonWithoutName())
@@ -109,17 +109,17 @@ func forEachChange(general check.Finding, changes []edit.Change) check.Outcome {
 	})
 }
 
-// recognizesOwnParts sends the webhooks own, their result for the input, with another webhook's
+// recognizesOwnParts creates patched, the webhooks' result for the input, with another webhook's
 // containers at both ends of a list in the pod spec. They may change or deny those, but must add
 // nothing again.
-func recognizesOwnParts(p *check.Pass, own object, list string) check.Outcome {
+func recognizesOwnParts(p *check.Pass, patched object, list string) check.Outcome {
 	first := p.Created()
 	spec := podSpecPath(p.ResourceOf(first.Body))
 	peers := peerContainers(first, spec, list, list)
 	if peers == nil || spec.Child(list).Get(first.Mutated) == nil {
 		return check.Join()
 	}
-	step := check.Creation(peers.Apply(own))
+	step := check.Creation(peers.Apply(patched))
 	r := p.Do(step.Named(ownResultWithPeers, "CREATE of the webhook's own result, with more "+list))
 	changes := addedAgain(p, r)
 	if len(changes) == 0 {
@@ -228,11 +228,11 @@ func changedAgain(p *check.Pass, first, second *check.Result) []edit.Change {
 	return slices.DeleteFunc(Lasting(p, second.Sent, second.Mutated, varying), isHarmless)
 }
 
-// getsOwnResult reports whether API servers call the webhook that has changed the input with own, its
-// result: in an update, or in a reinvocation unless own has a generated name.
-func getsOwnResult(p *check.Pass, own object) bool {
+// getsOwnResult reports whether API servers send patched to the webhook that has made it: in an
+// update, or in a reinvocation unless it has a generated name.
+func getsOwnResult(p *check.Pass, patched object) bool {
 	first := p.Created()
-	h, hasGeneratedName := first.Patcher().Webhook, edit.NameOf(own) != edit.NameOf(first.Mutated)
+	h, hasGeneratedName := first.Patcher().Webhook, edit.NameOf(patched) != edit.NameOf(first.Mutated)
 	isUpdated := h.MatchesResource(p.ResourceOf(p.Sample.Object).GroupVersionResource, "UPDATE")
 	return isUpdated || (isReinvoked(h) && !hasGeneratedName)
 }

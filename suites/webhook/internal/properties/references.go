@@ -142,7 +142,7 @@ func removeWithoutEachKind(p *check.Pass, s *check.Sample, removal check.Step, d
 	var harmless [][]object
 	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
 		step := removal.Named(removal.ID+"-without-"+kind, removal.Title+", after each "+kind+" was deleted")
-		alone := removeWithout(p, s, step, byKind[kind], "each "+kind+" in its setup is")
+		alone := removeWithout(p, s, step, byKind[kind], "if each "+kind+" in its setup is deleted first")
 		if !alone.HasFailed() {
 			harmless = append(harmless, byKind[kind])
 		}
@@ -152,12 +152,13 @@ func removeWithoutEachKind(p *check.Pass, s *check.Sample, removal check.Step, d
 		return outcome
 	}
 	step := removal.Named(removal.ID+"-without-setup", removal.Title+", after the setup was deleted")
-	return check.Join(outcome, removeWithout(p, s, step, slices.Concat(harmless...), "the objects of its setup are"))
+	together := removeWithout(p, s, step, slices.Concat(harmless...), "if the objects of its setup are deleted first")
+	return check.Join(outcome, together)
 }
 
 // removeWithout sends a step that removes the sample s, while some objects of its setup are gone.
-// subject names them for the message, with its verb.
-func removeWithout(p *check.Pass, s *check.Sample, step check.Step, gone []object, subject string) check.Outcome {
+// condition says that in the message.
+func removeWithout(p *check.Pass, s *check.Sample, step check.Step, gone []object, condition string) check.Outcome {
 	step.Setup = slices.DeleteFunc(slices.Clone(s.Setup), func(other object) bool {
 		return slices.ContainsFunc(gone, edit.IsSameAs(other))
 	})
@@ -171,5 +172,5 @@ func removeWithout(p *check.Pass, s *check.Sample, step check.Step, gone []objec
 		own.Setup, own.Timing = step.Setup, check.AfterCaches
 		stays = staysWith(p.DoUnobserved(own))
 	}
-	return failedForKind(p, r, "if "+subject+" deleted first, the object "+stays)
+	return failedForKind(p, r, condition+", the object "+stays)
 }

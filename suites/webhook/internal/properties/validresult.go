@@ -202,12 +202,13 @@ func allowsDefaults(p *check.Pass) check.Outcome {
 		return sampleNotAllowed(p)
 	}
 	r := p.Created()
+	setsAllDefaults := p.Restores(r) && !p.GetsServerDefault(r)
 	switch {
 	case !r.IsChanged():
 		return notChanged()
 	case !r.Denied() || r.Denial.Webhook.Mutating:
 		return check.Passed(r)
-	case (!p.Restores(r) || p.GetsServerDefault(r)) && !p.Control(p.WithDefaults(r.Step), check.MutatingWebhooks).Allowed():
+	case !setsAllDefaults && !p.Control(p.WithDefaults(r.Step), check.MutatingWebhooks).Allowed():
 		return check.NotApplicable("the validating webhook needs the field")
 	case conflictsWithUser(p):
 		return check.Passed(r)

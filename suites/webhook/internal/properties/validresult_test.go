@@ -37,7 +37,8 @@ func validResultBugs() []Bug {
 			Replace: ForPods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				resources := edit.Path{"spec", "containers", edit.Index(0), "resources"}
-				if r.Get(resources.Child("limits")...) == nil && (!r.IsFixed || r.Get(resources.Child("requests")...) == nil) {
+				lacks := func(field string) bool { return r.Get(resources.Child(field)...) == nil }
+				if lacks("limits") && (!r.IsFixed || lacks("requests")) {
 					r.Set("2", resources.Child("limits", "cpu")...)
 				}
 			}},

@@ -150,8 +150,10 @@ func TestEqualInputsAreVariedOnce(t *testing.T) {
 		"apply and create":   {cases: []string{apply, create}, want: 1},
 		"apply that updates": {cases: []string{"steps: [{" + create + "}, {" + applyOther + "}]"}, want: 1},
 		"apply after a deletion": {
-			cases: []string{"steps: [{" + create + "}, {delete: " + identity(configMap, "name: a") + "}, {" + applyOther + "}]"},
-			want:  2,
+			cases: []string{
+				"steps: [{" + create + "}, {delete: " + identity(configMap, "name: a") + "}, {" + applyOther + "}]",
+			},
+			want: 2,
 		},
 		"apply to a default object": {cases: []string{strings.ReplaceAll(apply, "name: a", "name: kube-root-ca.crt")}},
 		"namespace in the setup": {

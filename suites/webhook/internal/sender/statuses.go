@@ -25,7 +25,8 @@ type FatalStatus struct {
 	Object Object
 	// Ending describes the exit, and Output is the redacted end of what the process printed.
 	Ending, Output string
-	// Skipped counts the later steps that were not sent, because they store a made-up status of this kind.
+	// Skipped counts the later steps that were not sent, because they store a made-up status of this
+	// kind.
 	Skipped int
 }
 
@@ -45,11 +46,12 @@ func (f *FatalStatus) Gap() reports.Gap {
 type statuses struct {
 	// samples are the samples of the checks. Only their statuses are not made up.
 	samples []*check.Sample
-	// ofSamples has the statuses of the samples, as written and as admitted. It is nil until an exit needs it.
+	// ofSamples has the statuses of the samples, as written and as admitted. It is nil until an exit
+	// needs it.
 	ofSamples []any
-	// recent has steps that store the last objects with a status, the newest first. harmless has
-	// those that an experiment has cleared.
-	recent, harmless []check.Step
+	// recent has steps that store the last objects with a status, the newest first. tried has those
+	// that an experiment has stored again.
+	recent, tried []check.Step
 	// interrupted are the results that have noticed an exit since the last experiments.
 	interrupted []*check.Result
 	fatal       []*FatalStatus
@@ -62,7 +64,7 @@ const maxRecent = 6
 // remember adds the object that a step has stored to the recent ones.
 func (s *statuses) remember(stored check.Step) {
 	isSame := func(other check.Step) bool { return reflect.DeepEqual(stored, other) }
-	if s.samples == nil || slices.ContainsFunc(s.harmless, isSame) {
+	if s.samples == nil || slices.ContainsFunc(s.tried, isSame) {
 		return
 	}
 	s.recent = slices.Insert(slices.DeleteFunc(s.recent, isSame), 0, stored)
@@ -70,7 +72,8 @@ func (s *statuses) remember(stored check.Step) {
 }
 
 func (s *statuses) isMadeUp(object Object) bool {
-	return !slices.ContainsFunc(s.ofSamples, func(status any) bool { return reflect.DeepEqual(status, object["status"]) })
+	isSame := func(status any) bool { return reflect.DeepEqual(status, object["status"]) }
+	return !slices.ContainsFunc(s.ofSamples, isSame)
 }
 
 // fatalFor returns the fatal status that forbids storing an object, or nil.
@@ -87,8 +90,8 @@ func (s *statuses) fatalFor(object Object) *FatalStatus {
 func (s *Sender) FatalStatuses() []*FatalStatus { return s.statuses.fatal }
 
 // statusStoredBy returns a step that only stores the object with the status that step leaves on the
-// API server. isStored is false if there is no such status, or if users can write it.
-func (s *Sender) statusStoredBy(step check.Step) (stored check.Step, isStored bool) {
+// API server. hasStatus is false if there is no such status, or if users can write it.
+func (s *Sender) statusStoredBy(step check.Step) (stored check.Step, hasStatus bool) {
 	stored = check.Step{Old: step.Old, IsDeleting: step.IsDeleting, Setup: step.Setup, Namespaces: step.Namespaces}
 	if step.Old == nil || step.IsDirect {
 		return stored, false
@@ -115,12 +118,16 @@ func (s *Sender) restartIfEnded(ctx context.Context, r *check.Result) (ending, o
 // repeatAfterFatalStatus repeats the step of r if a made-up status has ended the process in the
 // meantime. Otherwise it returns r.
 func (s *Sender) repeatAfterFatalStatus(ctx context.Context, r *check.Result) *check.Result {
-	interrupted, suspects := s.statuses.interrupted, s.statuses.recent
+	interrupted := s.statuses.interrupted
 	if len(interrupted) == 0 {
 		return r
 	}
-	s.statuses.interrupted, s.statuses.recent = nil, nil
-	fatal := s.findFatal(ctx, suspects)
+	s.statuses.interrupted = nil
+	if slices.ContainsFunc(interrupted, func(failed *check.Result) bool { return s.endsInReview(ctx, failed) }) {
+		s.exits.add(r) // the second exit confirms it, even if the status turns out to be fatal too
+		return r
+	}
+	fatal := s.findFatal(ctx)
 	if fatal == nil {
 		return r
 	}
@@ -137,14 +144,26 @@ func (s *Sender) repeatAfterFatalStatus(ctx context.Context, r *check.Result) *c
 	return s.sendOnce(ctx, r.Step)
 }
 
-// findFatal returns the first made-up status among some stored objects that is fatal, or nil.
-func (s *Sender) findFatal(ctx context.Context, suspects []check.Step) *FatalStatus {
+// endsInReview reports whether the review of a failed call ends the process by itself.
+func (s *Sender) endsInReview(ctx context.Context, failed *check.Result) bool {
+	c := failed.FailedCall()
+	if c == nil || s.program.RestartError() != nil || s.forwarder.Post(ctx, c, c.Review).Err == nil {
+		return false
+	}
+	ending, _ := s.registration.Recover(ctx)
+	return ending != ""
+}
+
+// findFatal returns the first fatal status among the recent objects, or nil.
+func (s *Sender) findFatal(ctx context.Context) *FatalStatus {
+	suspects := s.statuses.recent
+	s.statuses.recent = nil
 	s.learnStatusesOfSamples(ctx)
 	for _, stored := range suspects {
 		if !s.statuses.isMadeUp(stored.Old) || s.program.RestartError() != nil {
 			continue
 		}
-		s.statuses.harmless = append(s.statuses.harmless, stored)
+		s.statuses.tried = append(s.statuses.tried, stored)
 		dropped := s.forwarder.DroppedCalls()
 		ending, output := s.exitFor(ctx, stored)
 		if ending == "" {

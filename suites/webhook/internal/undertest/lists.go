@@ -337,7 +337,7 @@ func (w *Webhook) listResources(
 	return omitted
 }
 
-// entryFor returns a resource as the webhook rules have it: by name, or as the wildcard that matches it.
+// entryFor returns a resource as the webhook rules have it: by name, or as a wildcard.
 func entryFor(named schema.GroupResource, rules []webhookRule) schema.GroupResource {
 	entries := installation.ResourcesIn(rules...)
 	if slices.Contains(entries, named) {
