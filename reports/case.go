@@ -120,6 +120,8 @@ type Case struct {
 	Cause NotRunCause `json:"cause,omitempty"`
 	// Reason explains in one line why the case was not run, or why its failure does not count.
 	Reason string `json:"reason,omitempty"`
+	// Fix says how to give the target what it lacks for the case, if that is known.
+	Fix string `json:"fix,omitempty"`
 	// Failures are the expectations that did not hold, in order. If Outcome is error, the last one
 	// says what went wrong.
 	Failures []Failure `json:"failures,omitempty"`

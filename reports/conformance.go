@@ -188,7 +188,11 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(r.inFocus(listed), r.Target, r.Cases)
 	deselected, applicable, waived := sets.New[string](), sets.New[string](), sets.New[string]()
+	fixes := map[string]string{} // by reason
 	for _, c := range r.Cases {
+		if c.Fix != "" {
+			fixes[c.NotRunReason()] = c.Fix
+		}
 		if c.isWaived() {
 			waived.Insert(c.ID)
 		}
@@ -214,7 +218,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		case untested.Has(item): // the failed case is reported, and has the key for a baseline
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
-			list.Add(item, Gap{Reason: b.Reason})
+			list.Add(item, Gap{Reason: b.Reason, Fix: fixes[b.Reason]})
 		}
 	}
 	r.AddChecklist(&list)

@@ -365,13 +365,15 @@ printf "[%s]" "$@"' >"$0" && chmod +x "$0"`, echo).Run())
 		check(t, os.Symlink(echo, filepath.Join(dir, name)))
 	}
 	tests := map[string][]string{
-		`[--skip][it's a][--labels=a && "b"][]`:           {`FLAGS=--skip "it's a" --labels='a && "b"' ''`},
-		"[--junit-prefix][envtest-1.34]":                  {"TARGET=envtest", "KUBERNETES=1.34"},
-		"[envtest-1.30][--focus][a$|b]":                   {"older-versions", "FOCUS=a$|b"},
-		"webhook-fakeapi][--target][fakeapi][--focus][a]": {"WEBHOOK=dir", "FOCUS=a"},
-		"LABELS=must is for the conformance suite":        {"WEBHOOK=dir", "LABELS=must"},
-		"KUBECONFIG=file needs TARGET=kubeconfig":         {"KUBECONFIG=file"},
-		"KUBERNETES=1.34 needs TARGET=envtest":            {"KUBERNETES=1.34"},
+		`[--skip][it's a][--labels=a && "b"][]`:                               {`FLAGS=--skip "it's a" --labels='a && "b"' ''`},
+		"[--junit-prefix][envtest-1.34]":                                      {"TARGET=envtest", "KUBERNETES=1.34"},
+		"[envtest-1.30][--focus][a$|b]":                                       {"older-versions", "FOCUS=a$|b"},
+		"[dir][--out=out/webhook-fakeapi/dir][--target][fakeapi][--focus][a]": {"WEBHOOK=dir", "FOCUS=a"},
+		"[--out=out/webhook-fakeapi/a/webhook]":                               {"WEBHOOK=./a/b/../webhook/"},
+		"[--out=out/webhook-fakeapi/b/webhook]":                               {"WEBHOOK=/b/webhook"},
+		"LABELS=must is for the conformance suite":                            {"WEBHOOK=dir", "LABELS=must"},
+		"KUBECONFIG=file needs TARGET=kubeconfig":                             {"KUBECONFIG=file"},
+		"KUBERNETES=1.34 needs TARGET=envtest":                                {"KUBERNETES=1.34"},
 	}
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 30 {

@@ -55,7 +55,7 @@ func BundleName(id string) string { return strings.TrimPrefix(path.Clean("/"+id)
 func only(r reports.Result, f reports.Finding) reports.Report {
 	part := reports.Result{
 		Name: r.Name, Subject: r.Subject, Suite: r.Suite, Command: r.Command, Target: r.Target, Exact: r.Exact,
-		Start: r.Start, End: r.End, Unit: f.Item.Kind, Checked: []reports.Item{f.Item},
+		Start: r.Start, End: r.End, Unit: f.Item.Kind, Checked: []reports.Item{f.Item}, WebhookServer: r.WebhookServer,
 	}
 	if c := r.Case(f.Case); c != nil {
 		part.AddCases([]reports.Case{*c})

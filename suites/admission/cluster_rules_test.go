@@ -164,6 +164,14 @@ func TestDeniedLeases(t *testing.T) {
 	})
 }
 
+func TestGapForMissingControllersHasAFix(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cluster := startCluster(t, fakeapi.Options{}, nil)
+		cluster.expect(t, "--focus "+deniedCase+"|^self-protection/controller-writes/", reports.VerdictPartial,
+			"fix: Run kube-controller-manager")
+	})
+}
+
 // rootCA returns the object by which the suite recognizes a cluster with controllers.
 func rootCA() runtime.Object {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "kube-root-ca.crt"}}

@@ -41,6 +41,9 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs == NoInputs}, Reporting: j.Reporting,
 		Target: cmp.Or(j.Target.Name, target.FakeAPI), Reports: j.Reports,
 	}
+	if err == nil {
+		options.WebhookServer = j.webhook.ServerID()
+	}
 	read := func(baseline *driver.Baseline) error {
 		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
 		j.accepted = baseline.Accepted(time.Now())

@@ -297,6 +297,26 @@ func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
 	}
 }
 
+func TestSecondPassIsAnnounced(t *testing.T) {
+	t.Parallel()
+	for patch, lines := range map[string]int{allObjects: 1, onlyLabeled: 0} {
+		p := program{t: t}
+		rewrite := sync.OnceFunc(func() { p.patch("colors", patch) })
+		o := project(t, func(corev1.ConfigMap) { rewrite() }, map[string]string{
+			"gatehouse.yaml": onlySamples, "colors.yaml": colors + "  " + onlyLabeled + administrator,
+		})
+		newHandler := o.Handler
+		o.Inputs, o.Handler = 1, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
+			p.client = kubernetes.NewForConfigOrDie(config)
+			return newHandler(ctx, config)
+		}
+		var progress strings.Builder
+		o.Focus, o.Progress = "contract.answers$", &progress
+		checkWithClock(t, o, newFakeClock())
+		wantMatches(t, progress.String(), map[string]int{"the checks run again": lines})
+	}
+}
+
 // TestChangeComesAndGoesWithACase has a program that narrows its webhook while a Secret exists.
 func TestChangeComesAndGoesWithACase(t *testing.T) {
 	skipIfShort(t, "it waits until a program has written its configuration")

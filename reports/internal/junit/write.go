@@ -85,9 +85,9 @@ const (
 )
 
 // Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has
-// the same suite, class and name whatever its outcome is, and tests on different targets have
-// different suites and classes. A warning, a gap or a finding that the baseline accepts marks its
-// test as skipped, unless it fails the run.
+// the same suite, class and name whatever its outcome is, and tests of different targets or
+// webhook servers have different suites and classes. A warning, a gap or a finding that the baseline
+// accepts marks its test as skipped, unless it fails the run.
 //
 // The first test is named "run". It has an error if the run ended early, or checked nothing and no
 // case reports an error.
@@ -120,10 +120,12 @@ type writer struct {
 	names     uniqueNames
 }
 
-// prefix returns the name that distinguishes this run's tests from the same tests on other targets.
-// It is part of both the suite name and the class name, because some CI systems ignore one of them.
+// prefix returns the name that distinguishes this run's tests from the same tests on other targets
+// or of other webhook servers. It is part of both the suite name and the class name, because some CI
+// systems ignore one of them.
 func (j *writer) prefix() string {
-	return cmp.Or(layout.Line(j.options.Prefix), layout.Line(j.report.Target.Name), "unknown")
+	target := cmp.Or(layout.Line(j.options.Prefix), layout.Line(j.report.Target.Name), "unknown")
+	return strings.TrimSuffix(target+"/"+layout.Line(j.report.WebhookServer), "/")
 }
 
 // newTest returns a test case element without a failure, which JUnit treats as passed.

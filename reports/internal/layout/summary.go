@@ -144,6 +144,12 @@ func MechanismLines(r reports.Report) (lines []MechanismLine) {
 		n := m.BehaviorCounts
 		text := fmt.Sprintf("%d of %s passed, %d failed", n.Passed, reports.Count(n.Applicable(), reports.KindBehavior),
 			n.Failed)
+		if n.KnownFault > 0 {
+			text += fmt.Sprintf(", %d with a known fault", n.KnownFault)
+		}
+		if n.Optional > 0 {
+			text += fmt.Sprintf(", %d optional and absent", n.Optional)
+		}
 		if n.NotChecked > 0 {
 			text += fmt.Sprintf(", %d not checked", n.NotChecked)
 		}

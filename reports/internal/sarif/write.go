@@ -34,10 +34,10 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 	s := writer{options: o, run: sarif.NewRunWithInformationURI("Gatehouse", layout.Home)}
 	s.invocation = sarif.NewInvocation().WithExecutionSuccessful(r.Problem() == "")
 	s.notify(sarif.LevelNote, r.Summary)
-	// An upload to GitHub replaces the earlier results with the same id, so each command has its
-	// own.
-	s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().
-		WithID("gatehouse/" + strings.ReplaceAll(layout.Line(r.Name), " ", "/") + "/"))
+	// An upload to GitHub replaces the earlier results with the same id, so each command and each
+	// webhook server has its own.
+	category := strings.Fields(layout.Line("gatehouse " + r.Name + " " + r.WebhookServer))
+	s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().WithID(strings.Join(category, "/") + "/"))
 	levels := map[string]string{
 		layout.Failure: sarif.LevelError, layout.Warning: sarif.LevelWarning, layout.Note: sarif.LevelNote,
 	}

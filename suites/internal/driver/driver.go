@@ -21,8 +21,9 @@ import (
 // Options describe a run.
 type Options struct {
 	reports.Reporting
-	// Name, Subject, Unit and Selection are copied to the result.
+	// Name, Subject, WebhookServer, Unit and Selection are copied to the result.
 	Name, Subject string
+	WebhookServer string
 	Unit          reports.ItemKind
 	Selection     reports.Selection
 	// Target is the name of the API server.
@@ -108,6 +109,7 @@ func Unfinished(o Options) reports.Result {
 	r := reports.Result{
 		Name: o.Name, Subject: o.Subject, Unit: o.Unit, Selection: o.Selection, Strict: o.Strict, Command: o.Command,
 		Target: reports.TargetInfo{Name: o.Target}, Start: now, End: now, Error: reports.NotEnded,
+		WebhookServer: o.WebhookServer,
 	}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		r.Suite = info.Main.Version

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
@@ -229,6 +230,19 @@ func (h *Webhook) HasSideEffects() bool {
 // Path returns the path of the URL to which API servers send reviews.
 func (h *Webhook) Path() string { return URLPath(h.ClientConfig) }
 
+// Handler returns a string that is equal for webhooks whose reviews the same code answers, such as
+// those that differ only in their selectors. They have the same type, server and path.
+func (h *Webhook) Handler() string {
+	if h.IsConversion { // one path often converts all kinds, with separate code for each
+		return h.Name
+	}
+	address := ptr.Deref(h.ClientConfig.URL, "")
+	if service := h.ClientConfig.Service; service != nil {
+		address = fmt.Sprint(h.ServerName(), ":", ptr.Deref(service.Port, 443), h.Path())
+	}
+	return fmt.Sprintf("%s mutating=%t", address, h.Mutating)
+}
+
 // ServerName returns the name for which the certificate of the webhook's server must be valid.
 func (h *Webhook) ServerName() string { return ServerName(h.ClientConfig) }
 
@@ -275,7 +289,7 @@ func URLPath(config admissionregistrationv1.WebhookClientConfig) string {
 // names no server.
 func ServerName(config admissionregistrationv1.WebhookClientConfig) string {
 	if service := config.Service; service != nil {
-		return service.Name + "." + service.Namespace + ".svc"
+		return ServiceHost(service.Name, service.Namespace)
 	}
 	if config.URL == nil {
 		return ""
@@ -286,6 +300,9 @@ func ServerName(config admissionregistrationv1.WebhookClientConfig) string {
 	}
 	return u.Hostname()
 }
+
+// ServiceHost returns the name by which API servers call a Service.
+func ServiceHost(name, namespace string) string { return name + "." + namespace + ".svc" }
 
 // conversionWebhook returns the conversion webhook of a custom resource, or nil.
 func conversionWebhook(crd *apiextensionsv1.CustomResourceDefinition) *Webhook {

@@ -137,7 +137,13 @@ func (s *Runner) checkDeletable(kinds ...string) error {
 func (s *Runner) begin(ctx context.Context, c *format.LoadedCase, denial string) (_ reports.Case, canRun bool) {
 	result := Describe(c)
 	result.Start, result.Outcome = time.Now(), reports.NotRun
-	if result.Cause, result.Reason = s.whyNotRun(ctx, c, denial); result.Reason != "" {
+	result.Cause, result.Reason = s.whyNotRun(ctx, c, denial)
+	needsControllers := slices.Contains(c.NeedsIn(s.target.Info().Profile()), format.NeedControllers)
+	if result.Cause == reports.CauseTarget && needsControllers && !s.can.Has(format.NeedControllers) {
+		result.Fix = "Run kube-controller-manager with the server. For envtest, put it beside kube-apiserver. " +
+			"If the server has no controllers on purpose, accept the gap in a baseline."
+	}
+	if result.Reason != "" {
 		return result, false
 	}
 	failIfMechanismIsMissing(&result, c, s.target.Info().Probes)

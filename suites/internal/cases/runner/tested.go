@@ -66,7 +66,8 @@ type Request struct {
 type Responses struct {
 	// IsCalled says for each admission webhook, by name, whether it was called for the request.
 	IsCalled map[string]bool
-	// Denials and Warnings are collected from the responses of all webhooks.
+	// Denials and Warnings are collected from the responses of all webhooks. The message of a denial
+	// includes its causes.
 	Denials  []metav1.Status
 	Warnings []string
 	// Problem says which webhook crashed, was too slow or sent an invalid response, or is "".
@@ -119,7 +120,7 @@ func (a Responses) check(expect format.Expect, got *client.Response, s format.St
 			Fix: "if it denies the request on purpose, let it use the code 403, or expect {denied: TEXT}",
 		}}, nil
 	case slices.ContainsFunc(a.Denials, hasText):
-		expect.Denied = new("") // the response has only one of several denials
+		expect.Denied = new("") // the error has only one of several denials, and lacks its causes
 	}
 	return compare.Response(expect, got, s)
 }

@@ -35,7 +35,7 @@ func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Respon
 	responses.Explanation = strings.Join(lines, "\n")
 	for _, c := range result.Calls {
 		if result.Denied() && c.Denies() {
-			responses.Denials = append(responses.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
+			responses.Denials = append(responses.Denials, metav1.Status{Code: c.Status().Code, Message: c.RawReason()})
 		}
 		responses.Warnings = append(responses.Warnings, c.Response.Warnings...)
 		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // Gatehouse registers a longer timeout
@@ -76,7 +76,7 @@ func describeCall(r *check.Result, c *check.Call) string {
 	case c.Webhook.IsConversion:
 		text = "converted"
 	case c.Denies():
-		text = "denied: " + c.Status().Message
+		text = "denied: " + c.Reason()
 	case changes != nil:
 		text = "changed: " + strings.Join(changes, ", ")
 	}

@@ -103,6 +103,26 @@ func (c *Call) Status() metav1.Status {
 	return status
 }
 
+// Reason returns the message of the response, followed by those of its details.causes that the
+// message lacks. It is redacted.
+func (c *Call) Reason() string { return c.Redactor.Text(c.RawReason()) }
+
+// RawReason is Reason with the values of Secrets. Do not show it.
+func (c *Call) RawReason() string {
+	status := cmp.Or(c.Response.Result, &metav1.Status{})
+	message, causes := cmp.Or(status.Message, string(status.Reason)), sets.New[string]()
+	for _, cause := range cmp.Or(status.Details, &metav1.StatusDetails{}).Causes {
+		if !strings.Contains(message, cause.Message) {
+			causes.Insert(strings.TrimPrefix(cause.Field+": "+cause.Message, ": ")) // as kubectl prints it
+		}
+	}
+	list := strings.Join(sets.List(causes), "; ") // sorted, because a webhook may collect them in a Go map
+	if message == "" || list == "" {
+		return message + list
+	}
+	return message + ": " + list
+}
+
 // Problem describes the connection error or the unsuccessful HTTP status of the call. It returns ""
 // if the HTTP request succeeded.
 func (c *Call) Problem() string {
@@ -234,11 +254,11 @@ func valuesIn(objects ...Object) sets.Set[string] {
 	return values
 }
 
-// DenialKey returns a string that is equal for denials with the same reason. It is the denial's
-// message without the parts that vary, such as numbers, quoted strings and values from the objects.
+// DenialKey returns a string that is equal for denials with the same reason. It is the
+// Reason without the parts that vary, such as numbers, quoted strings and values from the objects.
 func (c *Call) DenialKey() string {
 	values := c.Values()
 	isValue := func(word string) bool { return values.Has(strings.Trim(word, ".,:;'()[]")) }
-	words := strings.Join(slices.DeleteFunc(strings.Fields(c.Status().Message), isValue), " ")
+	words := strings.Join(slices.DeleteFunc(strings.Fields(c.Reason()), isValue), " ")
 	return particulars.ReplaceAllString(words, "")
 }

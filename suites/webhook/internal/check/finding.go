@@ -85,9 +85,9 @@ func (f Finding) Cause() string {
 	case f.Place() != "" && !isNote:
 		return CauseOfCrash(f.StackTraces)
 	case f.IsCrash() && !isNote:
-		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.crashSymptom().checksum())
+		return fmt.Sprint(f.Result.Broken.Webhook.Handler(), " crash ", f.crashSymptom().checksum())
 	case f.ShowsCase && f.Result.Denied():
-		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
+		return fmt.Sprint(f.Webhook.Handler(), " denies ", f.Result.ID)
 	case f.ShowsCase:
 		return "allows " + f.CausePart
 	}

@@ -158,10 +158,10 @@ func (o Operation) WritesNull(field edit.Path) bool {
 	return hasValue && (isField(nil) || slices.ContainsFunc(edit.Leaves(o.Value), isField))
 }
 
-// cause identifies the operation across requests, for [Finding.Cause]: by its webhook, its verb,
+// cause identifies the operation across requests, for [Finding.Cause]: by its handler, its verb,
 // and its path without list indexes.
 func (o Operation) cause() string {
-	return fmt.Sprint(o.Call.Webhook, " ", o.Verb, " ", withoutIndexes(o.Pointer))
+	return fmt.Sprint(o.Call.Webhook.Handler(), " ", o.Verb, " ", withoutIndexes(o.Pointer))
 }
 
 var indexInPointer = regexp.MustCompile(`/\d+\b`)

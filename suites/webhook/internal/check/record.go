@@ -212,9 +212,10 @@ func callWarning(c *Check, wrong *Result) Finding {
 
 func callFinding(c *Check, r *Result, message string) Finding {
 	h := failureOf(r).webhook
-	key := h.String() + " " + string(r.Assessment())
+	suffix := " " + string(r.Assessment())
 	return Finding{
 		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
-		Key: key, CausePart: key, StackTraces: r.failedStackTraces(), symptom: r.crashSymptom(),
+		Key: h.String() + suffix, CausePart: h.Handler() + suffix,
+		StackTraces: r.failedStackTraces(), symptom: r.crashSymptom(),
 	}
 }

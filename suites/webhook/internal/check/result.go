@@ -160,10 +160,10 @@ func (r *Result) otherCrashes() (others []*Result) {
 	return others
 }
 
-// Reason returns the message of the webhook that denied the request, or that of the API server.
+// Reason returns the [Call.Reason] of the denial, or else the message of the API server.
 func (r *Result) Reason() string {
 	if r.Denial != nil {
-		return r.Denial.Status().Message
+		return r.Denial.Reason()
 	}
 	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
 	return message

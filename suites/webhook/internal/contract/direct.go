@@ -366,7 +366,7 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 			return failedCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
 			return failedCall(p, r, sent, step,
-				"the webhook denies the review after Gatehouse added unknown fields: "+sent.Status().Message, "")
+				"the webhook denies the review after Gatehouse added unknown fields: "+sent.Reason(), "")
 		case strings.Contains(string(sent.Response.Patch), `"/`+field+`"`):
 			dropped := check.Step{ID: "dropped-field", Title: step.title, Body: r.Body}
 			return check.Failed(check.Finding{
@@ -388,7 +388,7 @@ func acceptsLargeReviews(p *pass) check.Outcome {
 		sent.Review = c.Review
 		if sent.Problem() != "" || (c.Response.Allowed && !sent.Response.Allowed) {
 			return failedCall(p, r, sent, directStep{"large", "review of 3 MiB"},
-				"the webhook does not accept a review of 3 MiB: "+sent.Problem()+sent.Status().Message, "")
+				"the webhook does not accept a review of 3 MiB: "+sent.Problem()+sent.Reason(), "")
 		}
 		return check.Passed()
 	})

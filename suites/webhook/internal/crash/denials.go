@@ -68,7 +68,7 @@ func (e *expectedDenials) notice(c *check.Call) {
 	if c.Denies() && !c.HasServerError() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.Status().Message, text) })
+		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.Reason(), text) })
 	}
 }
 

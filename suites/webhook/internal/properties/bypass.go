@@ -93,7 +93,7 @@ func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) che
 	}
 	if r.Called(f.Webhook) { // each validation may have to be fixed, not just a webhook rule
 		reason := crc32.ChecksumIEEE([]byte(denied.Denial.DenialKey()))
-		f.CausePart = fmt.Sprint(cmp.Or(f.CausePart, r.ID), " ", f.Webhook, " ", reason)
+		f.CausePart = fmt.Sprint(cmp.Or(f.CausePart, r.ID), " ", f.Webhook.Handler(), " ", reason)
 	}
 	if r.Called(f.Webhook) || p.IsFromDenied { // each validation that has a case gets a key
 		f.Reason = denied.Reason()

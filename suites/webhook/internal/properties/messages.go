@@ -1,7 +1,6 @@
 package properties
 
 import (
-	"cmp"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -10,7 +9,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -80,8 +78,7 @@ func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
 	if r.Sent["kind"] != "Secret" {
 		return nil
 	}
-	texts := fmt.Sprint(cmp.Or(c.Response.Result, &metav1.Status{}).Message, c.Response.Warnings,
-		c.Response.AuditAnnotations)
+	texts := fmt.Sprint(c.RawReason(), c.Response.Warnings, c.Response.AuditAnnotations)
 	identity := fmt.Sprintln(c.Request.Namespace, c.Request.Name, edit.Get(r.Sent, "metadata", "generateName"))
 	data, _ := r.Sent["data"].(object)
 	for _, key := range slices.Sorted(maps.Keys(data)) {

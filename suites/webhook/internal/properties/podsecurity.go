@@ -115,7 +115,7 @@ type violation struct {
 func (v violation) finding(r *check.Result, h *installation.Webhook) check.Finding {
 	field, _, _ := strings.Cut(string(v.id), "_") // as in capabilities_restricted
 	return check.Finding{
-		Result: r, Webhook: h, KeyPart: string(v.id), CausePart: h.String(), Field: field,
+		Result: r, Webhook: h, KeyPart: string(v.id), CausePart: h.Handler(), Field: field,
 		Message: fmt.Sprintf("the patch breaks the Pod Security level %s: %s", v.level, v.description),
 	}
 }

@@ -140,7 +140,7 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 			return check.Join()
 		}
 		return check.Failed(check.Finding{
-			Result: r, Webhook: c.Webhook, StackTraces: c.StackTraces, CausePart: c.Webhook.String(), IsCertain: true,
+			Result: r, Webhook: c.Webhook, StackTraces: c.StackTraces, CausePart: c.Webhook.Handler(), IsCertain: true,
 			Message: "the webhook answers, but prints the stack trace of an exception for the request",
 		})
 	}))

@@ -182,7 +182,7 @@ func noUnknownFields(_ *check.Pass, r *check.Result) check.Outcome {
 		return check.Each(c.Dropped, func(path edit.Path) check.Outcome {
 			kind, field := c.Request.Kind.Kind, path.Field().String()
 			return check.Failed(check.Finding{
-				Result: r, Webhook: c.Webhook, KeyPart: kind + " " + field, Field: field, CausePart: c.Webhook.String(),
+				Result: r, Webhook: c.Webhook, KeyPart: kind + " " + field, Field: field, CausePart: c.Webhook.Handler(),
 				Message: fmt.Sprintf("the patch sets %s, but the kind %s does not have this field", path, kind),
 			})
 		})

@@ -106,7 +106,7 @@ func (r *responses) addDenial(c *check.Call, origin Origin) {
 	if origin == Generated {
 		values = c.Values()
 	}
-	message := strings.TrimSpace(c.Status().Message)
+	message := strings.TrimSpace(c.Reason())
 	reason := token.ReplaceAllStringFunc(message, func(text string) string {
 		if values.Has(strings.Trim(text, `"`)) {
 			return ""

@@ -184,7 +184,7 @@ func (s *searcher) findVariance(r *request) {
 	for i := 0; i < repetitions && first != nil && result.Broken == nil; i++ {
 		again := s.webhook.Forwarder.Post(s.ctx, first, first.Review)
 		r.problem = cmp.Or(r.problem, again.Problem())
-		r.hasVaryingText = r.hasVaryingText || again.Status().Message != first.Status().Message
+		r.hasVaryingText = r.hasVaryingText || again.Reason() != first.Reason()
 		if !bytes.Equal(again.Response.Patch, first.Response.Patch) {
 			r.varying = append(r.varying, edit.Diff(nil, first.Patched(), again.Patched())...)
 		}

@@ -204,8 +204,8 @@ func responseOf(c cases.Result) response {
 		_ = utiljson.Unmarshal([]byte(names.Replace(string(data))), o)
 	}
 	for _, call := range a.Calls {
-		if status := call.Response.Result; call == a.Denial && status != nil && status.Message == a.Reason() {
-			a.reason = names.Replace(status.Message)
+		if call == a.Denial && call.RawReason() == call.Reason() {
+			a.reason = names.Replace(call.Reason())
 		}
 		for _, warning := range call.Response.Warnings {
 			if slices.Contains(a.Warnings, warning) {

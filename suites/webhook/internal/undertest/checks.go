@@ -74,6 +74,9 @@ func (w *Webhook) checkAsStored(
 	}
 	isRewritten, err := w.Registration.AwaitComplete(ctx) // after the cases
 	for pass := 0; err == nil && (pass == 0 || (pass == 1 && isRewritten)); pass++ {
+		if pass > 0 {
+			w.Progress("the checks run again, because the program changed its webhooks while they ran")
+		}
 		if err := w.Cases.RerunOutdated(ctx); err != nil {
 			return summaries, statistics, err
 		}
