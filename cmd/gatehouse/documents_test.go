@@ -84,6 +84,8 @@ func TestDocuments(t *testing.T) {
 	skipIfShort(t, "it runs the commands of all documents")
 	bin := filepath.Dir(gatehouseProgram(t).Path)
 	check(t, os.WriteFile(filepath.Join(bin, "go"), []byte("#!/bin/sh\necho go is not installed; exit 127\n"), 0o700))
+	const link = "#!/bin/sh\nmkdir -p bin && ln -sf \"$(command -v gatehouse)\" \"$1\"\n" // in place of make's build
+	check(t, os.WriteFile(filepath.Join(bin, "link-gatehouse"), []byte(link), 0o700))
 	t.Parallel() // only now: a process that starts during the write would keep the script busy
 	searchPath := bin + ":" + os.Getenv("PATH") + ":" + cmp.Or(os.Getenv(assets.Variable), bin)
 	for path, text := range documents(t) {
@@ -99,6 +101,9 @@ func TestDocuments(t *testing.T) {
 			for _, examples := range []string{"fixtures", "suites"} {
 				check(t, os.CopyFS(filepath.Join(dir, examples), os.DirFS(filepath.Join(repositoryRoot, examples))))
 			}
+			writeNewFile(t, filepath.Join(dir, "Makefile"), readFile(t, filepath.Join(repositoryRoot, "Makefile")))
+			check(t, os.Mkdir(filepath.Join(dir, "hack"), 0o700))
+			check(t, os.Symlink(filepath.Join(bin, "link-gatehouse"), filepath.Join(dir, "hack/build")))
 			for _, b := range blocksOf(text) {
 				switch {
 				case b.mark == "file":
@@ -124,7 +129,8 @@ func writeNewFile(t *testing.T, path, text string) {
 // run types the commands of a console block into a shell, whose PATH is searchPath.
 func (b block) run(t *testing.T, dir, searchPath string) {
 	environment := append(os.Environ(),
-		"PATH="+searchPath, "XDG_CACHE_HOME="+t.TempDir(), "GITHUB_STEP_SUMMARY=", "KUBECONFIG=")
+		"PATH="+searchPath, "XDG_CACHE_HOME="+t.TempDir(), "GITHUB_STEP_SUMMARY=", "KUBECONFIG=",
+		"MAKEFLAGS=", "MAKELEVEL=")
 	switch b.mark {
 	case "not run":
 		t.Skip(b.argument)
@@ -160,6 +166,9 @@ func (b block) run(t *testing.T, dir, searchPath string) {
 		status := 0
 		if failure.MatchString(shown) {
 			status = 1
+		}
+		if strings.HasPrefix(command, "make ") { // it has status 2 for each failure
+			status *= 2
 		}
 		want := fmt.Sprintf("^%sexit status %d\n$", patternOf(cmp.Or(shown, "...")), status)
 		if !regexp.MustCompile(want).MatchString(printed()) {
