@@ -3,7 +3,6 @@ package webhook_test
 import (
 	"context"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -48,25 +47,62 @@ func TestFixForAPatchThatDoesNotApply(t *testing.T) {
 	}
 }
 
-func TestFixForAMissingObject(t *testing.T) {
+// generalFix is the start of the fix of contract.answers.
+const generalFix = "fix: Look for the reason"
+
+// TestFixIgnoresAMissingObject has a webhook that reads an optional object, and fails for another
+// reason.
+func TestFixIgnoresAMissingObject(t *testing.T) {
 	t.Parallel()
-	for want, asksServer := range map[string]bool{
-		"status 404 for GET /api/v1/namespaces/default/configmaps/profiles": true,
-		"If it needs another object, such as a ConfigMap":                   false, // it has a cache
+	o := agentProject(t, namedStruct, "agents", "{name: a}")
+	o.Focus, o.Inputs = "contract.answers$", 1
+	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
+		configMaps := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("default")
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = configMaps.Get(r.Context(), "profiles", metav1.GetOptions{})
+			http.Error(w, "the disk is full", http.StatusInternalServerError)
+		}), nil
+	}
+	wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{generalFix: 1, "fix: .*(404|object)": 0})
+}
+
+func TestFixForACrash(t *testing.T) {
+	t.Parallel()
+	var nobody *admission.Request
+	for name, test := range map[string]struct {
+		crash func(admission.Request)
+		want  string
+	}{
+		"each DELETE": {want: generalFix, crash: func(r admission.Request) {
+			if r.Operation == "DELETE" {
+				panic("the disk is full")
+			}
+		}},
+		"an absent field": {want: "fix: Allow or deny such an object. Optional fields", crash: func(r admission.Request) {
+			if r.Operation == "CREATE" && r.Name == "sky" && !strings.Contains(string(r.Object.Raw), "shape") {
+				panic("no shape")
+			}
+		}},
+		"a value": {want: generalFix, crash: func(r admission.Request) {
+			if r.Operation == "CREATE" && strings.Contains(string(r.Object.Raw), "ownerReferences") {
+				panic("unknown owner")
+			}
+		}},
+		"a nil pointer": {want: "fix: Compare a pointer with nil", crash: func(r admission.Request) {
+			if r.Operation == "DELETE" {
+				panic(nobody.Name)
+			}
+		}},
 	} {
-		o := agentProject(t, namedStruct, "agents", "{name: a}")
-		o.Focus, o.Inputs = "contract.answers$", 1
-		o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-			configMaps := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("default")
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				err := errors.New("there are no profiles")
-				if asksServer {
-					_, err = configMaps.Get(r.Context(), "profiles", metav1.GetOptions{})
-				}
-				http.Error(w, err.Error(), http.StatusInternalServerError)
-			}), nil
-		}
-		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: .*" + want: 1, "Optional fields": 0})
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
+				test.crash(r)
+				return admission.Allowed("")
+			}, map[string]string{"gatehouse.yaml": onlySamples}, "[CREATE, UPDATE]", "[CREATE, DELETE]")
+			o.Focus = "contract.answers$"
+			wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: ": 1, test.want: 1})
+		})
 	}
 }
 
@@ -132,7 +168,7 @@ func TestCrashOfALeader(t *testing.T) {
 func TestRestartThatEnds(t *testing.T) {
 	t.Parallel()
 	report := check(t, operatorProject(t, "usual", "needs-lease"))
-	wantMatches(t, text(report), map[string]int{"fix: At startup, accept what an earlier": 1, "waited for": 0})
+	wantMatches(t, text(report), map[string]int{"fix: .*what the first process left": 1, "waited for": 0})
 	for _, gap := range report.Gaps {
 		if strings.Contains(gap.Reason, "\n") || strings.Contains(gap.Reason, "is held") {
 			t.Errorf("the gap has the program's log: %s", gap.Reason)

@@ -461,6 +461,17 @@ func TestInitKeepsTheTableShort(t *testing.T) {
 	}
 }
 
+func TestInitWarnsOfAWebhookThatNoCaseReaches(t *testing.T) {
+	t.Parallel()
+	const never = "  matchConditions: [{name: never, expression: 'false'}]\n"
+	for conditions, warnings := range map[string]int{"": 0, never: 1} {
+		o := project(t, nil, map[string]string{"colors.yaml": colors + conditions})
+		o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 1
+		lines, err := webhook.Init(t.Context(), o)
+		wantMatches(t, fmt.Sprint(lines, err), map[string]int{"no case reaches the webhook colors.example.com": warnings})
+	}
+}
+
 func TestClientCertificate(t *testing.T) {
 	t.Parallel()
 	for mode, isError := range map[tls.ClientAuthType]bool{

@@ -1,7 +1,9 @@
 package webhook_test
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -72,4 +74,30 @@ func TestConversionOfAnotherServerGetsAWarning(t *testing.T) {
 		o.Focus, o.Workload = "contract.registration.service-reachable", workload
 		wantMatches(t, text(check(t, o)), map[string]int{"^(FAIL|WARN)": 1, "^" + want + ".*notes.example.com": 1})
 	}
+}
+
+// TestFailedConversionLeavesNoObject has a conversion that works only toward the storage version. The API
+// server then stores a new object, and fails to convert it for the response.
+func TestFailedConversionLeavesNoObject(t *testing.T) {
+	t.Parallel()
+	const note = "{apiVersion: example.com/v2, kind: Note, metadata: {name: a, namespace: default}}"
+	const fails = "create: note.yaml, expect: {error: {code: 500}}"
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [notes.yaml], samples: [note.yaml], tests: [test.yaml]}",
+		"notes.yaml":     notes, "note.yaml": note,
+		"test.yaml": "cases: [{name: first, " + fails + "}, {name: second, " + fails + "}]",
+	})
+	o.Inputs, o.Handler = 1, serving(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		review, _ := io.ReadAll(r.Body)
+		if bytes.Contains(review, []byte(`"desiredAPIVersion":"example.com/v2"`)) {
+			http.Error(w, "not implemented", http.StatusInternalServerError)
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(review))
+		_ = convert(w, r)
+	}))
+	wantMatches(t, allText(checkWithClock(t, o, newFakeClock())), map[string]int{
+		"^FAIL contract.round-trip.answers": 2, "^pass +test/": 2, "already exists|has its name": 0,
+		"response: not implemented": 3, "If it needs other objects": 0,
+	})
 }

@@ -317,7 +317,7 @@ func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, o := range map[string]webhook.Options{
-		"exited with status 0 twice":                     operatorProject(t, "usual", "exits"),
+		"before it was ready (exit status 0)":            operatorProject(t, "usual", "exits"),
 		"set run.ready.timeout":                          neverReady,
 		"REFERENCE.md#troubleshooting":                   operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
 		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),

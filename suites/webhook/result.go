@@ -113,7 +113,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		Rank: f.Rank(), AboutRun: f.IsAboutRun,
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
-		finding.Fix = cmp.Or(redact(fixFor(*o, j.webhook.SchemaOf(f.Result.Sent))), f.Fix)
+		finding.Fix = redact(cmp.Or(fixFor(*o, j.webhook.SchemaOf(f.Result.Sent)), f.Fix))
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
@@ -142,9 +142,8 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
 	server := j.webhook.Program.Endpoint()
-	fitsGo := finding.Fix == "" || (f.IsCrash() && f.Result.Broken.HasException())
-	if server != nil && server.IsGo && fitsGo && f.Check.InGo != "" {
-		finding.Fix = cmp.Or(finding.Fix, f.Check.Fix) + " " + f.Check.InGo
+	if server != nil && server.IsGo && finding.Fix == "" && f.Check.InGo != "" {
+		finding.Fix = f.Check.Fix + " " + f.Check.InGo
 	}
 	return finding
 }
@@ -160,19 +159,15 @@ func writtenByProgram(h *installation.Webhook) string {
 	return "at run time, the program set the webhook's " + strings.Join(h.Rewritten, ", ")
 }
 
-// fixFor returns the fix for a faulty JSON patch operation, or "" if the rule's general fix
-// applies. schema is that of the patched object.
+// fixFor returns the fix for a JSON patch operation that does not apply, and "" for any other. schema
+// is that of the patched object.
 func fixFor(o check.Operation, schema *edit.Schema) string {
-	_, isText := o.Value.(string) // a patch that is a diff renames list items, which looks like a removal
 	switch escaped := withEscapedKey(o.Pointer, schema); {
 	case o.Err != nil && escaped != o.Pointer:
 		return fmt.Sprintf("In a JSON pointer, write the / of a key as ~1: %s.", escaped)
 	case o.Err != nil:
 		return fmt.Sprintf("Check whether the object has what the operation on %s needs. If a map or a list is "+
 			"absent, add it first.", o.Pointer)
-	case o.Replaces() && !isText:
-		return fmt.Sprintf("The operation replaces all of %s. If that exists, add single entries to it: a key "+
-			"to a map, and /- to a list. If it drops entries on purpose, accept the finding in a baseline.", o.Pointer)
 	}
 	return ""
 }

@@ -60,7 +60,6 @@ func stackTracesRule() reports.Rule {
 		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
-		Fix: "Fix the line that the stack trace names. Optional fields may be absent, and objects can be " +
-			"older than the webhook.",
+		Fix:       "Fix the line that the stack trace names.",
 	}
 }

@@ -183,7 +183,7 @@ func TestFindingIsShrunkAndRunsAgain(t *testing.T) {
 	}
 	f := report.Findings[0]
 	const smallest = "apiVersion: v1\ndata:\n  color: blue\nkind: ConfigMap\nmetadata:\n  name: sky\n  namespace: gatehouse-check"
-	if f.Evidence[0].Text != smallest || !strings.Contains(f.Fix, "Compare a pointer with nil") {
+	if f.Evidence[0].Text != smallest || !strings.Contains(f.Fix, "Optional fields may be absent") {
 		t.Errorf("got the advice %q and the object\n%s", f.Fix, f.Evidence[0].Text)
 	}
 	review, err := os.ReadFile(filepath.Join(f.Saved.Dir(), "review.json"))

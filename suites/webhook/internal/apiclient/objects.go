@@ -64,7 +64,9 @@ func (c *Client) Create(ctx context.Context, object Object) *client.Response {
 		return &client.Response{Code: http.StatusNotFound, Body: []byte(message)}
 	}
 	c.removeDefault(ctx, r.ObjectPath(object))
+	cleanUp := c.GuardCreation(ctx, object)
 	created := c.Do(ctx, http.MethodPost, r.CollectionPath(object), object)
+	cleanUp(created)
 	if created.Err() != nil {
 		c.restoreDefault(ctx, r.ObjectPath(object))
 	}
@@ -72,6 +74,34 @@ func (c *Client) Create(ctx context.Context, object Object) *client.Response {
 		return created
 	}
 	return c.Do(ctx, http.MethodPatch, r.ObjectPath(created.Fields())+"/status", Object{"status": object["status"]})
+}
+
+// GuardCreation prepares for the creation of an object. Pass the response to cleanUp, which removes the
+// object if the request has stored it and then failed. That happens if its conversion for the response
+// fails.
+func (c *Client) GuardCreation(ctx context.Context, object Object) (cleanUp func(*client.Response)) {
+	r := c.ResourceOf(object)
+	mayBeLeft := r != nil && r.HasConversionWebhook() && edit.NameOf(object) != "" &&
+		c.Do(ctx, http.MethodGet, inStorageVersion(r).ObjectPath(object), nil).Code == http.StatusNotFound
+	return func(response *client.Response) {
+		if mayBeLeft && response.Code >= http.StatusInternalServerError {
+			c.Fail(c.Remove(ctx, object))
+		}
+	}
+}
+
+// inStorageVersion returns the version of a resource whose requests need no conversion webhook, which
+// may be broken.
+func inStorageVersion(r *check.Resource) *check.Resource {
+	r = new(*r)
+	if r.CRD != nil {
+		for _, version := range r.CRD.Spec.Versions {
+			if version.Storage && version.Served {
+				r.Version = version.Name
+			}
+		}
+	}
+	return r
 }
 
 // Install creates an object and its namespace, unless they exist.
@@ -109,14 +139,7 @@ func DeleteNow() Object {
 
 // Remove deletes an object in spite of its finalizers, and waits until it is gone.
 func (c *Client) Remove(ctx context.Context, object Object) error {
-	r := new(*c.ResourceOf(object))
-	if r.CRD != nil { // the conversion webhook may be broken
-		for _, version := range r.CRD.Spec.Versions {
-			if version.Storage && version.Served {
-				r.Version = version.Name
-			}
-		}
-	}
+	r := inStorageVersion(c.ResourceOf(object))
 	last := &client.Response{}
 	var rejection error
 	isGone := func(ctx context.Context) (bool, error) {

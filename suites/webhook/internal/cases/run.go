@@ -76,8 +76,10 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			c.runner.program.WaitForCaches(ctx)
 		}
 	}
+	cleanUp := func(*client.Response) {}
 	if request.Method == http.MethodPost && subresourceOf(request) == "" {
 		defer c.runner.api.RemoveDefault(ctx, request.Object)()
+		cleanUp = c.runner.api.GuardCreation(ctx, identityOf(request))
 	}
 	createsSetup := request.IsSetup && request.Method == http.MethodPost
 	// A controller that still works on an earlier case can bring back an object of that case.
@@ -100,6 +102,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			got = c.runner.sender.SendForCase(ctx, r, &request.Request)
 		}
 	}
+	cleanUp(got)
 	if request.Stores && got.Code == http.StatusCreated && edit.Get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
 		if request.Resource.Group == admissionregistrationv1.GroupName {
@@ -117,6 +120,15 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		c.result.Explanations = append(c.result.Explanations, explanation)
 	}
 	return got, responses
+}
+
+// identityOf returns an object that has only the kind, the namespace and the name of a request.
+func identityOf(request runner.Request) Object {
+	info := apiproxy.Request{Path: request.Object}.Info()
+	return Object{
+		"apiVersion": request.Resource.GroupVersion().String(), "kind": request.Resource.Kind,
+		"metadata": Object{"namespace": info.Namespace, "name": info.Name},
+	}
 }
 
 func subresourceOf(request runner.Request) string {

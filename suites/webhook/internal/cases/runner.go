@@ -252,7 +252,7 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
 		if !result.Last().HasReached() {
 			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
 		}
-		result.Failures[0].Fix = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
+		result.Failures[0].Fix = fmt.Sprintf("%s also matches this resource, but %s", other, gap.Reason)
 	}
 	if result.Outcome == reports.Pass {
 		result.writes = run.writes

@@ -19,7 +19,7 @@ func CallsRule() reports.Rule {
 		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
 		Statement: "Each call of a webhook gets a valid response, even for an invalid request. The finding is a " +
 			"warning if Gatehouse knows no harmless reason for a failed call, and no selected rule reports it.",
-		Fix: "Check the object before you use its fields, and deny it with a message if it is invalid.",
+		Fix: "Look for the reason in the webhook's output. To deny an invalid object, answer with a message.",
 	}
 }
 
@@ -203,9 +203,9 @@ func (r *run) replay(wrong *Result) {
 // callWarning returns the finding for a wrong response that no check reports.
 func callWarning(c *Check, wrong *Result) Finding {
 	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
-	f.Level, f.Fix = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
+	f.Level = reports.LevelWarning
 	if wrong.Assessment() == OwnRequest {
-		f.Message, f.Fix = "the webhook crashes for an API request that its own process sent: "+wrong.Failure(), ""
+		f.Message = "the webhook crashes for an API request that its own process sent: " + wrong.Failure()
 	}
 	return f
 }

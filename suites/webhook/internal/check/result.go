@@ -239,7 +239,7 @@ func (r *Result) HasEffectivePatch() bool {
 // Deciding returns the call that explains the result best, or nil if no webhook was called.
 func (r *Result) Deciding() *Call {
 	reviews := slices.DeleteFunc(slices.Clone(r.Calls), func(c *Call) bool { return c.Webhook.IsConversion && r.Allowed() })
-	for _, c := range slices.Concat([]*Call{r.Broken, r.Denial, r.Patcher()}, reviews, r.Calls) {
+	for _, c := range slices.Concat([]*Call{r.FailedCall(), r.Denial, r.Patcher()}, reviews, r.Calls) {
 		if c != nil {
 			return c
 		}

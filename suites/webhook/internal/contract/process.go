@@ -121,7 +121,7 @@ func startsAgain(p *pass) check.Outcome {
 		Result: &check.Result{LastOutput: failed.Output}, IsCertain: true,
 		KeyPart: "second-start", Message: "the webhook starts the first time, but cannot restart",
 		Fix: cmp.Or(w.Program.FixForLease(),
-			"At startup, accept what an earlier process left behind, such as objects on the API server."),
+			"Look for the reason in its output, and in what the first process left behind on the API server."),
 	}
 	if w.Registration.Restart(p.Context()) == nil {
 		f.KeyPart, f.IsCertain = "own-requests", false

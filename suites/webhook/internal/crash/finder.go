@@ -76,14 +76,14 @@ func (t *stackFinder) findAll(
 			pauses = 3
 		}
 		t.listen(ctx, seen, pauses)
-		c.StackTraces = t.attribute(ctx, c, seen, p)
+		c.StackTraces = t.attributeBetweenSteps(ctx, c, seen, p)
 		explained = explained.With(c.StackTraces...)
 	}
 	for _, c := range slices.Backward(ordinary) { // a denial is among the last calls
 		if !c.Webhook.IsConversion {
 			seen := t.await(ctx, c, output, noPatience).Except(explained)
 			t.listen(ctx, seen, 1)
-			c.StackTraces = t.attribute(ctx, c, seen, noPatience)
+			c.StackTraces = t.attributeBetweenSteps(ctx, c, seen, noPatience)
 			explained = explained.With(c.StackTraces...)
 		}
 	}
@@ -149,12 +149,12 @@ func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times in
 	}
 }
 
-// awaitUnprompted returns the new stack traces that the program prints within three times
+// awaitUnprompted returns the new stack traces that the program prints within five times
 // Waits.StackTrace. That is long enough: a stack trace that recurs less often cannot appear by
-// coincidence after both of the reviews that confirm sends.
+// coincidence after both of the reviews that confirm sends, even if its interval doubles each time.
 func (t *stackFinder) awaitUnprompted(ctx context.Context) stacktrace.List {
 	output := t.follow()
-	t.waits.Sleep(ctx, 3*t.waits.StackTrace)
+	t.waits.Sleep(ctx, 5*t.waits.StackTrace)
 	return t.foregroundIn(output())
 }
 
@@ -179,6 +179,23 @@ func (t *stackFinder) attribute(ctx context.Context, c *check.Call, seen stacktr
 	}
 	t.known.add(c, own)
 	return own
+}
+
+// attributeBetweenSteps is like attribute, but listens once more before it blames a call for a new
+// stack trace. A controller that fails for one object prints quickly at first, and is silent once the
+// object is gone, so an earlier pause may have missed it. No step may be in progress.
+func (t *stackFinder) attributeBetweenSteps(
+	ctx context.Context, c *check.Call, seen stacktrace.List, p Patience,
+) stacktrace.List {
+	if len(seen) == 0 {
+		return nil
+	}
+	attributed := t.known.attributed()
+	own := t.attribute(ctx, c, seen, p)
+	if !isCertainCrash(c) {
+		t.listen(ctx, own.Except(attributed), maxPauses)
+	}
+	return own.Except(t.known.background())
 }
 
 // printsSoon is a cheap test for whether the program prints a stack trace for the review of a call.
@@ -286,6 +303,16 @@ func (k *knownStackTraces) of(c *check.Call) stacktrace.List {
 	return k.byResponse[responseOf(c)].Except(k.unprompted)
 }
 
+// attributed returns the stack traces of all calls.
+func (k *knownStackTraces) attributed() (all stacktrace.List) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, own := range k.byResponse {
+		all = all.With(own...)
+	}
+	return all
+}
+
 // isSilent reports whether an earlier wait found no stack trace for a call with the same response
 // as c.
 func (k *knownStackTraces) isSilent(c *check.Call) bool {
@@ -335,11 +362,13 @@ func (k *knownStackTraces) addBackground(unprompted stacktrace.List) {
 	k.unprompted = k.unprompted.With(unprompted...)
 }
 
+// maxPauses limits how often listen stops the reviews in a run.
+const maxPauses = 40
+
 // takePause reports whether listen may stop the reviews once more for the stack traces in seen, and
 // counts that pause. It returns false once each of them has had limit pauses, or the run has had
 // too many.
 func (k *knownStackTraces) takePause(seen stacktrace.List, limit int) bool {
-	const maxPauses = 40
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.pauses) == maxPauses || !hasRareStackTrace(seen, k.pauses, limit) {

@@ -161,3 +161,25 @@ func TestOneVeryLateStackTraceIsNotBackground(t *testing.T) {
 		}
 	})
 }
+
+// TestReconcilerWithBackoffIsNotBlamed has a reconciler that fails for two objects. The first is removed at once, so
+// the program is silent during the first pause. For the second, it tries again with a growing delay.
+func TestReconcilerWithBackoffIsNotBlamed(t *testing.T) {
+	for firstDelay := time.Millisecond; firstDelay <= 20*time.Millisecond; firstDelay += time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			p := newSlowLogger(t, 5*time.Millisecond+time.Microsecond)
+			reconcile := func() { fmt.Fprintln(&p.output, stackTrace("reconciler")) }
+			p.send(crashing, LearnedPatience) // shows that this program prints without much delay
+			time.AfterFunc(time.Millisecond, reconcile)
+			p.send(allowed, LearnedPatience)
+			for at, delay := time.Millisecond, firstDelay; at < time.Minute; at, delay = at+delay, 2*delay {
+				defer time.AfterFunc(at+3*time.Microsecond, reconcile).Stop()
+			}
+			for _, review := range []string{allowed, allowed, deliberate} {
+				if c, _ := p.send(review, LearnedPatience); len(c.StackTraces) > 0 {
+					t.Errorf("first delay %s: the review %q has %q", firstDelay, review, c.StackTraces)
+				}
+			}
+		})
+	}
+}

@@ -105,7 +105,7 @@ func (l *lateStackTraces) search(
 		case len(group) > 1:
 			groups = slices.Insert(groups, 0, group[:len(group)/2], group[len(group)/2:])
 		default:
-			group[0].StackTraces = l.stackFinder.attribute(ctx, group[0].Call, seen, FullPatience)
+			group[0].StackTraces = l.stackFinder.attributeBetweenSteps(ctx, group[0].Call, seen, FullPatience)
 			if len(group[0].StackTraces) > 0 {
 				found = append(found, group[0])
 			}

@@ -21,6 +21,7 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
@@ -58,10 +59,11 @@ type Server struct {
 	// used another code.
 	hasNotFound, hasOther atomic.Bool
 
-	mu     sync.Mutex
-	routes map[*installation.Webhook]route
-	result *check.Result // of the current step, or nil
-	user   check.User    // of the current step
+	mu       sync.Mutex
+	routes   map[*installation.Webhook]route
+	result   *check.Result // of the current step, or nil
+	user     check.User    // of the current step
+	resource schema.GroupResource
 }
 
 // route holds the settings for calling a webhook. They are copied, because the program can change
@@ -126,9 +128,9 @@ func (s *Server) handle(
 }
 
 // Collect begins a step: until stop is called, the webhook calls for the requests of user are
-// appended to r.Calls.
-func (s *Server) Collect(r *check.Result, user check.User) (stop func()) {
-	s.locked(func() { s.result, s.user = r, user })
+// appended to r.Calls. So are the conversions of resource, whose reviews name no user.
+func (s *Server) Collect(r *check.Result, user check.User, resource schema.GroupResource) (stop func()) {
+	s.locked(func() { s.result, s.user, s.resource = r, user, resource })
 	return func() { s.locked(func() { s.result = nil }) }
 }
 
@@ -143,6 +145,13 @@ func (s *Server) locked(do func()) {
 func (s *Server) Pause() (resume func()) {
 	s.pauses.Add(1)
 	return func() { s.pauses.Add(-1) }
+}
+
+// isOfStep reports whether a conversion webhook is that of the resource of the current step.
+func (s *Server) isOfStep(conversion *installation.Webhook) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return conversion.Configuration == s.resource.String() // the name of a CRD is PLURAL.GROUP
 }
 
 // update changes the result of a step, unless the step has ended.
@@ -160,6 +169,9 @@ func (s *Server) Forward(h *installation.Webhook) clientConfig {
 	return s.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
 		step *check.Result,
 	) {
+		if h.IsConversion && !s.isOfStep(h) { // the program reads another kind
+			step = nil
+		}
 		isOff := step != nil && isAmong(step.Without, h, review.Request)
 		isPaused := step == nil && !h.IsConversion && s.pauses.Load() > 0
 		switch {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -43,6 +44,8 @@ webhooks:
   clientConfig: {service: {name: test, namespace: test}}
 `
 )
+
+var widgets = schema.GroupResource{Group: "example.com", Resource: "widgets"}
 
 // decideByName denies objects named "deny", and crashes for objects named "crash".
 func decideByName(w http.ResponseWriter, r *http.Request) {
@@ -100,7 +103,7 @@ func (f fixture) allows(username, name string) bool {
 func TestStepGetsOnlyItsOwnCalls(t *testing.T) {
 	f, r := start(t, configuration), &check.Result{}
 	f.allows(user, "before")
-	stop := f.Collect(r, check.User{Username: user})
+	stop := f.Collect(r, check.User{Username: user}, widgets)
 	f.allows(user, "during")
 	f.allows(programUser, "of a controller")
 	stop()
@@ -110,10 +113,26 @@ func TestStepGetsOnlyItsOwnCalls(t *testing.T) {
 	}
 }
 
+func TestStepGetsOnlyConversionsOfItsResource(t *testing.T) {
+	f, r := start(t, configuration), &check.Result{}
+	stop := f.Collect(r, check.User{Username: user}, widgets)
+	for _, crd := range []string{"widgets.example.com", "gadgets.example.com"} {
+		url := f.Forward(&installation.Webhook{IsConversion: true, Configuration: crd}).URL
+		response, err := f.client.Post(*url, "application/json",
+			bytes.NewBufferString(`{"kind": "ConversionReview", "request": {}}`))
+		noError(t, err)
+		noError(t, response.Body.Close())
+	}
+	stop()
+	if len(r.Calls) != 1 || r.Calls[0].Webhook.Configuration != "widgets.example.com" {
+		t.Errorf("got %d calls, want only the conversion of widgets", len(r.Calls))
+	}
+}
+
 func TestStepWithoutAWebhook(t *testing.T) {
 	f := start(t, configuration)
 	for without, want := range map[check.Webhooks]bool{check.ValidatingWebhooks: true, check.MutatingWebhooks: false} {
-		stop := f.Collect(&check.Result{Step: check.Step{Without: without}}, check.User{Username: user})
+		stop := f.Collect(&check.Result{Step: check.Step{Without: without}}, check.User{Username: user}, widgets)
 		if got := f.allows(user, "deny"); got != want {
 			t.Errorf("without %d: got %t, want %t", without, got, want)
 		}
@@ -123,7 +142,7 @@ func TestStepWithoutAWebhook(t *testing.T) {
 
 func TestPausesAreCounted(t *testing.T) {
 	f := start(t, configuration)
-	defer f.Collect(&check.Result{}, check.User{Username: user})()
+	defer f.Collect(&check.Result{}, check.User{Username: user}, widgets)()
 	resumeFirst, resumeSecond := f.Pause(), f.Pause()
 	resumeFirst()
 	if !f.allows(programUser, "deny") || f.allows(user, "deny") {

@@ -2,7 +2,6 @@ package program
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -13,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
@@ -111,14 +109,9 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 			e.Forbidden = request.String()
 		case unserved != "":
 			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the CRD to them"
-		case request.Code == http.StatusUnprocessableEntity:
-			e.Cause = fmt.Sprintf("the API server considers its request %s invalid", request)
 		}
 	}
 	e.Rejected = e.Rejected[max(len(e.Rejected)-maxRejected, 0):]
-	if errors.Is(failed, process.ErrSucceeded) && e.Cause == "" {
-		e.Cause = "it exited with status 0 twice, so it probably lacks the argument that makes it serve"
-	}
 	if cause := p.causeInSetup(failed.Output); cause != "" {
 		e.Forbidden, e.Cause = "", cause
 	}

@@ -267,7 +267,7 @@ func uncheckedCreation(p *check.Pass) check.Outcome {
 	r := p.Do(check.Annotating(created.Stored()))
 	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(check.Annotating(p.Base().Stored())).Allowed() {
 		return check.Failed(check.Finding{Result: r, KeyPart: p.ResourceOf(created.Body).Kind + " create",
-			Fix:     "Add CREATE to the operations of the webhook rule.",
+			Fix:     "Make the webhook match CREATE too.",
 			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
 	}
 	return check.Passed(r)

@@ -25,9 +25,8 @@ func orderChecks() []*check.Check {
 			ID: "contract.order.result", Level: reports.LevelWarning,
 			Statement: "The final object does not depend on whether another webhook is called before or after.",
 			Effect:    "What other webhooks add later, such as a container, does not get the changes of this webhook.",
-			Fix: "Set reinvocationPolicy: IfNeeded, which needs an idempotent webhook, because it then gets its own " +
-				"result. Check each container, instead of a label or an annotation that says that the object is " +
-				"complete.",
+			Fix: "If reinvocationPolicy is not IfNeeded, set it to that. The webhook then gets its own result, so it " +
+				"must be idempotent. In that second call, let it change what other webhooks have added too.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
 		Scope: check.Samples, Run: inBothOrders(sameInAnyOrder),

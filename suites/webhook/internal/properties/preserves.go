@@ -279,6 +279,21 @@ func isDroppedAnyway(p *check.Pass, r *check.Result, field edit.Path) bool {
 	return stored != nil && field.Get(sent) != nil && field.Get(stored) == nil
 }
 
+// replacesAll reports whether an operation overwrites a map or a list that has entries. o may be nil.
+func replacesAll(o *check.Operation) bool {
+	if o == nil {
+		return false
+	}
+	_, isText := o.Value.(string) // a patch that is a diff renames list items, which looks like a removal
+	return o.Replaces() && !isText
+}
+
+// addSingleEntries returns the fix for an operation for which replacesAll is true.
+func addSingleEntries(o *check.Operation) string {
+	return "The operation replaces all of " + o.Pointer + ". If that exists, add single entries to it: a key to a " +
+		"map, and /- to a list."
+}
+
 func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Finding {
 	f := fieldFinding(e.Result, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
 	f = f.Blame(change)
@@ -296,6 +311,9 @@ func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Find
 	case isElsewhere && isCustom:
 		f.Level = reports.LevelWarning
 	default:
+		if replacesAll(f.Operation) {
+			f.Fix = addSingleEntries(f.Operation) + " If it drops entries on purpose, accept the finding in a baseline."
+		}
 		return f
 	}
 	f.KeyPart += " moved"

@@ -171,8 +171,8 @@ func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outc
 	return check.Failed(check.Finding{
 		Result: r, ShowsCase: true, Reason: r.Reason(),
 		Message: fmt.Sprintf("the webhook denies each %s with the code 400, so it probably cannot decode it", r.Title),
-		Fix: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
-			"request.oldObject, because request.object is null. Or remove these requests from the webhook rules.",
+		Fix: "Handle these requests, or remove them from the webhook rules. If the webhook denies them on " +
+			"purpose, answer with code 403.",
 	})
 }
 

@@ -41,8 +41,8 @@ func removableChecks() []*check.Check {
 			ID: "contract.removable.protected", Level: reports.LevelWarning,
 			Statement: "The webhook does not deny the deletion of every object of a kind.",
 			Effect:    "Nobody can delete these objects, nor their namespaces.",
-			Fix: "For DELETE, read request.oldObject, because request.object is null. Ignore this warning if the " +
-				"webhook protects all of these objects on purpose.",
+			Fix: "Allow the deletion of these objects. Ignore this warning if the webhook protects all of them on " +
+				"purpose.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest.oldObject",
 		},
 		Scope: check.Samples, Run: someAreDeletable,

@@ -2,16 +2,13 @@ package properties
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
 	"slices"
-
-	admissionv1 "k8s.io/api/admission/v1"
+	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
 func responseChecks() []*check.Check {
@@ -41,12 +38,9 @@ func responseChecks() []*check.Check {
 			ID: "contract.answers", Level: reports.LevelFailure,
 			Statement: "No valid request crashes the webhook or gets a response that the API server rejects.",
 			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its response.",
-			Fix: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, even " +
-				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
-				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
-			Source: Reference + "#response",
+			Fix:       lookForReason + " Answer each review with status 200 and an AdmissionReview, even to deny it.",
+			Source:    Reference + "#response",
 		},
-		InGo:  "Compare a pointer with nil before you read it.",
 		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: hasValidResponse,
 	}, {
 		Rule: reports.Rule{
@@ -54,8 +48,8 @@ func responseChecks() []*check.Check {
 			Statement: "The webhook prints no stack trace when it allows a request, or when it denies an object " +
 				"that lacks a field.",
 			Effect: "Objects are admitted unchecked or unchanged, or users are denied because of a bug in the webhook.",
-			Fix: "Fix the line that the stack trace names: optional fields may be absent. If the webhook uses " +
-				"the exception to deny the request, add a case that expects the message.",
+			Fix: "Fix the line that the stack trace names. If the webhook uses the exception to deny the " +
+				"request, add a case that expects the message.",
 			Source: Reference + "#response",
 		},
 		Only: check.Mutating | check.Validating, Scope: check.Inputs, IsKeyedByInput: true,
@@ -93,18 +87,18 @@ func hasValidResponse(p *check.Pass, r *check.Result) check.Outcome {
 	return check.Passed(r)
 }
 
-const expectAbsentFields = "Optional fields may be absent, and lists may be empty."
+const (
+	expectAbsentFields = "Optional fields may be absent, and lists may be empty."
+	lookForReason      = "Look for the reason in the webhook's message and output."
+)
 
-// fixForBrokenCall returns the fix for the way in which r.Broken failed.
+// fixForBrokenCall returns the fix for the way in which r.Broken failed, or "" if neither the
+// response nor the input shows a cause.
 func fixForBrokenCall(p *check.Pass, r *check.Result) string {
 	c := r.Broken
-	crashesForEdit := r.Input.IsEdited() && c.HasException()
-	missing := slices.IndexFunc(r.APIRequests, func(request apiproxy.Request) bool {
-		return request.Code == http.StatusNotFound && request.Info().Name != ""
-	})
 	switch {
 	case r.Defect == check.Hangs:
-		return "Answer within the webhook's timeout. Limit the time of each request that the webhook makes."
+		return "Answer within the webhook's timeout. If the webhook makes requests, limit their time."
 	case r.Defect == check.EndsProcess && !c.HasException():
 		return "Find out why the process ends. If a review causes that, deny the request instead."
 	case r.Defect == check.EndsProcess:
@@ -113,21 +107,23 @@ func fixForBrokenCall(p *check.Pass, r *check.Result) string {
 	case c.Err == nil && c.Code < http.StatusInternalServerError && !c.HasException():
 		return "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, even " +
 			"to deny it. Only a mutating webhook may add a patch, with its patchType."
-	case c.Request.Operation == admissionv1.Delete:
-		return "For DELETE, request.object is null: read request.oldObject. " + expectAbsentFields
-	case c.Request.SubResource != "":
-		return "Decode the object by request.kind, which can differ for a subresource. " + expectAbsentFields
-	case missing >= 0 && !crashesForEdit:
-		return fmt.Sprintf("During the review, the webhook got status 404 for %s. If it needs that object, add it "+
-			"to the manifests or to the samples. Otherwise, look for the reason in its message and output.",
-			r.APIRequests[missing])
+	case strings.Contains(c.Crash+c.StackTraces.Exception(), "nil pointer dereference"): // only Go says so
+		return "Compare a pointer with nil before you read it."
+	case onlyLacksValues(r.Input):
+		return "Allow or deny such an object. " + expectAbsentFields
+	case len(c.StackTraces) > 0:
+		return "Fix the line that the stack trace names."
 	case !r.Input.IsEdited() && !c.HasException() && p.Environment().HasOwnCluster:
-		return "Look for the reason in the webhook's message and log. If it needs other objects, " + addToOwnCluster
-	case !r.Input.IsEdited() && !c.HasException():
-		return "Look for the reason in the webhook's message and output. If it needs another object, such as a " +
-			"ConfigMap, add that to the manifests or to the samples."
+		return lookForReason + " If it needs other objects, " + addToOwnCluster
 	}
-	return "Allow or deny such an object. " + expectAbsentFields
+	return ""
+}
+
+// onlyLacksValues reports whether an input is a variation that only removes fields, or adds empty
+// ones. Its finding is reported only if the sample does not have it too, so that is the cause.
+func onlyLacksValues(in check.Input) bool {
+	setsValue := func(e edit.Edit) bool { return e.Op != edit.Remove && len(scalarsIn(e.Value)) > 0 }
+	return in.IsEdited() && !slices.ContainsFunc(in.Edits, setsValue)
 }
 
 func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {

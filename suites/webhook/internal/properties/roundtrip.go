@@ -40,9 +40,8 @@ func roundTripChecks() []*check.Check {
 			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
 			Statement: "The conversion webhook converts every object that admission allows.",
 			Effect:    "If one object cannot be converted, listing the resource in another version fails.",
-			Fix: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
-				"converted, deny it in admission or in the schema.",
-			Source: Versioning,
+			Fix:       lookForReason + " If a value cannot be converted, deny it in admission or in the schema.",
+			Source:    Versioning,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: converts,
@@ -107,7 +106,7 @@ func withoutConversion(p *check.Pass, r *check.Result) check.Outcome {
 func NotStored(r *check.Result) check.Outcome {
 	return check.WentWrong(r, reports.Gap{
 		Key: "stored-sample", Reason: "the rule needs a stored object, but the request fails: " + r.ReasonWithoutName(),
-		Fix: "Use a sample that is valid in all versions, and whose name no other object has.",
+		Fix: "Correct what the message names, or use another sample.",
 	})
 }
 
@@ -141,18 +140,16 @@ func converts(p *check.Pass) check.Outcome {
 func conversionFinding(r *check.Result) check.Finding {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
-			return check.Finding{
-				CausePart: "no response", Reason: cmp.Or(r.Problem, problem),
-				Fix: "Convert such an object too. " + expectAbsentFields,
+			f := check.Finding{CausePart: "no response", Reason: cmp.Or(r.Problem, problem)}
+			if onlyLacksValues(r.Input) {
+				f.Fix = "Convert such an object too. " + expectAbsentFields
 			}
+			return f
 		}
 		var review apiextensionsv1.ConversionReview
 		_ = json.Unmarshal([]byte(c.Evidence().Response), &review) // otherwise, the API server says what is wrong
 		if response := review.Response; response != nil && response.Result.Status == metav1.StatusFailure {
-			return check.Finding{
-				CausePart: "failure", Message: "the conversion fails", Reason: response.Result.Message,
-				Fix: "Convert this value, or deny it in admission or in the schema.",
-			}
+			return check.Finding{CausePart: "failure", Message: "the conversion fails", Reason: response.Result.Message}
 		}
 	}
 	return check.Finding{

@@ -92,9 +92,6 @@ func admits(sources ...check.Source) check.Func {
 			return check.Join(check.Passed(r), noteUnchangedPod(p, r))
 		case r.Denied():
 			f.Message, f.Reason = "the webhook denies the object", r.Reason()
-			if p.Sample.User == nil {
-				f.Fix = fixForSample(p) + " If only some users may create it, set user in gatehouse.yaml."
-			}
 		case r.Broken != nil:
 			f.Message, f.Reason = "the request fails", r.Problem
 		case isMadeInvalid(p, r):
@@ -108,8 +105,10 @@ func admits(sources ...check.Source) check.Func {
 		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
 			return check.NotChecked(reports.Gap{
 				Reason: "the API server rejects a pod: " + r.ReasonWithoutName(),
-				Fix:    "Add the objects that the pod needs to the samples.",
+				Fix:    "Correct what the message names. If that is a missing object, add it to the samples.",
 			}).For(p.Sample.String())
+		case r.FailsInConversion():
+			f.Message, f.Reason, f.Fix = "the object cannot be converted", r.Reason(), lookForReason
 		default:
 			f.Message, f.Reason = "the API server rejects the object", r.Reason()
 		}

@@ -25,9 +25,7 @@ func validResultChecks() []*check.Check {
 				"status that Gatehouse has made up. It is a note if the object has no spec and an empty spec is " +
 				"also invalid, or if Gatehouse generated it from the schema and a validating webhook denies it anyway.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
-			Fix: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
-				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
-				"such as the containers of a pod, in an UPDATE. Do not add null.",
+			Fix:    "Make the patch give a valid object for this request too. The API server's message says what is wrong.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
@@ -126,24 +124,28 @@ func needsMadeUpStatus(p *check.Pass, r *check.Result) bool {
 func madeInvalid(p *check.Pass, r *check.Result) check.Finding {
 	const message = "the API server rejects the patched object"
 	f := p.BlameRejection(check.Finding{Result: r, Message: message, Reason: r.ReasonWithoutName()})
-	f.Fix = fixForRejection(r)
+	f.Fix = fixForRejection(r, f.Operation)
 	return f
 }
 
 // fixForRejection returns the fix for a patch that makes an object invalid, or "" if the API server
-// names no field.
-func fixForRejection(r *check.Result) string {
+// names no field. blamed is the operation without which the object is valid, or nil.
+func fixForRejection(r *check.Result, blamed *check.Operation) string {
 	invalid := r.InvalidFields()
 	writesNull := func(o check.Operation) bool { return slices.ContainsFunc(invalid, o.WritesNull) }
 	isImmutable := func(cause metav1.StatusCause) bool {
-		return cause.Type == metav1.CauseTypeForbidden || strings.Contains(cause.Message, "immutable")
+		isAboutUpdates := cause.Type == metav1.CauseTypeForbidden && strings.Contains(cause.Message, "updates")
+		return isAboutUpdates || strings.Contains(cause.Message, "immutable")
 	}
+	isWritten := func(field edit.Path) bool { return strings.HasPrefix(field.Pointer()+"/", blamed.Pointer+"/") }
 	switch {
 	case len(invalid) == 0:
 		return ""
 	case slices.ContainsFunc(r.Operations(), writesNull):
 		return "Leave null out of the patch, or make the field nullable in the CRD. In Go, the tag omitempty " +
 			"leaves it out. If the type is not yours, remove the null values before you make the patch."
+	case replacesAll(blamed) && !slices.ContainsFunc(invalid, isWritten): // another field needs a lost entry
+		return addSingleEntries(blamed)
 	case r.Verb != check.Create && slices.ContainsFunc(r.Causes, isImmutable):
 		return "Make this change only in a CREATE: the field cannot change later."
 	}

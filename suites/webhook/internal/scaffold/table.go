@@ -174,6 +174,12 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 		list.NewName(r.name)
 		list.WriteString(t.caseOf(r, expectation(ctx, server, r, a, b)))
 	}
+	for _, h := range server.Served() {
+		if !h.IsConversion && !server.Reached(h) {
+			t.Remarks = append(t.Remarks, "warning: no case reaches the webhook "+h.Title()+
+				"; check its rules, selectors and match conditions, or give a sample that it matches")
+		}
+	}
 	if !list.HasCases() {
 		return ""
 	}

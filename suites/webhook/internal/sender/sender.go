@@ -33,6 +33,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/crash"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -249,7 +250,8 @@ func (s *Sender) roundTrip(
 	ctx context.Context, r *check.Result, request *client.Request, p crash.Patience,
 ) *client.Response {
 	output, requests := s.program.Follow(), s.program.Proxy().Follow()
-	stop := s.forwarder.Collect(r, *request.User)
+	path, _, _ := strings.Cut(request.Path, "?")
+	stop := s.forwarder.Collect(r, *request.User, apiproxy.Request{Path: path}.GroupResource())
 	response := s.api.Send(ctx, request)
 	stop()
 	r.APIRequests = requests()
@@ -396,10 +398,13 @@ func (s *Sender) makeRequest(ctx context.Context, r *check.Result) {
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
 	user := cmp.Or(step.User, s.api.User())
+	cleanUp := func(*client.Response) {}
 	if !isDryRun && step.Verb == check.Create {
 		s.registration.AddCandidate(check.Step{Old: object, Setup: step.Setup})
+		cleanUp = s.api.GuardCreation(ctx, object)
 	}
 	response := s.exchange(ctx, r, apiclient.NewRequest(*user, method, path, s.storage.withRealUIDs(body)))
+	cleanUp(response)
 	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
 		*object = s.storage.withWrittenUIDs(*object)
 	}

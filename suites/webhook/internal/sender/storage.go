@@ -129,7 +129,7 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 	if response.Code >= http.StatusInternalServerError {
 		s.state.gap = reports.Gap{
 			Key: "store", Reason: "the API server fails to store an object that Gatehouse needs for a test request",
-			Fix: "Check the conversion webhook for the kind of that object.",
+			Fix: "If the conversion webhook of its kind fails, fix that first.",
 		}
 	}
 	if response.Err() == nil && isDeleting {
