@@ -67,11 +67,11 @@ PINNED_VERSION = $(basename $(shell go list -m -f '{{slice .Version 1}}' k8s.io/
 # The directories with the reports of all versions, oldest first.
 VERSION_REPORTS = $(subst -$(PINNED_VERSION),,$(addprefix out/envtest-,$(sort $(OTHER_VERSIONS) $(PINNED_VERSION))))
 
-# These have downloads. The others must be compiled, which takes a quarter of an hour for each.
+# micromamba downloads these. Without it, they are compiled like the others, which takes a quarter of an hour for each.
 DOWNLOADED_VERSIONS = 1.30 1.31 1.32 1.33 1.34
 
 .PHONY: older-versions
-older-versions: ## Run the cases of FOCUS on the real kube-apiserver of each version that needs no compiling.
+older-versions: ## Run the cases of FOCUS on the real kube-apiserver of five older versions. Without micromamba, it compiles them.
 	@failed=0; for version in $(DOWNLOADED_VERSIONS); do \
 	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
 	done; exit $$failed
