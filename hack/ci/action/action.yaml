@@ -14,6 +14,10 @@ inputs:
     description: A directory with admission policies and their tests
   crds:
     description: A directory with CustomResourceDefinitions and their tests
+  strict:
+    description: If true, warnings and gaps fail the job
+  baseline:
+    description: A file with the findings and gaps to accept. It needs exactly one of manifests, webhook, policies and crds.
   assets:
     description: If true, suites that use envtest run on the fake API server in later steps
     default: "false"
@@ -25,7 +29,23 @@ inputs:
 runs:
   using: composite
   steps:
+  # Commands cannot share a baseline: each reports the entries of the others as unused, and --write-baseline removes them.
+  - name: Check the inputs
+    if: inputs.baseline
+    shell: bash
+    env:
+      MANIFESTS: ${{ inputs.manifests }}
+      WEBHOOK: ${{ inputs.webhook }}
+      POLICIES: ${{ inputs.policies }}
+      CRDS: ${{ inputs.crds }}
+    run: |
+      checks=(${MANIFESTS:+manifests} ${WEBHOOK:+webhook} ${POLICIES:+policies} ${CRDS:+crds})
+      if [ ${#checks[@]} != 1 ]; then
+        echo "::error::baseline needs exactly one check, got ${checks[*]:-none}: use the action once for each check, with its own baseline"
+        exit 2
+      fi
   - name: Install gatehouse
+    id: install
     shell: bash
     env:
       VERSION: ${{ inputs.version || github.action_ref }}
@@ -58,28 +78,37 @@ runs:
       MANIFESTS: ${{ inputs.manifests }}
       CLUSTER: ${{ inputs.cluster }}
       NAMESPACE: ${{ inputs.namespace }}
+      STRICT: ${{ inputs.strict }}
+      BASELINE: ${{ inputs.baseline }}
       OUT: ${{ inputs.out }}
     run: |
       read -r -d '' -a paths <<<"$MANIFESTS" || true # it fails at the end of the text
-      gatehouse preflight ${CLUSTER:+--cluster "$CLUSTER"} ${NAMESPACE:+--namespace "$NAMESPACE"} --out "$OUT/manifests" -- "${paths[@]}"
+      gatehouse preflight ${CLUSTER:+--cluster "$CLUSTER"} ${NAMESPACE:+--namespace "$NAMESPACE"} \
+        ${STRICT:+--strict="$STRICT"} ${BASELINE:+--baseline "$BASELINE"} --out "$OUT/manifests" -- "${paths[@]}"
   - name: Check the webhook
-    if: ${{ !cancelled() && inputs.webhook }}
+    if: ${{ !cancelled() && steps.install.outcome == 'success' && inputs.webhook }}
     shell: bash
     env:
       CONFIG: ${{ inputs.webhook }}
+      STRICT: ${{ inputs.strict }}
+      BASELINE: ${{ inputs.baseline }}
       OUT: ${{ inputs.out }}
-    run: gatehouse webhook --config "$CONFIG" --out "$OUT/webhook"
+    run: gatehouse webhook --config "$CONFIG" ${STRICT:+--strict="$STRICT"} ${BASELINE:+--baseline "$BASELINE"} --out "$OUT/webhook"
   - name: Test the policies
-    if: ${{ !cancelled() && inputs.policies }}
+    if: ${{ !cancelled() && steps.install.outcome == 'success' && inputs.policies }}
     shell: bash
     env:
       DIR: ${{ inputs.policies }}
+      STRICT: ${{ inputs.strict }}
+      BASELINE: ${{ inputs.baseline }}
       OUT: ${{ inputs.out }}
-    run: gatehouse policy test --out "$OUT/policies" "$DIR"
+    run: gatehouse policy test ${STRICT:+--strict="$STRICT"} ${BASELINE:+--baseline "$BASELINE"} --out "$OUT/policies" "$DIR"
   - name: Test the custom resources
-    if: ${{ !cancelled() && inputs.crds }}
+    if: ${{ !cancelled() && steps.install.outcome == 'success' && inputs.crds }}
     shell: bash
     env:
       DIR: ${{ inputs.crds }}
+      STRICT: ${{ inputs.strict }}
+      BASELINE: ${{ inputs.baseline }}
       OUT: ${{ inputs.out }}
-    run: gatehouse crd test --out "$OUT/crds" "$DIR"
+    run: gatehouse crd test ${STRICT:+--strict="$STRICT"} ${BASELINE:+--baseline "$BASELINE"} --out "$OUT/crds" "$DIR"

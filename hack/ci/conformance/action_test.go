@@ -1,11 +1,10 @@
 package samples
 
 import (
-	"net/http"
-	"net/http/httptest"
+	"cmp"
 	"os"
 	"path/filepath"
-	"runtime"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -18,29 +17,78 @@ type gitHubAction struct {
 	Runs              struct {
 		Using string
 		Steps []struct {
-			Name, If, Shell, Run string
-			Env                  map[string]string
+			Name, ID, If, Shell, Run string
+			Env                      map[string]string
 		}
 	}
 }
 
-// TestAction runs the steps of the action with a release from a local server, as a workflow for manifests, for
-// policies and for suites that use envtest.
+// withGitHubPath begins the script of a step. It finds only a gatehouse that an earlier step has
+// installed.
+const withGitHubPath = `[ ! -e path ] || PATH=$(cat path):$PATH
+[ "$(command -v gatehouse)" != "$PROGRAMS/gatehouse" ] || gatehouse() { echo "gatehouse is not installed"; exit 127; }
+`
+
+// runAction runs the steps of the action as GitHub does. It returns the first exit status that is
+// not 0, and the output of all steps.
+func (m *machine) runAction(t *testing.T, inputs map[string]string) (status int, output string) {
+	t.Helper()
+	var action gitHubAction
+	decode(t, "../action/action.yaml", &action)
+	values := map[string]string{
+		"github.server_url": "https://github.com", "inputs.version || github.action_ref": release,
+	}
+	for name, input := range action.Inputs {
+		values["inputs."+name] = cmp.Or(inputs[name], input.Default)
+	}
+	expression := regexp.MustCompile(`^\$\{\{ (.*) \}\}(.*)`)
+	for _, step := range action.Runs.Steps {
+		isStopped := status != 0 && !strings.Contains(step.If, "!cancelled()")
+		if isStopped || !isTrue(step.If, values) {
+			continue
+		}
+		if strings.Contains(step.Run, "${{") {
+			t.Errorf("%s: the script has an expression, which the shell would run as code: use env", step.Name)
+		}
+		env := []string{"RUNNER_TEMP=" + m.dir + "/temp", "GITHUB_PATH=" + m.dir + "/path", "GITHUB_ENV=" + m.dir + "/env"}
+		for name, text := range step.Env {
+			parts := expression.FindStringSubmatch(text)
+			value, isKnown := values[parts[1]]
+			if !isKnown {
+				t.Fatalf("%s: unknown expression in %s", step.Name, text)
+			}
+			env = append(env, name+"="+value+parts[2])
+		}
+		stepStatus, stepOutput := m.run(t, withGitHubPath+step.Run, env...)
+		if stepStatus == 0 {
+			values["steps."+step.ID+".outcome"] = "success"
+		}
+		status, output = cmp.Or(status, stepStatus), output+stepOutput
+	}
+	return status, output
+}
+
+// isTrue reports whether the condition of a step holds, in a job that is not canceled.
+func isTrue(condition string, values map[string]string) bool {
+	for term := range strings.SplitSeq(strings.Trim(condition, "${} "), " && ") {
+		if term == "" || term == "!cancelled()" {
+			continue
+		}
+		name, want, isComparison := strings.Cut(term, " == ")
+		if values[name] == "" || (isComparison && "'"+values[name]+"'" != want) {
+			return false
+		}
+	}
+	return true
+}
+
+// TestAction runs the action for manifests, for policies and for suites that use envtest.
 func TestAction(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
-	var action gitHubAction
-	decode(t, "../action/action.yaml", &action)
+	t.Parallel()
 	m := newMachine(t, "")
-	releases := httptest.NewServer(http.FileServer(http.Dir(m.dir)))
-	defer releases.Close()
-	archive := "gatehouse_" + runtime.GOOS + "_" + runtime.GOARCH + ".tar.gz"
-	m.must(t, `release=gatehouse-dev/gatehouse/releases/download/v0.1.0
-mkdir -p $release policies
-cd $release
-tar -czf `+archive+` -C "$PROGRAMS" gatehouse
-shasum -a 256 *.gz >checksums.txt`)
 	if err := os.CopyFS(filepath.Join(m.dir, "policies"), os.DirFS("../../../suites/policy/examples/service-account-use")); err != nil {
 		t.Fatal(err)
 	}
@@ -48,28 +96,8 @@ shasum -a 256 *.gz >checksums.txt`)
 echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {serviceAccountName: web, containers: [{name: a, image: a}]}}' >pod.yaml
 echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}}' >more.yaml`)
 	inputs := map[string]string{"policies": "policies", "assets": "true", "manifests": "pod.yaml\nmore.yaml", "cluster": "cluster.yaml"}
-	expressions := []string{"${{ github.server_url }}", releases.URL, "${{ inputs.version || github.action_ref }}", "v0.1.0"}
-	for name, input := range action.Inputs {
-		if inputs[name] == "" {
-			inputs[name] = input.Default
-		}
-		expressions = append(expressions, "${{ inputs."+name+" }}", inputs[name])
-	}
-	m.env = append(m.env, "RUNNER_TEMP="+filepath.Join(m.dir, "temp"), "GITHUB_PATH="+filepath.Join(m.dir, "path"),
-		"GITHUB_ENV="+filepath.Join(m.dir, "env"))
-	for _, step := range action.Runs.Steps {
-		if strings.Contains(step.If, "inputs.webhook") || strings.Contains(step.If, "inputs.crds") {
-			continue
-		}
-		var env []string
-		for name, value := range step.Env {
-			value = strings.NewReplacer(expressions...).Replace(value)
-			if strings.Contains(value, "${{") {
-				t.Fatalf("%s: unknown expression in %s", step.Name, value)
-			}
-			env = append(env, name+"="+value)
-		}
-		m.must(t, `[ ! -e "$GITHUB_PATH" ] || PATH=$(cat "$GITHUB_PATH"):/usr/bin:/bin`+"\n"+step.Run, env...)
+	if status, out := m.runAction(t, inputs); status != 0 {
+		t.Fatalf("exit status %d\n%s", status, out)
 	}
 	report := m.report(t, "gatehouse-reports/policies/report.json")
 	if want := "passed: checked 3 of 3 cases"; report.Summary != want {
@@ -81,5 +109,53 @@ echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}}' >
 	}
 	if env := string(read(t, filepath.Join(m.dir, "env"))); !strings.Contains(env, "\nENVTEST_USE_ENV=true\n") {
 		t.Errorf("the environment for later steps is\n%s", env)
+	}
+}
+
+func TestActionStrictAndBaseline(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
+	t.Parallel()
+	// The pod gets a warning, because it has a variable twice.
+	const files = `echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a, env: [{name: A}, {name: A}]}]}}' >pod.yaml
+echo '- key: preflight.warnings Pod default/a spec.containers[0].env[1]' >'my baseline.yaml'
+echo '{manifests: [pod.yaml], run: {command: ["true"]}}' >gatehouse.yaml`
+	type inputs = map[string]string
+	for name, test := range map[string]struct {
+		inputs inputs
+		status int
+		want   string
+	}{
+		"not strict": {inputs{"manifests": "pod.yaml", "strict": "false"}, 0, "passed: 1 warning"},
+		"strict":     {inputs{"manifests": "pod.yaml", "strict": "true"}, 1, "failed: 1 warning"},
+		"baseline": {
+			inputs{"manifests": "pod.yaml", "strict": "true", "baseline": "my baseline.yaml"},
+			0, "1 accepted by the baseline",
+		},
+		// The error for an invalid value shows that the other commands get the flag.
+		"strict for webhook":    {inputs{"webhook": ".", "strict": "x"}, 2, `"x" for "--strict"`},
+		"strict for policies":   {inputs{"policies": ".", "strict": "x"}, 2, `"x" for "--strict"`},
+		"strict for crds":       {inputs{"crds": ".", "strict": "x"}, 2, `"x" for "--strict"`},
+		"baseline for webhook":  {inputs{"webhook": ".", "baseline": "x"}, 2, "read the baseline"},
+		"baseline for policies": {inputs{"policies": ".", "baseline": "x"}, 2, "read the baseline"},
+		"baseline for crds":     {inputs{"crds": ".", "baseline": "x"}, 2, "read the baseline"},
+		"baseline for several checks": {
+			inputs{"manifests": "pod.yaml", "webhook": ".", "policies": ".", "crds": ".", "baseline": "x"},
+			2, "got manifests webhook policies crds: use the action once for each check",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t, "")
+			m.must(t, files)
+			status, out := m.runAction(t, test.inputs)
+			beforeUsage, _, _ := strings.Cut(out, "Run 'gatehouse ")
+			lines := strings.Split(strings.TrimSpace(beforeUsage), "\n")
+			lastLine := lines[len(lines)-1]
+			if status != test.status || !strings.Contains(lastLine, test.want) {
+				t.Errorf("exit status %d, want %d and %q at the end\n%s", status, test.status, test.want, out)
+			}
+		})
 	}
 }

@@ -44,6 +44,7 @@ func TestSonobuoy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
+	t.Parallel()
 	var plugin sonobuoyPlugin
 	if err := kyaml.UnmarshalStrict(read(t, "sonobuoy.yaml"), &plugin); err != nil {
 		t.Fatal(err)
@@ -69,6 +70,7 @@ func TestIndexedJob(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
+	t.Parallel()
 	codec := serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
 	var job *batchv1.Job
 	for document := range bytes.SplitSeq(read(t, "indexed-job.yaml"), []byte("\n---\n")) {

@@ -1,4 +1,4 @@
-# .github/workflows/conformance.yaml: runs the conformance suite on a real kube-apiserver.
+# .github/workflows/conformance.yaml: runs the conformance suite on your API server. README.md says what to replace.
 name: conformance
 on:
   pull_request:
@@ -12,18 +12,13 @@ jobs:
     runs-on: ubuntu-latest
     steps:
     - uses: actions/checkout@v4
-      with:
-        repository: gatehouse-dev/gatehouse
-    - uses: actions/setup-go@v5
-      with:
-        go-version-file: go.mod
-        cache: true # only the first run compiles Kubernetes
-    - name: Cache the real kube-apiserver
-      uses: actions/cache@v4
-      with:
-        path: ~/.cache/gatehouse/envtest
-        key: envtest-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('hack/envtest-assets/**') }}
-    - run: make conformance TARGET=envtest OUT=out FLAGS='--junit-flavor github'
+    - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.1.0 # without inputs, it only installs gatehouse
+    - run: mkdir -p out
+    # REPLACE: build your server, start it in the background, write a kubeconfig, and wait until the server is ready.
+    - run: ./start-my-server kubeconfig >out/server.log 2>&1
+    - run: >-
+        gatehouse conformance --target kubeconfig --kubeconfig kubeconfig --webhook-address 127.0.0.1 --yes
+        --baseline baseline.yaml --out out --junit-flavor github
     - uses: mikepenz/action-junit-report@v5
       if: always()
       with:

@@ -1,30 +1,23 @@
-# .gitlab-ci.yml: runs three shards on a real kube-apiserver and merges their reports. The test report has links to the
-# files of failed cases.
-stages: [build, conformance, report]
+# .gitlab-ci.yml: runs three shards, each on its own instance of your API server, and merges their reports. The test report
+# has links to the files of failed cases. README.md says what to replace.
+stages: [conformance, report]
 
 default:
-  image: golang:1.26
-
-build:
-  stage: build
-  variables:
-    GOCACHE: $CI_PROJECT_DIR/.cache/go-build
-    GOMODCACHE: $CI_PROJECT_DIR/.cache/go-mod
-  cache:
-    key: gatehouse
-    paths: [.cache]
-  script:
-  - git clone --depth 1 https://github.com/gatehouse-dev/gatehouse.git .gatehouse
-  - .gatehouse/hack/go -C .gatehouse build -o "$CI_PROJECT_DIR/bin/gatehouse" ./cmd/gatehouse
-  artifacts:
-    paths: [bin]
+  image: buildpack-deps:stable # REPLACE: an image that can build your server, and has curl
+  before_script:
+  - curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.1.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
 
 conformance:
   stage: conformance
   parallel: 3
   script:
-  - export KUBEBUILDER_ASSETS=$(go run sigs.k8s.io/controller-runtime/tools/setup-envtest@release-0.25 use 1.37.x --print path)
-  - bin/gatehouse conformance --target envtest --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --out "out/shards/$CI_NODE_INDEX"
+  - mkdir -p out
+  # REPLACE: build your server, start it in the background, write a kubeconfig, and wait until the server is ready.
+  # Its URL must be the same in each shard, or the reports cannot be merged: use a fixed port.
+  - ./start-my-server kubeconfig >"out/server-$CI_NODE_INDEX.log" 2>&1
+  - >-
+    ./gatehouse conformance --target kubeconfig --kubeconfig kubeconfig --webhook-address 127.0.0.1 --yes
+    --baseline baseline.yaml --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --out "out/shards/$CI_NODE_INDEX"
   artifacts:
     when: always
     paths: [out]
@@ -35,7 +28,7 @@ report:
   script:
   - mkdir -p out/failures
   - for dir in out/shards/*/failures; do if [ -d "$dir" ]; then cp -R "$dir/." out/failures/; fi; done
-  - bin/gatehouse report --from out/shards/*/report.json --json out/report.json --junit out/junit.xml --junit-flavor gitlab --bundles out/failures
+  - ./gatehouse report --from out/shards/*/report.json --json out/report.json --junit out/junit.xml --junit-flavor gitlab --bundles out/failures
   artifacts:
     when: always
     paths: [out]

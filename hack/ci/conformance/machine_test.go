@@ -8,10 +8,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"go.yaml.in/yaml/v3"
 
@@ -37,40 +37,50 @@ func decode(t *testing.T, name string, out any) {
 	}
 }
 
-// machine runs the shell parts of the samples with fake programs: gatehouse runs a small table on
-// fakeapi, whatever the target; go returns that gatehouse as the build result; kubectl knows one
-// completed Job.
+// machine runs the shell parts of the samples with fake programs: gatehouse runs a few small tables;
+// curl downloads a release with that gatehouse; kubectl knows one completed Job.
 type machine struct {
 	dir string // the working directory of the shell parts
 	env []string
 }
 
-// The fake programs. The arguments of `gatehouse conformance` are appended to $CALLS.
+// release is the version of Gatehouse that all samples use.
+const release = "v0.1.0"
+
+// The fake programs. The arguments of `gatehouse conformance` are appended to $CALLS. In a pod, it
+// runs on fakeapi instead of the cluster.
 var programs = map[string]string{
 	"gatehouse": `#!/bin/sh
 if [ "$1" != conformance ]; then exec "$REAL" "$@"; fi
 echo "$@" >>"$CALLS"
 shift
-for arg do
+[ -z "$POD_IP" ] || for arg do
   shift
   case $skip$arg in
-  --target|--assets|--webhook-address) skip=next: ;;
+  --target|--webhook-address) skip=next: ;;
   next:*) skip= ;;
   *) set -- "$@" "$arg" ;;
   esac
 done
 exec "$REAL" conformance --builtin "$TABLES" --procs 1 "$@"
 `,
-	"go": `#!/bin/sh
+	"curl": `#!/bin/sh
+from=https://github.com/gatehouse-dev/gatehouse/releases/download/` + release + `
+archive() { tar -cf - -C "$PROGRAMS" gatehouse | gzip -n; }
 case "$*" in
-"env GOFLAGS") ;;
-*"build -o "*) while [ "$1" != -o ]; do shift; done; mkdir -p "$(dirname "$2")"; cp "$PROGRAMS/gatehouse" "$2" ;;
-"run sigs.k8s.io/controller-runtime/tools/setup-envtest@"*" --print path") echo /envtest/assets ;;
-*) echo "go $*: unexpected arguments" >&2; exit 1 ;;
+"-fsSL $from/gatehouse_linux_amd64.tar.gz") archive ;;
+*" --remote-name-all $from/gatehouse_` + runtime.GOOS + "_" + runtime.GOARCH + `.tar.gz $from/checksums.txt")
+  shift $(($# - 2))
+  archive >"${1##*/}" && shasum -a 256 "${1##*/}" >checksums.txt ;;
+*) echo "curl $*: unexpected arguments" >&2; exit 22 ;;
 esac
 `,
-	"git": `#!/bin/sh
-[ "$1 $2 $3" = "clone --depth 1" ] && ln -s . "$5"
+	// It stands for the user's commands. Shards share the server, because they need the same URL.
+	"start-my-server": `#!/bin/sh
+[ ! -s "$1" ] || exit 0
+"$REAL" serve --kubeconfig-out "$1" &
+echo $! >server.pid
+until [ -s "$1" ]; do kill -0 $! || exit; sleep 0.01; done
 `,
 	"kubectl": `#!/bin/sh
 [ "$1 $2" = "--namespace gatehouse" ] || exit 1
@@ -118,65 +128,109 @@ cases:
 	return dir
 }
 
-// real is the path of the real gatehouse.
-var real string
+// real is the path of the real gatehouse, and fakes is the directory of the fake programs.
+var real, fakes string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() { // no quick test needs the program
 		os.Exit(m.Run())
 	}
-	build := exec.Command("make", "build") // does nothing if the binary is up to date
-	build.Dir = "../../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "make build: %v\n%s", err, out)
-		os.Exit(1)
-	}
-	var err error
-	if real, err = filepath.Abs("../../../bin/gatehouse"); err != nil {
+	if err := preparePrograms(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Exit(m.Run())
+	defer os.RemoveAll(fakes)
+	m.Run()
+}
+
+// preparePrograms builds gatehouse and writes the fake programs. It runs before the tests: a program
+// that is written while a parallel test starts a process can fail with "text file busy".
+func preparePrograms() (err error) {
+	build := exec.Command("make", "build") // does nothing if the binary is up to date
+	build.Dir = "../../.."
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("make build: %w\n%s", err, out)
+	}
+	if real, err = filepath.Abs("../../../bin/gatehouse"); err != nil {
+		return err
+	}
+	if fakes, err = os.MkdirTemp("", "samples"); err != nil {
+		return err
+	}
+	for name, text := range programs {
+		if err := os.WriteFile(filepath.Join(fakes, name), []byte(text), 0o755); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func newMachine(t *testing.T, tables string, env ...string) *machine {
 	t.Helper()
-	bin := t.TempDir()
-	for name, text := range programs {
-		if err := os.WriteFile(filepath.Join(bin, name), []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
 	m := &machine{dir: t.TempDir()}
-	if err := os.Symlink(filepath.Join(real, "../../hack"), filepath.Join(m.dir, "hack")); err != nil {
-		t.Fatal(err)
-	}
-	m.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "PROGRAMS="+bin, "REAL="+real, "TABLES="+tables,
-		"CALLS="+filepath.Join(bin, "calls"))
+	m.env = append(os.Environ(), "PATH="+fakes+":"+os.Getenv("PATH"), "PROGRAMS="+fakes, "REAL="+real, "TABLES="+tables,
+		"CALLS="+filepath.Join(m.dir, "calls"), "POD_IP=")
 	m.env = append(m.env, env...)
 	return m
 }
 
-// addMakefile gives the machine the real Makefile. The scripts that would compile Kubernetes are
-// fake: the flags of the suite go to gatehouse conformance, which has the same ones.
-func (m *machine) addMakefile(t *testing.T) {
+// webhookTable has one case, which runs only if the server can call a test webhook.
+const webhookTable = `title: A webhook is called
+behaviors: [demo.read]
+webhooks: {hook: {}}
+setup:
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingWebhookConfiguration
+  metadata: {name: "${case}"}
+  webhooks:
+  - name: hook.example.com
+    clientConfig: ${webhook.hook}
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    namespaceSelector: ${thisNamespace}
+    rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+steps:
+- create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}
+  expect: {calls: [hook]}
+cases: [{name: called}]
+`
+
+// newServerMachine returns a machine with the repository of somebody who writes an API server.
+// Besides the named cases, it has one with a webhook.
+func newServerMachine(t *testing.T, names ...string) *machine {
 	t.Helper()
-	if err := os.Remove(filepath.Join(m.dir, "hack")); err != nil {
+	dir := tables(t, names...)
+	m := newMachine(t, dir)
+	if err := errors.Join(
+		os.WriteFile(filepath.Join(dir, "objects/webhook.yaml"), []byte(webhookTable), 0o600),
+		os.WriteFile(filepath.Join(m.dir, "baseline.yaml"), []byte("[]"), 0o600),
+		os.Symlink(filepath.Join(fakes, "start-my-server"), filepath.Join(m.dir, "start-my-server")),
+	); err != nil {
 		t.Fatal(err)
 	}
-	script := func(text string) *fstest.MapFile {
-		return &fstest.MapFile{Data: []byte("#!/bin/sh\n" + text + "\n"), Mode: 0o755}
+	t.Cleanup(func() {
+		stop := exec.Command("sh", "-c", "kill $(cat server.pid)")
+		stop.Dir = m.dir
+		if out, err := stop.CombinedOutput(); err != nil {
+			t.Errorf("stop the server: %v\n%s", err, out)
+		}
+	})
+	return m
+}
+
+// checkRun checks that a report is of the server that start-my-server has started, and that
+// the run got the baseline.
+func (m *machine) checkRun(t *testing.T, name string) {
+	t.Helper()
+	target := m.report(t, name).Target
+	kubeconfig := read(t, filepath.Join(m.dir, "kubeconfig"))
+	if !bytes.Contains(kubeconfig, []byte("server: "+target.Server+"\n")) {
+		t.Errorf("%s is of %s %q, want the server in the kubeconfig", name, target.Name, target.Server)
 	}
-	files := fstest.MapFS{
-		"Makefile":                  {Data: read(t, "../../../Makefile")},
-		"hack/conformance":          script(`[ "$1" = -- ] && shift && exec gatehouse conformance "$@"`),
-		"hack/envtest-assets/build": script("echo /envtest/assets"),
+	if got, want := m.calls(t), "--baseline baseline.yaml"; !strings.Contains(got, want) {
+		t.Errorf("the suite got the arguments %s, want %s among them", got, want)
 	}
-	if err := os.CopyFS(m.dir, files); err != nil {
-		t.Fatal(err)
-	}
-	m.env = append(m.env, "MAKEFLAGS=") // of the make that runs this test
 }
 
 // run runs a script as CI systems do and returns its exit status and output.

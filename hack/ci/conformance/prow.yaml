@@ -1,7 +1,6 @@
-# A periodic Prow job. TestGrid shows the junit.xml in its artifacts: one row for each case with the metric duration-seconds,
-# and the row "run" with the metrics of the run: case-p50-seconds, case-p90-seconds and case-p99-seconds.
-# Prow has no cache, so each run compiles Kubernetes. If your cluster has a volume for that, mount it, and set GOCACHE
-# and GOMODCACHE to directories in it.
+# A periodic Prow job that runs the conformance suite on your API server. README.md says what to replace.
+# TestGrid shows the junit.xml in its artifacts: one row for each case with the metric duration-seconds, and the row "run"
+# with the metrics of the run: case-p50-seconds, case-p90-seconds and case-p99-seconds.
 periodics:
 - name: periodic-admission-conformance
   interval: 6h
@@ -10,22 +9,24 @@ periodics:
     timeout: 1h
     grace_period: 2m
   extra_refs:
-  - org: gatehouse-dev
-    repo: gatehouse
+  - org: my-org # REPLACE: the repository of your server
+    repo: my-server
     base_ref: main
   annotations:
     testgrid-dashboards: admission
     testgrid-tab-name: conformance
-    description: Admission conformance of kube-apiserver
+    description: Admission conformance of the API server
   spec:
     containers:
-    - image: golang:1.26
+    - image: buildpack-deps:stable # REPLACE: an image that can build your server, and has curl
       command: [bash, -ec]
       args:
       - |
-        KUBEBUILDER_ASSETS=$(go run sigs.k8s.io/controller-runtime/tools/setup-envtest@release-0.25 use 1.37.x --print path)
-        export KUBEBUILDER_ASSETS
-        make conformance TARGET=envtest OUT="$ARTIFACTS" FLAGS='--junit-flavor testgrid'
+        curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.1.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
+        # REPLACE: build your server, start it in the background, write a kubeconfig, and wait until the server is ready.
+        ./start-my-server kubeconfig >"$ARTIFACTS/server.log" 2>&1
+        ./gatehouse conformance --target kubeconfig --kubeconfig kubeconfig --webhook-address 127.0.0.1 --yes \
+          --baseline baseline.yaml --out "$ARTIFACTS" --junit-flavor testgrid
       resources:
         requests: {cpu: "4", memory: 4Gi}
         limits: {cpu: "4", memory: 4Gi}

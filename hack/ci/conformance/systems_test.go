@@ -1,5 +1,5 @@
 // Package samples tests the samples in this directory: it decodes each file strictly and runs its
-// shell parts with fake programs.
+// shell parts with fake programs. gatehouse serve takes the place of the user's API server.
 package samples
 
 import (
@@ -32,16 +32,17 @@ type (
 	}
 	gitLabFile struct {
 		Stages  []string
-		Default struct{ Image string }
+		Default struct {
+			Image        string
+			BeforeScript []string `yaml:"before_script"`
+		}
 
-		Build, Conformance, Report gitLabJob
+		Conformance, Report gitLabJob
 	}
 	gitLabJob struct {
 		Stage     string
 		When      string
 		Parallel  int
-		Variables map[string]string
-		Cache     map[string]any
 		Script    []string
 		Artifacts struct {
 			When    string
@@ -70,23 +71,27 @@ func TestGitHubActions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
+	t.Parallel()
 	var workflow gitHubWorkflow
 	decode(t, "github-actions.yaml", &workflow)
-	m := newMachine(t, tables(t, "a", "b"))
-	m.addMakefile(t)
+	m := newServerMachine(t, "a")
 	for _, step := range workflow.Jobs["conformance"].Steps {
+		if step.Uses == "gatehouse-dev/gatehouse/hack/ci/action@"+release {
+			if status, out := m.runAction(t, nil); status != 0 {
+				t.Fatalf("the action: exit status %d\n%s", status, out)
+			}
+		}
 		if step.Run != "" {
-			m.must(t, step.Run)
+			m.must(t, withGitHubPath+step.Run)
 		}
 		if path, isReader := step.With["report_paths"].(string); isReader {
 			read(t, filepath.Join(m.dir, path))
 		}
 	}
 	m.checkWhole(t, "out/report.json", 2, 0)
-	for _, want := range []string{"--target envtest", "--junit-flavor github"} {
-		if got := m.calls(t); !strings.Contains(got, want) {
-			t.Errorf("the suite got the arguments %s, want %s among them", got, want)
-		}
+	m.checkRun(t, "out/report.json")
+	if got, want := m.calls(t), "--junit-flavor github"; !strings.Contains(got, want) {
+		t.Errorf("the suite got the arguments %s, want %s among them", got, want)
 	}
 }
 
@@ -94,27 +99,30 @@ func TestGitLabCI(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
+	t.Parallel()
 	var file gitLabFile
 	decode(t, "gitlab-ci.yaml", &file)
-	for _, job := range []gitLabJob{file.Build, file.Conformance, file.Report} {
+	for _, job := range []gitLabJob{file.Conformance, file.Report} {
 		if !slices.Contains(file.Stages, job.Stage) {
 			t.Errorf("unknown stage %s", job.Stage)
 		}
 	}
-	m := newMachine(t, tables(t, "a", "b", "wrong", "d", "e"))
-	script := func(job gitLabJob) string { return strings.Join(job.Script, "\n") }
-	m.must(t, script(file.Build), "CI_PROJECT_DIR="+m.dir)
+	m := newServerMachine(t, "a", "b", "wrong")
+	script := func(job gitLabJob) string {
+		return strings.Join(slices.Concat(file.Default.BeforeScript, job.Script), "\n")
+	}
 	for i := range file.Conformance.Parallel {
-		status, out := m.run(t, script(file.Conformance), "CI_PROJECT_DIR="+m.dir,
+		status, out := m.run(t, script(file.Conformance),
 			fmt.Sprintf("CI_NODE_INDEX=%d", i+1), fmt.Sprintf("CI_NODE_TOTAL=%d", file.Conformance.Parallel))
 		if want := map[int]int{2: 1}[i]; status != want {
 			t.Errorf("shard %d: exit status %d, want %d\n%s", i+1, status, want, out)
 		}
+		m.checkRun(t, fmt.Sprintf("out/shards/%d/report.json", i+1))
 	}
-	if status, out := m.run(t, script(file.Report), "CI_PROJECT_DIR="+m.dir); status != 1 {
+	if status, out := m.run(t, script(file.Report)); status != 1 {
 		t.Errorf("gatehouse report: exit status %d, want 1\n%s", status, out)
 	}
-	m.checkWhole(t, "out/report.json", 5, 1)
+	m.checkWhole(t, "out/report.json", 4, 1)
 	link := regexp.MustCompile(`\[\[ATTACHMENT\|(.*)\]\]`).FindSubmatch(
 		read(t, filepath.Join(m.dir, file.Report.Artifacts.Reports["junit"])))
 	if link == nil {
@@ -129,11 +137,12 @@ func TestJenkins(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
+	t.Parallel()
 	pipeline := string(read(t, "Jenkinsfile"))
 	if strings.Count(pipeline, "{") != strings.Count(pipeline, "}") {
 		t.Error("Jenkinsfile: the braces do not match")
 	}
-	m := newMachine(t, tables(t, "a", "b"))
+	m := newServerMachine(t, "a")
 	parts := regexp.MustCompile(`(?s)\bsh '''(.*?)'''|\bsh '([^'\n]+)'`).FindAllStringSubmatch(pipeline, -1)
 	if len(parts) != 2 {
 		t.Fatalf("the Jenkinsfile has %d shell parts, want 2", len(parts))
@@ -142,6 +151,7 @@ func TestJenkins(t *testing.T) {
 		m.must(t, part[1]+part[2])
 	}
 	m.checkWhole(t, "out/report.json", 2, 0)
+	m.checkRun(t, "out/report.json")
 	for _, path := range regexp.MustCompile(`'(out/junit[^']*)'`).FindAllStringSubmatch(pipeline, -1) {
 		read(t, filepath.Join(m.dir, path[1]))
 	}
@@ -151,6 +161,7 @@ func TestProw(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
+	t.Parallel()
 	var config prowConfig
 	if err := kyaml.UnmarshalStrict(read(t, "prow.yaml"), &config); err != nil {
 		t.Fatal(err)
@@ -160,13 +171,30 @@ func TestProw(t *testing.T) {
 		if !job.Decorate || len(job.ExtraRefs) != 1 || !slices.Equal(c.Command, []string{"bash", "-ec"}) {
 			t.Errorf("%s: %+v", job.Name, job)
 		}
-		m := newMachine(t, tables(t, "a", "b"))
-		m.addMakefile(t)
-		m.must(t, c.Args[0], "ARTIFACTS="+filepath.Join(m.dir, "artifacts"))
+		m := newServerMachine(t, "a")
+		m.must(t, `mkdir "$ARTIFACTS"`+"\n"+c.Args[0], "ARTIFACTS="+filepath.Join(m.dir, "artifacts"))
 		m.checkWhole(t, "artifacts/report.json", 2, 0)
+		m.checkRun(t, "artifacts/report.json")
 		if junit := read(t, filepath.Join(m.dir, "artifacts", "junit.xml")); !bytes.Contains(junit,
 			[]byte(`name="duration-seconds"`)) {
 			t.Errorf("junit.xml has no duration-seconds for TestGrid: %s", junit)
+		}
+	}
+}
+
+// TestRelease checks that all samples and their pages name the same release of Gatehouse.
+func TestRelease(t *testing.T) {
+	version := regexp.MustCompile(`\bv\d+\.\d+\.\d+`)
+	for _, pattern := range []string{"../*/*.yaml", "../*/README.md", "Containerfile", "Jenkinsfile"} {
+		names, err := filepath.Glob(pattern)
+		if err != nil || len(names) == 0 {
+			t.Fatalf("no file matches %s: %v", pattern, err)
+		}
+		for _, name := range names {
+			got := slices.Compact(version.FindAllString(string(read(t, name)), -1))
+			if !slices.Equal(got, []string{release}) {
+				t.Errorf("%s names the versions %q, want only %s", name, got, release)
+			}
 		}
 	}
 }

@@ -10,27 +10,12 @@ jobs:
     runs-on: ubuntu-latest
     steps:
     - uses: actions/checkout@v4
-    - uses: actions/checkout@v4
-      with: {repository: gatehouse-dev/gatehouse, ref: COMMIT, path: .gatehouse}
+    - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.1.0 # without inputs, it only installs gatehouse
+    # REPLACE these two steps: build the program that gatehouse.yaml runs. It can be in any language.
     - uses: actions/setup-go@v5
-      with: {go-version-file: .gatehouse/go.mod, cache: false} # its cache is saved only if the job passes
-    - uses: actions/cache/restore@v4
-      id: cache
-      with:
-        key: webhook-${{ hashFiles('go.sum', '.gatehouse/go.sum') }}
-        path: |
-          ~/.cache/go-build
-          ~/go/pkg/mod
-    - run: .gatehouse/hack/go -C .gatehouse build -o bin/gatehouse ./cmd/gatehouse
+      with: {go-version-file: go.mod}
     - run: go build -o bin/manager ./cmd
-    - uses: actions/cache/save@v4 # before the check, which may fail
-      if: steps.cache.outputs.cache-hit != 'true'
-      with:
-        key: ${{ steps.cache.outputs.cache-primary-key }}
-        path: |
-          ~/.cache/go-build
-          ~/go/pkg/mod
-    - run: .gatehouse/bin/gatehouse webhook --strict --baseline baseline.yaml --out out
+    - run: gatehouse webhook --strict --baseline baseline.yaml --out out
     - uses: github/codeql-action/upload-sarif@v4 # the token for a fork may not write
       if: always() && hashFiles('out/results.sarif') != '' && !github.event.pull_request.head.repo.fork
       with: {sarif_file: out/results.sarif}
