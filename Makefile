@@ -1,7 +1,7 @@
 # `make` lists the targets.
 
 TARGET ?= fakeapi
-OUT    ?= out/$(if $(WEBHOOK),webhook-)$(TARGET)$(KUBERNETES:%=-%)$(patsubst $(CURDIR)/%,/%,$(abspath $(WEBHOOK)))
+OUT    ?= out/$(if $(WEBHOOK),webhook-)$(TARGET)$(KUBERNETES:%=-%)$(subst $(CURDIR)/,/,$(abspath $(WEBHOOK)))
 
 # These arrive as they were typed. make would expand the $ of a regular expression.
 override FOCUS  := $(value FOCUS)

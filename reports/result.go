@@ -18,8 +18,8 @@ type Result struct {
 	Name string `json:"name"`
 	// Subject says what was tested, for the headline.
 	Subject string `json:"subject"`
-	// WebhookServer identifies the webhook server under test, such as "webhook.shop.svc". It stays the same
-	// from run to run, and is part of the names of JUnit tests and of the SARIF category.
+	// WebhookServer identifies the webhook server under test, such as "webhook.shop.svc". It stays
+	// the same from run to run, and is part of the names of JUnit tests and of the SARIF category.
 	WebhookServer string `json:"webhookServer,omitempty"`
 	// Suite is the version of Gatehouse that ran.
 	Suite string `json:"suite,omitempty"`

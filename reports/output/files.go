@@ -66,8 +66,8 @@ func Formats() []Format {
 		},
 	}, {
 		Name: "sarif", File: "results.sarif", Description: "SARIF for code scanning", mark: `"id": "gatehouse/`,
-		write: func(w io.Writer, _ Options, all ...reports.Report) error {
-			return sarif.Write(w, all[0], sarif.Options{Directory: directoryInRepository()})
+		write: func(w io.Writer, o Options, all ...reports.Report) error {
+			return sarif.Write(w, all[0], sarif.Options{Prefix: o.JUnitPrefix, Directory: directoryInRepository()})
 		},
 	}, {
 		Name: "json", File: reportFile, Description: "JSON", mark: "\",\n  \"exitStatus\": ",

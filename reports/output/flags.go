@@ -56,7 +56,7 @@ func (f *Flags) AddTo(set *pflag.FlagSet, focus string) {
 // AddJUnitFlags defines only --junit-flavor and --junit-prefix.
 func AddJUnitFlags(set *pflag.FlagSet, flavor, prefix *string) {
 	set.StringVar(prefix, "junit-prefix", "",
-		"the `NAME` that keeps the tests in junit.xml apart from those of other runs; it replaces the target's name")
+		"the `NAME` that keeps the JUnit tests and the SARIF category apart from those of other runs")
 	set.StringVar(flavor, "junit-flavor", JUnitFlavors()[0],
 		"the `FORMAT` of junit.xml: portable, or for gitlab, github or testgrid")
 }

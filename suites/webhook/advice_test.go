@@ -63,7 +63,8 @@ func TestFixIgnoresAMissingObject(t *testing.T) {
 			http.Error(w, "the disk is full", http.StatusInternalServerError)
 		}), nil
 	}
-	wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{generalFix: 1, "fix: .*(404|object)": 0})
+	got := unwrapped(checkWithClock(t, o, newFakeClock()))
+	wantMatches(t, got, map[string]int{generalFix: 1, "fix: .*(404|object)": 0})
 }
 
 func TestFixForACrash(t *testing.T) {
@@ -78,7 +79,7 @@ func TestFixForACrash(t *testing.T) {
 				panic("the disk is full")
 			}
 		}},
-		"an absent field": {want: "fix: Allow or deny such an object. Optional fields", crash: func(r admission.Request) {
+		"an absent field": {want: "fix: .*Optional fields may be absent", crash: func(r admission.Request) {
 			if r.Operation == "CREATE" && r.Name == "sky" && !strings.Contains(string(r.Object.Raw), "shape") {
 				panic("no shape")
 			}
@@ -103,6 +104,30 @@ func TestFixForACrash(t *testing.T) {
 			o.Focus = "contract.answers$"
 			wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: ": 1, test.want: 1})
 		})
+	}
+}
+
+// TestFixForAnEmptyValue has a typed defaulter. It defaults the whole policy only if that is absent, and
+// writes an empty order into a policy without one.
+func TestFixForAnEmptyValue(t *testing.T) {
+	t.Parallel()
+	const order = "properties: {order: {type: string, enum: [any]}}"
+	for want, required := range map[string]string{
+		"Without the patch, the object is valid": "[]", "without the patch, the object is invalid": "[order]",
+	} {
+		policy := "{type: object, required: " + required + ", " + order + "}"
+		o := agentProject(t, structOf("policy: "+policy), "agents", "{}")
+		o.Focus = "contract.valid-result$"
+		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
+			switch object := string(r.Object.Raw); {
+			case strings.Contains(object, `"policy":{}`):
+				return admission.Patched("", jsonpatch.NewOperation("add", "/spec/policy/order", ""))
+			case strings.Contains(object, `"spec":{}`):
+				return admission.Patched("", jsonpatch.NewOperation("add", "/spec/policy", map[string]any{"order": "any"}))
+			}
+			return admission.Allowed("")
+		})
+		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: ": 1, "fix: .*" + want: 1})
 	}
 }
 

@@ -3,6 +3,7 @@ package webhook_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,7 +16,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -25,7 +25,7 @@ func namesInReports(t *testing.T, o webhook.Options) sets.Set[string] {
 	t.Helper()
 	dir := t.TempDir()
 	o.Focus, o.Inputs = "^test/|contract.(process.starts|endpoint.tls)", 1
-	o.Reports = output.Files{Dir: dir}
+	o.Reports.Dir = dir
 	_, _ = webhook.Check(t.Context(), o) // the reports have the error
 	name, names := regexp.MustCompile(`(testsuite name=|classname=)"[^"]*"|"id": "gatehouse/[^"]*"`), sets.New[string]()
 	for _, file := range []string{"junit.xml", "results.sarif"} {
@@ -45,6 +45,11 @@ func TestTwoWebhooksShareNoName(t *testing.T) {
 	if shared := names.Intersection(namesInReports(t, project(t, nil, other))); len(shared) > 0 {
 		t.Errorf("both webhooks have %q", sets.List(shared))
 	}
+	prefixed := project(t, nil, nil)
+	prefixed.Reports.JUnitPrefix = "staging"
+	if shared := names.Intersection(namesInReports(t, prefixed)); len(shared) > 0 {
+		t.Errorf("in spite of the prefix, both runs have %q", sets.List(shared))
+	}
 }
 
 func TestFailedStartKeepsTheNames(t *testing.T) {
@@ -63,6 +68,7 @@ func denyWithCauses(context.Context, admission.Request) admission.Response {
 	response := admission.Denied("Rules are not valid")
 	response.Result.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{
 		{Field: "data.weight", Message: "correct-horse is not a number"}, {Message: "are not valid"}, {Message: "a is empty"},
+		{Field: "data.size", Message: "not valid"},
 	}}
 	return response
 }
@@ -81,10 +87,21 @@ func TestCausesOfADenial(t *testing.T) {
 		"test/(cause|message)": 0, "test/other": 1, "test/allowed": 1, "contract.samples.admitted": 1,
 	})
 	shown := strings.Join(strings.Fields(text(report)), " ")
-	reason := regexp.MustCompile(`Rules are not valid: a is empty; data.weight: \S+ is not a number`)
-	if strings.Contains(shown, "horse") || len(reason.FindAllString(shown, -1)) < 3 {
-		t.Errorf("want the redacted causes in each of the three failures, got:\n%s", text(report))
+	reason := regexp.MustCompile(`Rules are not valid: a is empty; data.size: not valid; data.weight: \S+ is not a number`)
+	if strings.Contains(shown, "horse") || len(reason.FindAllString(shown, -1)) < 4 {
+		t.Errorf("want the redacted causes in each of the three failures, and as the actual text, got:\n%s", text(report))
 	}
+}
+
+func TestCausesOfAServerErrorDoNotMatch(t *testing.T) {
+	t.Parallel()
+	o := answering(t, func(ctx context.Context, r admission.Request) admission.Response {
+		response := denyWithCauses(ctx, r)
+		response.Result.Code = http.StatusInternalServerError
+		return response
+	}, map[string]string{"test.yaml": "cases: [{create: red.yaml, expect: {denied: a is empty}}]"})
+	o.Inputs = webhook.NoInputs
+	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"^FAIL.* test/red": 1})
 }
 
 func TestWebhooksWithOneHandlerShareAnEntry(t *testing.T) {

@@ -22,6 +22,8 @@ import (
 
 // Options are the options of Write.
 type Options struct {
+	// Prefix, if not empty, keeps the category apart from that of other runs.
+	Prefix string
 	// Directory is the working directory of the run, relative to the root of the repository. GitHub
 	// finds files by their paths in the repository.
 	Directory string
@@ -36,7 +38,7 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 	s.notify(sarif.LevelNote, r.Summary)
 	// An upload to GitHub replaces the earlier results with the same id, so each command and each
 	// webhook server has its own.
-	category := strings.Fields(layout.Line("gatehouse " + r.Name + " " + r.WebhookServer))
+	category := strings.Fields(layout.Line("gatehouse " + r.Name + " " + o.Prefix + " " + r.WebhookServer))
 	s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().WithID(strings.Join(category, "/") + "/"))
 	levels := map[string]string{
 		layout.Failure: sarif.LevelError, layout.Warning: sarif.LevelWarning, layout.Note: sarif.LevelNote,

@@ -192,3 +192,22 @@ func TestSpellOut(t *testing.T) {
 		}
 	}
 }
+
+func TestHandler(t *testing.T) {
+	newWebhook := func(path, resource string) *installation.Webhook {
+		h := &installation.Webhook{}
+		h.ClientConfig.Service = &admissionregistrationv1.ServiceReference{Name: "a", Namespace: "a", Path: &path}
+		rule := admissionregistrationv1.Rule{APIGroups: []string{""}, Resources: []string{resource}}
+		h.Rules = []admissionregistrationv1.RuleWithOperations{{Rule: rule}}
+		return h
+	}
+	same, mutating := newWebhook("/", "pods"), newWebhook("/", "pods")
+	same.Name, same.ClientConfig.Service.Port, mutating.Mutating = "other", new(int32(443)), true
+	for other, want := range map[*installation.Webhook]bool{
+		same: true, mutating: false, newWebhook("/b", "pods"): false, newWebhook("/", "secrets"): false,
+	} {
+		if got := newWebhook("/", "pods").Handler() == other.Handler(); got != want {
+			t.Errorf("%s: got %t, want %t", other.Handler(), got, want)
+		}
+	}
+}

@@ -231,7 +231,7 @@ func (h *Webhook) HasSideEffects() bool {
 func (h *Webhook) Path() string { return URLPath(h.ClientConfig) }
 
 // Handler returns a string that is equal for webhooks whose reviews the same code answers, such as
-// those that differ only in their selectors. They have the same type, server and path.
+// those that differ only in their selectors. They have the same type, server, path and resources.
 func (h *Webhook) Handler() string {
 	if h.IsConversion { // one path often converts all kinds, with separate code for each
 		return h.Name
@@ -240,7 +240,7 @@ func (h *Webhook) Handler() string {
 	if service := h.ClientConfig.Service; service != nil {
 		address = fmt.Sprint(h.ServerName(), ":", ptr.Deref(service.Port, 443), h.Path())
 	}
-	return fmt.Sprintf("%s mutating=%t", address, h.Mutating)
+	return fmt.Sprintf("%s mutating=%t %v", address, h.Mutating, ResourcesIn(h.Rules...))
 }
 
 // ServerName returns the name for which the certificate of the webhook's server must be valid.

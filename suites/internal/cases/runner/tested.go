@@ -67,7 +67,7 @@ type Responses struct {
 	// IsCalled says for each admission webhook, by name, whether it was called for the request.
 	IsCalled map[string]bool
 	// Denials and Warnings are collected from the responses of all webhooks. The message of a denial
-	// includes its causes.
+	// is the text that expect.denied searches.
 	Denials  []metav1.Status
 	Warnings []string
 	// Problem says which webhook crashed, was too slow or sent an invalid response, or is "".
@@ -121,6 +121,10 @@ func (a Responses) check(expect format.Expect, got *client.Response, s format.St
 		}}, nil
 	case slices.ContainsFunc(a.Denials, hasText):
 		expect.Denied = new("") // the error has only one of several denials, and lacks its causes
+	default:
+		return []reports.Failure{
+			compare.Difference(path, "the message does not contain this text", *expect.Denied, a.Denials[0].Message),
+		}, nil
 	}
 	return compare.Response(expect, got, s)
 }

@@ -35,7 +35,8 @@ func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Respon
 	responses.Explanation = strings.Join(lines, "\n")
 	for _, c := range result.Calls {
 		if result.Denied() && c.Denies() {
-			responses.Denials = append(responses.Denials, metav1.Status{Code: c.Status().Code, Message: c.RawReason()})
+			denial := metav1.Status{Code: c.Status().Code, Message: c.TextForCases()}
+			responses.Denials = append(responses.Denials, denial)
 		}
 		responses.Warnings = append(responses.Warnings, c.Response.Warnings...)
 		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // Gatehouse registers a longer timeout

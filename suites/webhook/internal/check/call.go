@@ -107,13 +107,23 @@ func (c *Call) Status() metav1.Status {
 // message lacks. It is redacted.
 func (c *Call) Reason() string { return c.Redactor.Text(c.RawReason()) }
 
+// TextForCases returns the text that {denied: TEXT} searches, which is not redacted. For a server
+// error, it lacks the causes: they can have a stack trace, which a case could match by accident.
+func (c *Call) TextForCases() string {
+	if c.HasServerError() {
+		return cmp.Or(c.Response.Result.Message, string(c.Response.Result.Reason))
+	}
+	return c.RawReason()
+}
+
 // RawReason is Reason with the values of Secrets. Do not show it.
 func (c *Call) RawReason() string {
 	status := cmp.Or(c.Response.Result, &metav1.Status{})
 	message, causes := cmp.Or(status.Message, string(status.Reason)), sets.New[string]()
 	for _, cause := range cmp.Or(status.Details, &metav1.StatusDetails{}).Causes {
-		if !strings.Contains(message, cause.Message) {
-			causes.Insert(strings.TrimPrefix(cause.Field+": "+cause.Message, ": ")) // as kubectl prints it
+		text := cmp.Or(cause.Message, string(cause.Type))
+		if !strings.Contains(message, cause.Field) || !strings.Contains(message, cause.Message) {
+			causes.Insert(strings.Trim(cause.Field+": "+text, ": ")) // as kubectl prints it
 		}
 	}
 	list := strings.Join(sets.List(causes), "; ") // sorted, because a webhook may collect them in a Go map

@@ -61,9 +61,9 @@ type Server struct {
 
 	mu       sync.Mutex
 	routes   map[*installation.Webhook]route
-	result   *check.Result // of the current step, or nil
-	user     check.User    // of the current step
-	resource schema.GroupResource
+	result   *check.Result        // of the current step, or nil
+	user     check.User           // of the current step
+	resource schema.GroupResource // of the current step
 }
 
 // route holds the settings for calling a webhook. They are copied, because the program can change

@@ -45,8 +45,8 @@ func validResultChecks() []*check.Check {
 			ID: "contract.valid-result.fields", Level: reports.LevelWarning,
 			Statement: "A patch sets only fields that the kind has.",
 			Effect:    "The change has no effect, because API servers drop unknown fields without an error.",
-			Fix: "Correct the path or the name of the field: the spec of a pod in a workload is at " +
-				"/spec/template/spec. If the field is new, add it to the schema in the CRD.",
+			Fix: "Correct the path or the name of the field. If it is a new field of a custom resource, add it to " +
+				"the schema.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
 		Scope: check.Inputs, Requests: sendRequests, Observe: noUnknownFields,
@@ -93,7 +93,12 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 		f.Effect = "Users who omit these fields get an error about the patch, not that of the validating webhook."
 	case hasOnlyInvalidZeros(p, r):
 		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" zeros"
-		f.Fix = "Omit empty fields from the patch. If they must be set, make them required in the schema."
+		f.Fix = "Set a valid default here too, or accept the warning in a baseline: without the patch, the " +
+			"object is invalid as well."
+		if p.Control(r.Step, check.AllWebhooks).Allowed() {
+			f.Fix = "Without the patch, the object is valid. So add nothing below the field that it lacks, or make " +
+				"that field required in the schema."
+		}
 	case needsMadeUpStatus(p, r):
 		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" generated"
 		f.Effect = "If a controller writes such a status, its request fails."
@@ -149,7 +154,7 @@ func fixForRejection(r *check.Result, blamed *check.Operation) string {
 	case r.Verb != check.Create && slices.ContainsFunc(r.Causes, isImmutable):
 		return "Make this change only in a CREATE: the field cannot change later."
 	}
-	return "Make the patch give the field in the message a valid value for this object too, or leave the field as it is."
+	return "Make the patch leave this object valid: the message names the field."
 }
 
 // needsSpec reports whether the object of a request has no spec, and would be invalid with

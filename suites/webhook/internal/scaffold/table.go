@@ -169,7 +169,7 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 			remark(r, "is left out, because its outcome differed between two runs")
 			continue
 		case a.Denied() && r.isForSample:
-			remark(r, "is a sample, but it is denied: "+a.reason)
+			remark(r, "is a sample, but it is denied: "+cmp.Or(a.reason, a.Reason()))
 		}
 		list.NewName(r.name)
 		list.WriteString(t.caseOf(r, expectation(ctx, server, r, a, b)))
@@ -211,7 +211,7 @@ func responseOf(c cases.Result) response {
 	}
 	for _, call := range a.Calls {
 		if call == a.Denial && call.RawReason() == call.Reason() {
-			a.reason = names.Replace(call.Reason())
+			a.reason = names.Replace(call.TextForCases())
 		}
 		for _, warning := range call.Response.Warnings {
 			if slices.Contains(a.Warnings, warning) {

@@ -161,8 +161,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 		if d := w.Counts.Decisions(h); d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.Counts.HasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
-				Fix: "Add a case that the webhook denies, changes or converts (--tests). If it is only a stub, " +
-					"accept the gap in a baseline.",
+				Fix: "Add a case that the webhook denies, changes or converts (--tests). If no request can " +
+					"make it do that, accept the gap in a baseline.",
 			})
 		}
 		if w.hasVaried {
