@@ -113,7 +113,7 @@ func TestFixForAnEmptyValue(t *testing.T) {
 	t.Parallel()
 	const order = "properties: {order: {type: string, enum: [any]}}"
 	for want, required := range map[string]string{
-		"Without the patch, the object is valid": "[]", "without the patch, the object is invalid": "[order]",
+		"Only the patch makes this field invalid": "[]", "is invalid without the patch too": "[order]",
 	} {
 		policy := "{type: object, required: " + required + ", " + order + "}"
 		o := agentProject(t, structOf("policy: "+policy), "agents", "{}")

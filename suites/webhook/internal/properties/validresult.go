@@ -93,12 +93,7 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 		f.Effect = "Users who omit these fields get an error about the patch, not that of the validating webhook."
 	case hasOnlyInvalidZeros(p, r):
 		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" zeros"
-		f.Fix = "Set a valid default here too, or accept the warning in a baseline: without the patch, the " +
-			"object is invalid as well."
-		if p.Control(r.Step, check.AllWebhooks).Allowed() {
-			f.Fix = "Without the patch, the object is valid. So add nothing below the field that it lacks, or make " +
-				"that field required in the schema."
-		}
+		f.Fix = fixForZeros(p, r)
 	case needsMadeUpStatus(p, r):
 		f.Level, f.KeyPart = reports.LevelWarning, cmp.Or(f.KeyPart, r.ID)+" generated"
 		f.Effect = "If a controller writes such a status, its request fails."
@@ -272,6 +267,18 @@ func hasOnlyInvalidZeros(p *check.Pass, r *check.Result) bool {
 		}
 	}
 	return len(invalid) == 0
+}
+
+// fixForZeros returns the fix if hasOnlyInvalidZeros is true. It compares single fields, because a
+// shrunk object may also lack others that the patch fills.
+func fixForZeros(p *check.Pass, r *check.Result) string {
+	unpatched := p.Control(r.Step, check.AllWebhooks).InvalidFields()
+	isValidUnpatched := func(field edit.Path) bool { return !slices.ContainsFunc(unpatched, field.HasPrefix) }
+	if slices.ContainsFunc(r.InvalidFields(), isValidUnpatched) {
+		return "Only the patch makes this field invalid. Do not add an absent struct with empty values, as " +
+			"encoding a typed object does. Or deny such an object with a clear message."
+	}
+	return "This field is invalid without the patch too. Give it a valid default, or accept the warning in a baseline."
 }
 
 func hasZero(value any) bool {
