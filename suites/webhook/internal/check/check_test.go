@@ -118,16 +118,6 @@ func TestFindingMustOccurAgain(t *testing.T) {
 	}
 }
 
-func TestUnconfirmedNoteIsNotAGap(t *testing.T) {
-	tested, c := &fake{}, allows()
-	tested.denies = func(check.Object) bool { return tested.requests == 1 }
-	c.Level = reports.LevelNote
-	got := run(t, tested, check.Options{Checks: []*check.Check{c}})
-	if len(got.Findings) != 1 || !strings.Contains(got.Findings[0].Message, "did not occur again") || got.Gap().Reason != "" {
-		t.Errorf("got %+v, want only a note that did not occur again", got)
-	}
-}
-
 func TestUnconfirmedGapDoesNotRepeatAFinding(t *testing.T) {
 	seen, other := check.Finding{Check: allows(), CausePart: "seen"}, check.Finding{Check: allows(), Message: "other"}
 	s := check.Summary{Check: allows(), Findings: []check.Finding{seen}, Unconfirmed: []check.Finding{seen}}

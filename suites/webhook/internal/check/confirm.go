@@ -108,14 +108,11 @@ func (r *run) confirm(findings []Finding) {
 			seen = Repetitions{Runs: effort.Never, HasOtherCause: r.isChangedByController(f, last.latest[f.Result.ID])}
 			recurrence = seen.Recurrence(effort)
 		}
-		switch summary := r.summaries[f.Check]; {
-		case recurrence == Always, recurrence == Flaky:
+		switch summary := r.summaries[f.Check]; recurrence {
+		case Always, Flaky:
 			r.addConfirmed(f, slices.DeleteFunc(slices.Clone(repeated[id]), f.outweighs))
-		case recurrence == Unrelated:
+		case Unrelated:
 			summary.Races = append(summary.Races, f)
-		case f.isNote(): // a gap would weigh more than the note itself
-			f.Message += " (this did not occur again)"
-			r.addConfirmed(f, []Finding{f})
 		default:
 			summary.Unconfirmed = append(summary.Unconfirmed, f)
 		}

@@ -186,7 +186,9 @@ func (r *run) replay(wrong *Result) {
 	origin := &Check{isReplay: true, Run: func(p *Pass) Outcome {
 		// Build the request for a batch from p.Input, so that narrow can try it with fewer edits.
 		if wrong.Input.IsBatch && wrong.Verb == Create && !wrong.IsForReader() {
-			p.Created()
+			step := Creation(p.Object())
+			step.Without, step.Mode = wrong.Without, wrong.Mode // a control request fails only as such
+			p.Do(step)
 		} else {
 			p.Repeat(wrong.Step)
 		}

@@ -70,3 +70,43 @@ func TestNoteDoesNotHideARecordedFailure(t *testing.T) {
 		t.Errorf("got findings for the samples %q, want %q", got, want)
 	}
 }
+
+// badControl is a badPatcher whose patch is rejected only if the conversions are skipped.
+type badControl struct{ badPatcher }
+
+func (b *badControl) Send(ctx context.Context, step check.Step) *check.Result {
+	if step.Without != check.OtherVersions {
+		return b.fake.Send(ctx, step)
+	}
+	return b.badPatcher.Send(ctx, step)
+}
+
+func TestControlOfABatchIsRepeatedAsAControl(t *testing.T) {
+	observer := &check.Check{Scope: check.Samples, Requests: func(*check.Pass) {}}
+	observer.Observe = func(_ *check.Pass, r *check.Result) check.Outcome {
+		if r.Rejected() {
+			return check.Failedf(r, "it is rejected")
+		}
+		return check.Passed(r)
+	}
+	sender := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		if p.IsBatch {
+			p.Control(check.Creation(p.Object()), check.OtherVersions)
+		}
+		return check.Passed()
+	}}
+	s := sample()
+	batch := check.Input{Sample: s, IsBatch: true, Edits: edit.Edits{
+		{Op: edit.Set, Path: edit.Path{"spec", "a"}, Value: "a"}, {Op: edit.Set, Path: edit.Path{"spec", "b"}, Value: "b"},
+	}}
+	tested := &badControl{badPatcher{mutating: &installation.Webhook{Mutating: true}}}
+	summaries, _, err := check.Run(t.Context(), tested, check.Options{
+		Checks: []*check.Check{observer, sender}, Samples: []*check.Sample{s}, ExtraInputs: []check.Input{batch},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := summaries[0]; len(got.Findings) != 1 || len(got.Unconfirmed) > 0 {
+		t.Errorf("got %d findings and %d unconfirmed ones, want one finding", len(got.Findings), len(got.Unconfirmed))
+	}
+}

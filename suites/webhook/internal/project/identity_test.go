@@ -31,9 +31,9 @@ func TestServerID(t *testing.T) {
 	const ofA, ofB = "{service: {name: a, namespace: shop}}", "{service: {name: b, namespace: shop}}"
 	for name, test := range map[string]struct{ manifests, workload, want string }{
 		"a Service":              {manifests: calling("first", ofA), want: "a.shop.svc"},
-		"a new webhook in front": {manifests: calling("new", ofA) + calling("first", ofA) + server("a"), want: "a.shop.svc"},
+		"a new webhook in front": {manifests: calling("earlier", ofA) + calling("first", ofA) + server("a"), want: "a.shop.svc"},
 		"a new webhook of another server in front": {
-			manifests: calling("new", "{url: 'https://example.com'}") + calling("first", ofA) + server("a"), want: "a.shop.svc",
+			manifests: calling("earlier", "{url: 'https://example.com'}") + calling("first", ofA) + server("a"), want: "a.shop.svc",
 		},
 		"registers itself": {manifests: server("a"), want: "a.shop.svc"},
 		"a workload": {
