@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -232,7 +233,7 @@ func (p *Pass) rejectedControl(r *Result) *Result {
 		return nil
 	case r.Verb == Create && !mayBeInvalid:
 		return nil
-	case (r.Verb == Create || r.ID == editingID) && p.Restores(r):
+	case (r.Verb == Create || r.ID == editingID) && p.Restores(r) && !p.hasForbiddenField(r):
 		// The patch sets defaults for the omitted fields, so omitting them is valid. Other steps do
 		// not show that, because their objects may already contain the values.
 		return nil
@@ -246,6 +247,14 @@ func (p *Pass) rejectedControl(r *Result) *Result {
 		return nil
 	}
 	return control
+}
+
+// hasForbiddenField reports whether the API server forbids a field of the request of r, with and
+// without the patches. So their defaults do not make it valid, as for a second source of a volume.
+func (p *Pass) hasForbiddenField(r *Result) bool {
+	return slices.ContainsFunc(r.Causes, func(cause metav1.StatusCause) bool {
+		return cause.Type == metav1.CauseTypeForbidden && slices.Contains(p.Control(r.Step, AllWebhooks).Causes, cause)
+	})
 }
 
 // failsForDefaults reports whether a control fails only because the defaults of the sample do not fit the edits. A

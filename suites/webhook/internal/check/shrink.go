@@ -147,9 +147,20 @@ func (s *shrinker) try(in Input) bool {
 func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	f := s.finding
 	for _, other := range s.rerun(f, in, o).findings {
-		if other.Check == f.Check && other.KeyPart == f.KeyPart && other.isLike(f) && other.showsBugOf(f) {
+		isSame := other.Check == f.Check && other.KeyPart == f.KeyPart && other.isLike(f) && other.showsBugOf(f)
+		if isSame && other.keepsOperationOf(f) {
 			return &other
 		}
 	}
 	return nil
+}
+
+// keepsOperationOf reports whether f blames the same kind of patch operation as original, so that
+// shrinking does not change the Cause. It is always true for a lost field, because the operation that
+// loses it depends on the neighboring fields.
+func (f Finding) keepsOperationOf(original Finding) bool {
+	if f.Operation == nil || original.Operation == nil || f.Check.Generalize != nil {
+		return true
+	}
+	return f.Operation.cause() == original.Operation.cause()
 }

@@ -304,13 +304,21 @@ func TestDefaultOfTheCRD(t *testing.T) {
 	}
 }
 
-// TestSidecarMountsAVolumeOfThePod has a variation that is invalid anyway, and one that is valid.
+// TestSidecarMountsAVolumeOfThePod has variations that are invalid anyway, and one that is valid. The
+// webhook also has a default for an emptyDir, which does not make a second source valid.
 func TestSidecarMountsAVolumeOfThePod(t *testing.T) {
 	t.Parallel()
-	for change, want := range map[string]int{"spec.volumes[0].configMap: {}": 0, "-spec.volumes": 1} {
+	const volumes = "volumes: [{name: logs, configMap: {name: logs}}], "
+	emptyDir := edit.Path{"spec", "volumes", edit.Index(0), "emptyDir"}
+	for change, want := range map[string]int{
+		"spec.volumes[0].secret: {}": 0, "spec.volumes[0].emptyDir: {}": 0, "-spec.volumes": 1,
+	} {
 		f := Bug{Rule: "valid-result", Replace: ForPods, Edit: change}
-		f.Admitted = strings.Replace(Pod, "spec: {", "spec: {volumes: [{name: logs, emptyDir: {}}], ", 1)
+		f.Admitted = strings.Replace(Pod, "spec: {", "spec: {"+volumes, 1)
 		f.Mutate = func(r *Review) {
+			if r.Get(emptyDir...) != nil {
+				r.Set("1Gi", emptyDir.Child("sizeLimit")...)
+			}
 			if containers := itemsOf(r.Get("spec", "containers")); !edit.HasItemLike(containers, sidecar()) {
 				mounts := []any{object{"name": "logs", "mountPath": "/logs"}}
 				r.Set(append(containers, edit.With(sidecar(), mounts, "volumeMounts")), "spec", "containers")
@@ -319,5 +327,43 @@ func TestSidecarMountsAVolumeOfThePod(t *testing.T) {
 		if found := f.Run(t, Options{}).Findings; len(found) != want {
 			t.Errorf("%s: got the findings\n%swant %d", change, Describe(found), want)
 		}
+	}
+}
+
+// TestInvalidDefaultForARequiredField has an input that is invalid with and without the patch, and
+// even with one cause in common: the CRD's validation rules are not checked. A correct default would
+// make it valid.
+func TestInvalidDefaultForARequiredField(t *testing.T) {
+	t.Parallel()
+	f := Bug{Rule: "valid-result", Bare: "the project requires a field", Edit: "-spec.color"}
+	const nextLine = "\n            "
+	const fields = "properties:" + nextLine + "  size:"
+	f.Replace = []string{
+		fields, "required: [color]" + nextLine + "x-kubernetes-validations: [{rule: 'true'}]" + nextLine + fields,
+	}
+	f.Mutate = func(r *Review) { r.Set(cmp.Or[any](r.Get("spec", "color"), int64(1)), "spec", "color") }
+	if found := f.Run(t, Options{}).Findings; len(found) != 1 {
+		t.Errorf("got the findings\n%swant 1", Describe(found))
+	}
+}
+
+// TestSmallestObjectGetsTheSameOperation has an injector that takes an image from an annotation. A pod
+// without containers of its own is rejected for the same reason, but nobody writes that.
+func TestSmallestObjectGetsTheSameOperation(t *testing.T) {
+	t.Parallel()
+	f := Bug{Rule: "valid-result", Replace: ForPods, Edit: `metadata.annotations.image: ""`}
+	f.Admitted = strings.Replace(Pod, "name: web}", "name: web, annotations: {image: agent}}", 1)
+	f.Mutate = func(r *Review) {
+		containers := itemsOf(r.Get("spec", "containers"))
+		if image := r.Get("metadata", "annotations", "image"); image != nil && !edit.HasItemLike(containers, sidecar()) {
+			r.Set(append(containers, edit.With(sidecar(), image, "image")), "spec", "containers")
+		}
+	}
+	found := f.Run(t, Options{}).Findings
+	if len(found) != 1 {
+		t.Fatalf("got the findings\n%swant 1", Describe(found))
+	}
+	if got, want := found[0].Operation.Pointer, "/spec/containers/1"; got != want {
+		t.Errorf("got an operation for %s, want %s; the object is %v", got, want, found[0].Input.Object())
 	}
 }
