@@ -47,6 +47,34 @@ func TestFixForAPatchThatDoesNotApply(t *testing.T) {
 	}
 }
 
+// podProject returns a project with a mutating webhook for pods, and one sample with a spec.
+func podProject(t *testing.T, spec string) webhook.Options {
+	return project(t, nil, map[string]string{
+		"gatehouse.yaml": onlySamples, "colors.yaml": fmt.Sprintf(agents, namedStruct, "pods"),
+		"blue.yaml": "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: " + spec + "}",
+	})
+}
+
+// TestFixForAReplacedCollection has two patches that drop entries. Only the lost volume makes the pod
+// invalid: the limit is too low in any case.
+func TestFixForAReplacedCollection(t *testing.T) {
+	t.Parallel()
+	const spec = "{volumes: [{name: data}], containers: [{name: a, image: a, volumeMounts: [{name: data, mountPath: /a}], " +
+		"resources: {requests: {memory: 2Gi}, limits: {cpu: 1}}}]}"
+	for want, operation := range map[string]jsonpatch.Operation{
+		"add single entries": jsonpatch.NewOperation("add", "/spec/volumes", []any{map[string]any{"name": "logs"}}),
+		"names the field": jsonpatch.NewOperation("add", "/spec/containers/0/resources/limits",
+			map[string]any{"memory": "1Gi"}),
+	} {
+		o := podProject(t, spec)
+		o.Focus, o.Inputs = "contract.samples.admitted", 1
+		o.Handler = reviewing(func(context.Context, admission.Request) admission.Response {
+			return admission.Patched("", operation)
+		})
+		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: .*" + want: 1})
+	}
+}
+
 // generalFix is the start of the fix of contract.answers.
 const generalFix = "fix: Look for the reason"
 

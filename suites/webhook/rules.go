@@ -60,6 +60,8 @@ func stackTracesRule() reports.Rule {
 		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
-		Fix:       "Fix the line that the stack trace names.",
+		Fix: "Look for the reason in the stack trace. During the check, some objects are stored without admission, " +
+			"like those that are older than the webhook. If only such an object causes the crash, and no cluster " +
+			"has one, accept the warning in a baseline.",
 	}
 }

@@ -137,19 +137,27 @@ func fixForRejection(r *check.Result, blamed *check.Operation) string {
 		isAboutUpdates := cause.Type == metav1.CauseTypeForbidden && strings.Contains(cause.Message, "updates")
 		return isAboutUpdates || strings.Contains(cause.Message, "immutable")
 	}
-	isWritten := func(field edit.Path) bool { return strings.HasPrefix(field.Pointer()+"/", blamed.Pointer+"/") }
 	switch {
 	case len(invalid) == 0:
 		return ""
 	case slices.ContainsFunc(r.Operations(), writesNull):
 		return "Leave null out of the patch, or make the field nullable in the CRD. In Go, the tag omitempty " +
 			"leaves it out. If the type is not yours, remove the null values before you make the patch."
-	case replacesAll(blamed) && !slices.ContainsFunc(invalid, isWritten): // another field needs a lost entry
+	case dropsNeededEntry(r, blamed):
 		return addSingleEntries(blamed)
 	case r.Verb != check.Create && slices.ContainsFunc(r.Causes, isImmutable):
 		return "Make this change only in a CREATE: the field cannot change later."
 	}
 	return "Make the patch leave this object valid: the message names the field."
+}
+
+// dropsNeededEntry reports whether an operation overwrites a map or a list, and the API server then
+// does not find an entry that another field names, such as the volume of a mount. o may be nil.
+func dropsNeededEntry(r *check.Result, o *check.Operation) bool {
+	isNotFound := func(cause metav1.StatusCause) bool { return cause.Type == metav1.CauseTypeFieldValueNotFound }
+	isWritten := func(field edit.Path) bool { return strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/") }
+	return replacesAll(o) && slices.ContainsFunc(r.Causes, isNotFound) &&
+		!slices.ContainsFunc(r.InvalidFields(), isWritten)
 }
 
 // needsSpec reports whether the object of a request has no spec, and would be invalid with
@@ -276,7 +284,7 @@ func fixForZeros(p *check.Pass, r *check.Result) string {
 	isValidUnpatched := func(field edit.Path) bool { return !slices.ContainsFunc(unpatched, field.HasPrefix) }
 	if slices.ContainsFunc(r.InvalidFields(), isValidUnpatched) {
 		return "Only the patch makes this field invalid. Do not add an absent struct with empty values, as " +
-			"encoding a typed object does. Or deny such an object with a clear message."
+			"encoding a typed object does. Or let the mutating webhook deny such an object with a clear message."
 	}
 	return "This field is invalid without the patch too. Give it a valid default, or accept the warning in a baseline."
 }
