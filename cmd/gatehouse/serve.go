@@ -3,14 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -19,15 +17,12 @@ import (
 	"al.essio.dev/pkg/shellescape"
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/util/sets"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2/textlogger"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -73,7 +68,8 @@ It is an API server, not a cluster: workloads get no pods.
 
 The kubeconfig contains an administrator's token, and only you can read the file. It is written to the path of
 --kubeconfig-out or of the environment variable KUBECONFIG_OUT. Without either, it is a temporary file, which
-is removed when the server stops. If the file has other clusters, users or contexts, the server does not start.`,
+is removed when the server stops. The server replaces only an empty file or a kubeconfig that it has written.
+If anything else is at that path, it does not start.`,
 		Example: `  gatehouse serve --kubeconfig-out kubeconfig --load testdata/ --explain
   KUBECONFIG=kubeconfig kubectl create configmap demo
   gatehouse serve --data ~/.cache/demo --garbage-collector`,
@@ -303,47 +299,6 @@ func readAuditPolicy(path string) (*auditv1.Policy, error) {
 		return nil, fmt.Errorf("%s: rules: want at least one", path)
 	}
 	return &policy, nil
-}
-
-// checkReplaceable returns an error if overwriting the file could destroy the user's data: if it is
-// not a valid kubeconfig, or has clusters, users or contexts that gatehouse serve did not write.
-func checkReplaceable(path string) error {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return nil // writeKubeconfig reports a wrong path
-	}
-	data, err := manifest.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	config, err := clientcmd.Load(data)
-	if err != nil { // do not print the error, which may quote credentials
-		return fmt.Errorf("%s exists, and is not a valid kubeconfig", path)
-	}
-	const ownName, maxNames = "gatehouse", 3
-	others := sets.KeySet(config.Clusters).Union(sets.KeySet(config.AuthInfos)).Union(sets.KeySet(config.Contexts))
-	others.Delete(ownName)
-	if len(others) > 0 {
-		return fmt.Errorf("%s has entries that would be lost (%s)", path, reports.Some(sets.List(others), maxNames))
-	}
-	return nil
-}
-
-// writeKubeconfig writes the file atomically, readable only by its owner. If path is empty, it
-// writes a temporary file, which the returned function removes.
-func writeKubeconfig(path string, content []byte) (written string, remove func(), err error) {
-	remove = func() {}
-	if path == "" {
-		path = filepath.Join(os.TempDir(), ".gatehouse-kubeconfig-"+rand.Text())
-		remove = func() { _ = os.Remove(path) }
-	}
-	write := func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	}
-	if err := reports.WriteBelow(filepath.Dir(path), filepath.Base(path), 0o600, write); err != nil {
-		return "", nil, fmt.Errorf("write the kubeconfig: %w", err)
-	}
-	return path, remove, nil
 }
 
 // collectLessOften makes Go's garbage collector run less often, which saves about a fifth of the
