@@ -3,15 +3,11 @@ package preflight
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 
@@ -35,6 +31,9 @@ type job struct {
 }
 
 func (j *job) read(*driver.Baseline) (err error) {
+	if err := checkWriteDir(j.WriteDir); err != nil {
+		return err
+	}
 	j.input, err = readInput(j.Options)
 	return err
 }
@@ -266,42 +265,4 @@ func (j *job) assumptions() (notes []reports.Finding) {
 		notes = append(notes, reports.Finding{Key: "sops", Message: message})
 	}
 	return notes
-}
-
-// writeObjects writes the files of Options.WriteDir.
-func (j *job) writeObjects() error {
-	if j.WriteDir == "" {
-		return nil
-	}
-	var objects, pods []any
-	var errs []error
-	add := func(list *[]any, data []byte) {
-		o := manifest.Object{Unstructured: &unstructured.Unstructured{}}
-		errs = append(errs, o.UnmarshalJSON(data))
-		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
-		if len(o.GetAnnotations()) == 0 {
-			o.SetAnnotations(nil)
-		}
-		*list = append(*list, o.WithoutIdentity())
-	}
-	var submissions []*submission
-	for _, c := range j.checkers {
-		submissions = append(submissions, c.submissions...)
-	}
-	for _, s := range submissions {
-		if s.json != nil {
-			add(&objects, s.json)
-		}
-		if pod := s.pod; pod != nil {
-			pod.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Pod"))
-			data, err := json.Marshal(pod)
-			add(&pods, data)
-			errs = append(errs, err)
-		}
-	}
-	for name, documents := range map[string][]any{"objects.yaml": objects, "pods.yaml": pods} {
-		write := func(w io.Writer) error { return writeYAML(w, documents) }
-		errs = append(errs, reports.WriteBelow(j.WriteDir, name, 0o600, write)) // the file can contain Secrets
-	}
-	return cmp.Or(errs...)
 }
