@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -73,6 +74,9 @@ func prepare(ctx context.Context, c *client.Client, step format.Step, namespace 
 		a, err := p.forObject(ctx, step.Delete)
 		if err != nil {
 			return nil, err
+		}
+		if a.name == "" { // a reference to a response can be empty
+			return nil, errors.New("delete: metadata.name is empty, so the request would delete the whole collection")
 		}
 		return a, p.remove(a, url.Values{})
 	case step.DeleteCollection != nil:
