@@ -6,6 +6,8 @@ import (
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
@@ -17,6 +19,10 @@ import (
 // RunLabel is the label whose value is the id of the run that created an object on an existing
 // cluster. Objects in a namespace with this label belong to the same run.
 const RunLabel = "gatehouse.dev/run"
+
+// HasRunLabel reports whether a run has created an object. Check each object of a list with it,
+// because the server under test may ignore the label selector.
+func HasRunLabel(object metav1.Object) bool { return labels.Set(object.GetLabels()).Has(RunLabel) }
 
 // NewRunID returns a value for RunLabel.
 func NewRunID() string { return utilrand.String(8) }

@@ -60,6 +60,9 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			break // the server does not answer
 		}
 		for _, o := range objects {
+			if !HasRunLabel(&o) {
+				continue
+			}
 			left := Leftover{
 				Run: o.GetLabels()[RunLabel], Path: r.Path(o.GetNamespace(), o.GetName(), ""), name: o.GetName(),
 				isCRD: r.GroupResource() == customResourceDefinitions,
@@ -167,7 +170,7 @@ func (l *lister) blockedNamespaces(ctx context.Context) (map[string]corev1.Names
 	}
 	blocked := map[string]corev1.Namespace{}
 	for _, namespace := range list.Items {
-		if conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != "" {
+		if HasRunLabel(&namespace) && conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != "" {
 			blocked[namespace.Name] = namespace
 		}
 	}
@@ -189,7 +192,7 @@ func TerminatingNamespaces(ctx context.Context, config *rest.Config) (map[string
 	byReason := map[string][]string{}
 	for _, namespace := range list.Items {
 		isBlocked := conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != ""
-		if namespace.DeletionTimestamp != nil && !isBlocked {
+		if HasRunLabel(&namespace) && namespace.DeletionTimestamp != nil && !isBlocked {
 			reason := deletionFailure(namespace)
 			byReason[reason] = append(byReason[reason], namespace.Name)
 		}
@@ -242,7 +245,7 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 			break // the server does not answer
 		}
 		for _, o := range objects {
-			if len(o.GetFinalizers()) > 0 {
+			if o.GetNamespace() == namespace && len(o.GetFinalizers()) > 0 { // the server may list all namespaces
 				paths = append(paths, r.Path(namespace, o.GetName(), ""))
 			}
 		}

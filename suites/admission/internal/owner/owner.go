@@ -19,6 +19,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -189,10 +190,19 @@ func (r *Detector) listNames(ctx context.Context, suffix, selector string) (name
 	for _, resource := range served {
 		if strings.HasSuffix(resource.Resource, suffix) {
 			path := resource.Path("", "", "") + "?labelSelector=" + url.QueryEscape(selector)
-			names = append(names, namesIn(r.list(ctx, path)...)...)
+			names = append(names, namesIn(selected(r.list(ctx, path), selector)...)...)
 		}
 	}
 	return names
+}
+
+// selected returns the objects that match a label selector, which the server may have ignored.
+func selected(objects []any, selector string) []any {
+	parsed, err := labels.Parse(selector)
+	return slices.DeleteFunc(objects, func(object any) bool {
+		fields, _ := object.(map[string]any)
+		return err != nil || !parsed.Matches(labels.Set(format.Object(fields).Unstructured().GetLabels()))
+	})
 }
 
 // namesIn returns the names of objects and of their webhooks.

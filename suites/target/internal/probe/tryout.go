@@ -95,6 +95,9 @@ func ownAdmissionNames(ctx context.Context, s *sentinels, resources ...schema.Gr
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}
 		for _, item := range list.Items {
+			if cluster.HasRunLabel(&item) {
+				continue
+			}
 			if strings.HasSuffix(item.GetKind(), "Policy") {
 				names.Insert(item.GetName())
 			}
