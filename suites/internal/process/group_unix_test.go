@@ -36,3 +36,18 @@ func TestListenWithLongTempDir(t *testing.T) {
 	g.Expect(group.Close()).To(gomega.Succeed())
 	g.Expect(dir).NotTo(gomega.BeAnExistingFile())
 }
+
+func TestCloseRemovesReadOnlyDirectoriesAndFollowsNoLink(t *testing.T) {
+	g := gomega.NewWithT(t)
+	group, err := process.NewGroup("test")
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	theirs, cache := filepath.Join(t.TempDir(), "theirs"), filepath.Join(group.Dir, "cache")
+	g.Expect(os.Mkdir(theirs, 0o500)).To(gomega.Succeed())
+	g.Expect(os.Mkdir(cache, 0o700)).To(gomega.Succeed())
+	g.Expect(os.Symlink(theirs, filepath.Join(cache, "link"))).To(gomega.Succeed())
+	g.Expect(os.Chmod(cache, 0o500)).To(gomega.Succeed())
+
+	g.Expect(group.Close()).To(gomega.Succeed())
+	g.Expect(group.Dir).NotTo(gomega.BeAnExistingFile())
+	g.Expect(os.Stat(theirs)).To(gomega.HaveField("Mode()", os.ModeDir|0o500))
+}

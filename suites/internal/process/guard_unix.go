@@ -36,7 +36,8 @@ const markerPrefix = "GATEHOUSE_GROUP_"
 // variable, and the other arguments are the cleanup command. The script repeats the cleanup while
 // processes of the group run, because they may still create something. Then it kills the processes
 // with the marker, in several rounds, because a process can start another one before it is killed.
-// The *.pid files are written by the scripts that Wrap creates.
+// The *.pid files are written by the scripts that Wrap creates. Read-only directories, as in
+// Go's module cache, are made writable. Files are not, because they can be hard links to the user's.
 const guardScript = `trap '' HUP INT TERM TSTP TTIN TTOU
 echo ready
 cleanup() { shift 2; "$@" >/dev/null; }
@@ -54,7 +55,10 @@ for _ in 1 2 3 4 5 6 7 8; do
   [ -n "$files" ] || break
   for file in $files; do file=${file#/proc/}; kill -9 "${file%/environ}"; done
 done
-rm -rf "$1"
+if ! rm -rf "$1"; then
+  find "$1" -type d ! -perm -700 -exec chmod u+rwx {} \;
+  rm -rf "$1"
+fi
 kill -9 0`
 
 // startGuard starts the guard of a group. It returns nil if the system has no shell.

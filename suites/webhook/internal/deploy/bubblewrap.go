@@ -13,13 +13,16 @@ import (
 
 // bubblewrap returns the bwrap command line to put before a command, so that the command sees the
 // volumes at their mount paths in the container. root is the local directory that holds the
-// volumes. The command sees all other files of this machine as they are.
-func bubblewrap(mounts []pod.Mount, root, workDir string) ([]string, error) {
+// volumes. The command sees all other files of this machine as they are, except those in hiddenDir.
+func bubblewrap(mounts []pod.Mount, root, workDir, hiddenDir string) ([]string, error) {
 	program, err := exec.LookPath("bwrap")
 	if err != nil {
 		return nil, errors.New("--container-paths needs Linux and the program bwrap: install the package bubblewrap")
 	}
 	var targets, binds []string
+	if isDir(hiddenDir) {
+		binds = []string{"--tmpfs", withoutLinks(hiddenDir)}
+	}
 	for _, m := range mounts {
 		if m.Files == nil && isDir(m.Path) { // such as /tmp, which may have the program
 			continue

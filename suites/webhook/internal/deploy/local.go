@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
@@ -31,9 +32,15 @@ type localHost struct {
 	workDir string
 	port    int               // of the webhook's server
 	values  map[string]string // of the placeholders in config.Run
+
+	home     home // is HOME
+	javaHome home // is Java's user.home
 }
 
 func (h *localHost) prepare(ctx context.Context) (err error) {
+	if err := checkKubeconfigVariable(h.command.Run); err != nil {
+		return err
+	}
 	if h.group, err = process.NewGroup("webhook"); err != nil {
 		return err
 	}
@@ -41,7 +48,10 @@ func (h *localHost) prepare(ctx context.Context) (err error) {
 	if err := h.choosePorts(ctx); err != nil {
 		return err
 	}
-	return h.writeFiles(ctx)
+	if err := h.writeFiles(ctx); err != nil {
+		return err
+	}
+	return h.writeHomes()
 }
 
 func (h *localHost) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -124,8 +134,11 @@ func (h *localHost) containerArgs() (args []pod.Variable) {
 }
 
 // local rewrites an argument or an environment variable of the container for a local process: it
-// replaces container ports and volume paths by their counterparts on this machine.
+// replaces container ports, volume paths and kubeconfigs by their counterparts on this machine.
 func (h *localHost) local(v pod.Variable) string {
+	if text := withKubeconfig(v, h.values["kubeconfig"]); text != v.Value {
+		return text
+	}
 	text := pod.WithPorts(v.Name, v.Value, h.command.portFor)
 	if h.command.Run.ContainerPaths {
 		return text
@@ -168,6 +181,31 @@ func (h *localHost) writeFiles(ctx context.Context) (err error) {
 	h.workDir = h.resolve(config.Expand(h.command.Run.Dir, h.values))
 	if _, err := os.Stat(h.workDir); err != nil {
 		return fmt.Errorf("dir: %w", err)
+	}
+	return nil
+}
+
+// writeHomes writes the home directories. If run.env sets HOME, that directory counts as the user's.
+func (h *localHost) writeHomes() error {
+	run := h.command.Run
+	userDir, _ := os.UserHomeDir() // "" if there is none
+	if dir := run.Env["HOME"]; dir != "" {
+		userDir = config.Expand(dir, h.values)
+	}
+	if userDir != "" && !filepath.IsAbs(userDir) {
+		userDir = filepath.Join(h.workDir, userDir)
+	}
+	h.home = home{dir: filepath.Join(h.group.Dir, "home"), userDir: userDir}
+	h.javaHome = home{dir: filepath.Join(h.group.Dir, "java-home"), userDir: accountHomeDir()}
+	switch strings.TrimSuffix(filepath.Base(run.Command[0]), ".cmd") {
+	case "mvn", "mvnw":
+		h.home.createCache(".m2") // mvnw keeps Maven itself there
+		h.javaHome.createCache(".m2")
+	case "npm", "npx":
+		h.home.createCache(".npm")
+	}
+	if err := errors.Join(h.home.write(h.command.Kubeconfig), h.javaHome.write(h.command.Kubeconfig)); err != nil {
+		return fmt.Errorf("create a home directory for the program: %w", err)
 	}
 	return nil
 }
@@ -252,7 +290,7 @@ func (h *localHost) start(ctx context.Context) (_ program, isGo bool, err error)
 	_, err = buildinfo.ReadFile(program) // also true for "go run"
 	isGo = err == nil
 	if run.ContainerPaths {
-		wrapper, err := bubblewrap(h.command.Container.Mounts, h.root, h.workDir)
+		wrapper, err := bubblewrap(h.command.Container.Mounts, h.root, h.workDir, h.command.ownTokenDir)
 		if err != nil {
 			return nil, false, err
 		}
@@ -260,30 +298,26 @@ func (h *localHost) start(ctx context.Context) (_ program, isGo bool, err error)
 	}
 	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Dir, cmd.Env = h.workDir, h.environment()
-	started, err := h.group.Start(cmd)
+	started, err := h.startProcess(cmd)
 	if err != nil {
 		return nil, false, fmt.Errorf("command: %w", err)
 	}
 	return started, isGo, nil
 }
 
-// environment returns the variables of the process. A later one replaces an earlier one.
-func (h *localHost) environment() []string {
-	env := append(os.Environ(), "TMPDIR="+filepath.Join(h.root, tempDir))
-	for _, variable := range h.command.Container.Env {
-		if variable.Name != "PATH" && variable.Name != "HOME" { // the program is not in its image
-			env = append(env, variable.Name+"="+h.local(variable))
-		}
+// startProcess starts the program so that it cannot use the service account of the pod in which
+// Gatehouse runs. Some clients need no variable for that, because they use kubernetes.default.svc.
+func (h *localHost) startProcess(cmd *exec.Cmd) (*process.Process, error) {
+	if h.command.Run.ContainerPaths || !isDir(h.command.ownTokenDir) { // bubblewrap replaces the directory
+		return h.group.Start(cmd)
 	}
-	// If the check runs in a pod, the in-cluster configuration must not lead the webhook to that cluster.
-	var host, port string
-	if h.command.Run.ContainerPaths {
-		host, port, _ = net.SplitHostPort(h.command.APIServer)
+	started, err := h.group.StartWithout(cmd, h.command.ownTokenDir, corev1.ServiceAccountNamespaceKey)
+	if !errors.Is(err, errors.ErrUnsupported) {
+		return started, err
 	}
-	env = append(env, "KUBECONFIG="+h.values["kubeconfig"], "KUBERNETES_SERVICE_HOST="+host,
-		"KUBERNETES_SERVICE_PORT="+port)
-	for name, value := range h.command.Run.Env {
-		env = append(env, name+"="+config.Expand(value, h.values))
+	if h.command.Progress != nil {
+		h.command.Progress("warning: this system has no Landlock, so the program can read the token of this pod: " +
+			"use --container-paths, or set automountServiceAccountToken: false for the pod")
 	}
-	return env
+	return h.group.Start(cmd)
 }

@@ -36,12 +36,14 @@ type Command struct {
 	CA []byte
 	// OnStart, if not nil, gets the command line before the first process starts.
 	OnStart func(words []string)
-	// Progress, if not nil, gets a line if the start takes long.
+	// Progress, if not nil, gets a line if the start takes long, and warnings.
 	Progress func(line string)
 
 	// ports maps ports in the manifests to the ports that the program uses instead. A restart keeps
 	// them.
 	ports map[int]int
+	// ownTokenDir has the token of Gatehouse's own service account, if Gatehouse runs in a pod.
+	ownTokenDir string
 }
 
 // portFor translates a port in the manifests to the port on which the program really listens.
@@ -74,6 +76,7 @@ type program interface {
 // become ready, the error is a *StartError.
 func Start(ctx context.Context, command Command) (*Endpoint, error) {
 	command.ports = map[int]int{}
+	command.ownTokenDir = pod.ServiceAccountDir
 	if command.Run.Port != 0 {
 		command.ports[command.Container.Port] = command.Run.Port
 	}

@@ -1,0 +1,109 @@
+package deploy
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+// This file has the variables of a local program. They lead Kubernetes clients to Gatehouse's API
+// server, and not to a cluster of the user or to the one in which Gatehouse runs.
+
+// clusterVariable matches the names of the variables from which clients take the address of an API
+// server, or credentials for it. Several clients prefer them to a kubeconfig.
+var clusterVariable = regexp.MustCompile(`(?i)^(` + strings.Join([]string{
+	`KUBERNETES_(SERVICE_(HOST|PORT\w*)|PORT(_\d+_TCP\w*)?)`, // the kubelet sets them
+	`KUBERNETES_MASTER`, // client-go and fabric8
+	`KUBERNETES_(AUTH_(TOKEN|BASIC|TRY|SERVICEACCOUNT)|CERTS_(CA|CLIENT)_|IMPERSONATE_)\w*`, // fabric8
+	`(QUARKUS|SPRING_CLOUD)_KUBERNETES_CLIENT_((API_SERVER|MASTER)_URL|(OAUTH_)?TOKEN|(CA|CLIENT)_\w+)`,
+	`HELM_KUBE(APISERVER|CONTEXT|TOKEN|CAFILE)`,
+	`K8S_AUTH_(HOST|CONTEXT|API_KEY)`,                       // Ansible
+	`KUBE_(HOST|URL|TOKEN|CTX|CA_PEM(_FILE)?|CONFIG_PATHS)`, // Terraform and GitLab
+}, "|") + `)$`)
+
+// kubeconfigName matches the name of a flag or a variable whose value may be the path of a kubeconfig.
+var kubeconfigName = regexp.MustCompile(`(?i)kube[-_]?config([-_]?(path|file))?$`)
+
+// withKubeconfig returns an argument or the value of a variable. If that names a kubeconfig file, it
+// replaces the path by kubeconfig.
+func withKubeconfig(v pod.Variable, kubeconfig string) string {
+	name, prefix, value := v.Name, "", v.Value
+	if flag, rest, hasValue := strings.Cut(v.Value, "="); hasValue && strings.HasPrefix(flag, "-") {
+		name, prefix, value = flag, flag+"=", rest
+	}
+	isPath := filepath.IsAbs(value) || strings.IndexAny(value, "/~.") == 0
+	if !isPath || !kubeconfigName.MatchString(name) {
+		return v.Value
+	}
+	return prefix + kubeconfig
+}
+
+// checkKubeconfigVariable returns an error if run.env names another kubeconfig than Gatehouse's.
+func checkKubeconfigVariable(run config.Run) error {
+	if value := run.Env["KUBECONFIG"]; value != "" && value != "${kubeconfig}" {
+		return fmt.Errorf("env: KUBECONFIG is %q, so the program could change an existing cluster: remove the "+
+			"variable, and add the objects that the program needs to the manifests", value)
+	}
+	return nil
+}
+
+// environment returns the variables of the process. A later one replaces an earlier one.
+func (h *localHost) environment() []string {
+	env := slices.Concat(h.inheritedVariables(), h.home.toolVariables())
+	env = append(env, "TMPDIR="+filepath.Join(h.root, tempDir))
+	for _, variable := range h.command.Container.Env {
+		// The program is not in its image, so it keeps the PATH of this machine.
+		if variable.Name != "PATH" && !clusterVariable.MatchString(variable.Name) {
+			env = append(env, variable.Name+"="+h.local(variable))
+		}
+	}
+	env = append(env, h.serverVariables()...)
+	for name, value := range h.command.Run.Env {
+		env = append(env, name+"="+config.Expand(value, h.values))
+	}
+	return slices.Concat(env, h.home.variables(), []string{javaOptions(env, h.javaHome.dir)})
+}
+
+// inheritedVariables returns the variables of this process, without those that lead to a cluster.
+func (h *localHost) inheritedVariables() (env []string) {
+	for _, variable := range os.Environ() {
+		name, value, _ := strings.Cut(variable, "=")
+		if !clusterVariable.MatchString(name) {
+			env = append(env, name+"="+withKubeconfig(pod.Variable{Name: name, Value: value}, h.values["kubeconfig"]))
+		}
+	}
+	return env
+}
+
+// serverVariables returns the variables that name Gatehouse's API server.
+func (h *localHost) serverVariables() []string {
+	// Without the token file, an in-cluster configuration must fail. The values are empty instead of
+	// unset, because some clients would then use the name kubernetes.default.svc.
+	var host, port string
+	if h.command.Run.ContainerPaths {
+		host, port, _ = net.SplitHostPort(h.command.APIServer)
+	}
+	return []string{
+		"KUBECONFIG=" + h.values["kubeconfig"], "KUBERNETES_MASTER=https://" + h.command.APIServer,
+		"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port,
+	}
+}
+
+// javaOptions returns the variable that sets Java's user.home, with the options that env has in it.
+func javaOptions(env []string, homeDir string) string {
+	const prefix = "JAVA_TOOL_OPTIONS="
+	others := ""
+	for _, variable := range env {
+		if value, isOptions := strings.CutPrefix(variable, prefix); isOptions {
+			others = " " + value
+		}
+	}
+	return prefix + `-Duser.home="` + homeDir + `"` + others
+}
