@@ -23,9 +23,17 @@ import (
 // mark replaces the value of a Secret in a text.
 const mark = "[redacted]"
 
-// Redactor redacts the values of some Secrets in texts. The zero value knows none.
+// Redactor redacts credentials and the values of some Secrets in texts. The zero value knows no
+// values, and does not look for credentials.
 type Redactor struct {
 	values []string // normalized and sorted
+	// plainCredentials are the values that look like a word or a name, and are not those of a Secret.
+	plainCredentials sets.Set[string]
+	// findsCredentials means that unknown values are redacted too, by their name or their look.
+	findsCredentials bool
+	// needsWholeValues means that the beginning of a value stays; see OnlyWhole.
+	needsWholeValues bool
+
 	groups []string // see Keeping
 	// written are the fields outside of Secrets in which the user wrote one of the values; see
 	// inField.
@@ -34,16 +42,24 @@ type Redactor struct {
 	names sets.Set[string]
 }
 
-// textField is a string in an object, with the name of its field or list.
+// textField is a string in an object, with the name of its field or list. The value of a variable
+// or of a flag has the name of that variable or flag.
 type textField struct{ name, text string }
 
-// NewRedactor returns a Redactor for the Secrets anywhere in decoded JSON. It finds their values as
-// text, with escapes, in base64 and as a list of bytes. It keeps the API groups of the CRDs among the
-// objects; see [Redactor.Keeping].
+// isCredential reports whether the name of a field says that its text is a credential.
+func (f textField) isCredential() bool { return len(f.text) >= minWord && isCredential(f.name, f.text) }
+
+// NewRedactor returns a Redactor for the Secrets and the credentials anywhere in decoded JSON. It
+// finds their values as text, with escapes, in base64 and as a list of bytes. It keeps the API groups
+// of the CRDs among the objects; see [Redactor.Keeping].
 func NewRedactor[T any](objects ...T) Redactor {
 	r := Redactor{written: sets.New[textField](), names: sets.New[string]()}
+	var credentials []string
 	add := func(path []string, value any) any {
 		r.add(path[0], value)
+		if text, isString := value.(string); isString {
+			credentials = append(credentials, InText(text)...)
+		}
 		return nil
 	}
 	var public []any
@@ -60,7 +76,7 @@ func NewRedactor[T any](objects ...T) Redactor {
 		}
 	}
 	slices.Sort(r.values)
-	r.values = slices.Compact(r.values)
+	r = r.WithCredentials(append(credentials, InObjects(public...)...)...)
 	mapTexts("", public, unchanged, func(f textField) string {
 		if r.Text(f.text) != f.text {
 			r.written.Insert(f)
@@ -91,6 +107,14 @@ func (r Redactor) With(values ...[]byte) Redactor {
 	return r
 }
 
+// OnlyWhole returns a Redactor that does not redact the mere beginning of a value. Use it for values
+// that the author of a text does not have: by printing guesses, a stranger could otherwise learn a
+// value from the report, byte by byte.
+func (r Redactor) OnlyWhole() Redactor {
+	r.needsWholeValues = true
+	return r
+}
+
 // isInGroup reports whether text[start:end] lies within the name of a group that r keeps.
 func (r Redactor) isInGroup(text string, start, end int) bool {
 	return slices.ContainsFunc(r.groups, func(group string) bool {
@@ -113,8 +137,14 @@ func (r Redactor) ServerText(text string) string { return r.replace(text, isWord
 // OwnText redacts the Secret values in a text of Gatehouse or of the user, such as a title or a
 // table. It keeps each value that is a short lowercase name or number, such as "my-app" or "5432",
 // because such a text is likely to have it for its own reasons.
-func (r Redactor) OwnText(text string) string {
-	return r.replace(text, func(text string, start, end int) bool { return plainName.MatchString(text[start:end]) })
+func (r Redactor) OwnText(text string) string { return r.replace(text, isPlainName) }
+
+// Key is like ServerText for a part of a baseline key. It keeps the credentials that look like a
+// word or a name, because a key must not depend on the variables of a job.
+func (r Redactor) Key(text string) string {
+	return r.replace(text, func(text string, start, end int) bool {
+		return isWordInPhrase(text, start, end) || r.plainCredentials.Has(text[start:end])
+	})
 }
 
 var (
@@ -123,7 +153,23 @@ var (
 	nameOrPath      = regexp.MustCompile(`^[a-z0-9/][-a-z0-9./]*(:\w[-\w./:]*)?$`)
 	plainWord       = regexp.MustCompile(`^[a-z]{1,15}$`)
 	phraseCharacter = regexp.MustCompile(`[-a-z. ]`)
+	// nameBefore and nameAfter match the neighbors of a word in a longer name or in a path.
+	nameBefore = regexp.MustCompile(`[a-z]$|\w[-_./]$`)
+	nameAfter  = regexp.MustCompile(`^([a-z]|[-_./]\w)`)
 )
+
+// isPlainName reports whether text[start:end] is a short lowercase name or number.
+func isPlainName(text string, start, end int) bool { return plainName.MatchString(text[start:end]) }
+
+// isCredentialInName reports whether text[start:end] is a plain word in a longer name or in a path,
+// and only by chance a credential. The password "test" should not garble test/webhook.py.
+func (r Redactor) isCredentialInName(text string, start, end int) bool {
+	if word := text[start:end]; !r.plainCredentials.Has(word) || !plainWord.MatchString(word) {
+		return false
+	}
+	isBefore := nameBefore.MatchString(text[max(0, start-2):start]) && !endsInEscape(text[:start])
+	return isBefore || nameAfter.MatchString(text[end:min(end+2, len(text))])
+}
 
 // isWordInPhrase reports whether text[start:end] is a plain word in a longer name or in a sentence.
 func isWordInPhrase(text string, start, end int) bool {
@@ -131,41 +177,65 @@ func isWordInPhrase(text string, start, end int) bool {
 	return plainWord.MatchString(text[start:end]) && phraseCharacter.MatchString(before+after)
 }
 
-// replace replaces each Secret value in a text by "[redacted]", except where isCoincidence returns
-// true. It also replaces all of a text in base64 that contains a value, such as a logged patch.
+// replace replaces each part of a text that findAll returns by "[redacted]".
 func (r Redactor) replace(text string, isCoincidence func(text string, start, end int) bool) string {
-	if r.values == nil {
-		return text
+	return replaceSpans(text, r.findAll(text, isCoincidence), func(string) string { return mark })
+}
+
+func (r Redactor) findsNothing() bool { return r.values == nil && !r.findsCredentials }
+
+// findAll returns where a text has credentials, and Secret values for which isCoincidence returns
+// false. That includes all of a text in base64 that contains one, such as a logged patch.
+func (r Redactor) findAll(text string, isCoincidence func(text string, start, end int) bool) []span {
+	if r.findsNothing() {
+		return nil
 	}
 	spans := r.find(text, isCoincidence)
 	hasValue := func(decoded string) bool { return len(r.find(decoded, isCoincidence)) > 0 }
-	for _, at := range base64Text.FindAllStringIndex(text, -1) {
-		if slices.ContainsFunc(decodings(text[at[0]:at[1]]), hasValue) {
-			spans = append(spans, span{at[0], at[1]})
+	for _, s := range findBase64(text) {
+		if slices.ContainsFunc(decodings(text[s.start:s.end]), hasValue) {
+			spans = append(spans, s)
 		}
 	}
+	return spans
+}
+
+// replaceSpans replaces some parts of a text by the results of replace. Parts that overlap count as one.
+func replaceSpans(text string, spans []span, replace func(part string) string) string {
 	slices.SortFunc(spans, func(a, b span) int { return a.start - b.start })
-	var redacted strings.Builder
-	end := 0
+	var joined []span
 	for _, s := range spans {
-		if s.start >= end { // spans that overlap share a mark
-			redacted.WriteString(text[end:s.start] + mark)
+		if last := len(joined) - 1; last >= 0 && s.start < joined[last].end {
+			joined[last].end = max(joined[last].end, s.end)
+		} else {
+			joined = append(joined, s)
 		}
-		end = max(end, s.end)
 	}
-	return redacted.String() + text[end:]
+	var replaced strings.Builder
+	end := 0
+	for _, s := range joined {
+		replaced.WriteString(text[end:s.start] + replace(text[s.start:s.end]))
+		end = s.end
+	}
+	return replaced.String() + text[end:]
 }
 
 // span is the part text[start:end] of a text.
 type span struct{ start, end int }
 
-// find returns where a text has Secret values. It does not decode base64.
+// find is like findAll, but it does not decode base64.
 func (r Redactor) find(text string, isCoincidence func(text string, start, end int) bool) (spans []span) {
-	for start := 0; start < len(text); {
-		switch end := endOfValue(r.values, text, start); {
+	if r.findsCredentials {
+		spans = findCredentials(text)
+	}
+	isKept := func(start, end int) bool {
+		return isCoincidence(text, start, end) || r.isInGroup(text, start, end) || r.isCredentialInName(text, start, end)
+	}
+	for start := 0; start < len(text) && len(r.values) > 0; {
+		switch end := r.endOfValue(text, start); {
 		case strings.HasPrefix(text[start:], mark): // a text can be redacted twice
 			start += len(mark)
-		case end > 0 && !isCoincidence(text, start, end) && !r.isInGroup(text, start, end):
+		case end > 0 && !isKept(start, end):
 			spans = append(spans, span{start, end})
 			start = end
 		default:
@@ -177,7 +247,15 @@ func (r Redactor) find(text string, isCoincidence func(text string, start, end i
 
 // inValue returns a copy of decoded JSON that a webhook or a policy wrote, without the Secret values.
 func (r Redactor) inValue(value any) any {
-	return mapTexts("", value, r.OwnText, func(f textField) string { return r.Text(f.text) })
+	return mapTexts("", value, r.OwnText, r.inWritten)
+}
+
+// inWritten redacts a string that a webhook or a policy wrote.
+func (r Redactor) inWritten(f textField) string {
+	if r.findsCredentials && f.isCredential() {
+		return mark
+	}
+	return r.Text(f.text)
 }
 
 // inObject returns a copy of decoded JSON without the Secret values that were copied into it. Unlike
@@ -190,6 +268,8 @@ func (r Redactor) inField(f textField) string {
 	switch {
 	case r.names.Has(f.text) && (f.name == "name" || f.name == "namespace"): // keys of findings have them too
 		return f.text
+	case r.findsCredentials && f.isCredential():
+		return mark
 	case r.written.Has(f):
 		return r.OwnText(f.text)
 	case nameOrPath.MatchString(f.text):
@@ -209,17 +289,41 @@ func mapTexts(name string, value any, mapKey func(string) string, mapString func
 	case []any:
 		items := slices.Clone(value)
 		for i, item := range value {
-			items[i] = mapTexts(name, item, mapKey, mapString)
+			items[i] = mapTexts(nameOfItem(name, value, i), item, mapKey, mapString)
 		}
 		return items
 	case map[string]any:
 		fields := make(map[string]any, len(value))
 		for name, field := range value {
-			fields[mapKey(name)] = mapTexts(name, field, mapKey, mapString)
+			fields[mapKey(name)] = mapTexts(nameOfField(value, name), field, mapKey, mapString)
 		}
 		return fields
 	}
 	return value
+}
+
+// nameOfItem returns the flag before list[i] if that item is its value, or else the name of the list.
+func nameOfItem(name string, list []any, i int) string {
+	if i == 0 {
+		return name
+	}
+	flag, _ := list[i-1].(string)
+	if item, _ := list[i].(string); isBareFlag(flag) && !strings.HasPrefix(item, "-") {
+		return flag
+	}
+	return name
+}
+
+// nameOfField returns the name of a field. For the field "value" of a variable or of a patch
+// operation, it returns the name of that variable or of the patched field.
+func nameOfField(object map[string]any, name string) string {
+	if name != "value" {
+		return name
+	}
+	variable, _ := object["name"].(string)
+	pointer, _ := object["path"].(string)
+	patched := strings.ReplaceAll(pointer[strings.LastIndex(pointer, "/")+1:], "~1", "/")
+	return cmp.Or(variable, patched, name)
 }
 
 // Object redacts the body of a request: the values of a Secret, and their copies in any object. The
@@ -237,12 +341,16 @@ func (r Redactor) Field(object map[string]any, path edit.Path, value any) any {
 	if Is(object) {
 		value = OmitAt(path, value)
 	}
-	return r.inPatched(value)
+	name := ""
+	if len(path) > 0 && !Is(object) {
+		name = path[len(path)-1]
+	}
+	return mapTexts(name, value, r.Text, r.inWritten)
 }
 
 // inPatched is like inValue for a value that a patch writes. The webhook has also chosen its keys.
 func (r Redactor) inPatched(value any) any {
-	return mapTexts("", value, r.Text, func(f textField) string { return r.Text(f.text) })
+	return mapTexts("", value, r.Text, r.inWritten)
 }
 
 // Diff is like edit.Diff, but the descriptions of the changes have no values of Secrets.
@@ -320,7 +428,7 @@ func withoutValue(cause metav1.StatusCause) string {
 // Body redacts the Secret values in the body of a request, a response or an AdmissionReview.
 // isSecret says whether the request is for a Secret.
 func (r Redactor) Body(body string, isSecret bool) string {
-	if body == "" || (!isSecret && r.values == nil && !strings.Contains(body, `"Secret`)) {
+	if body == "" || (!isSecret && r.findsNothing() && !strings.Contains(body, `"Secret`)) {
 		return body
 	}
 	var value any

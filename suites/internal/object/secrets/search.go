@@ -57,6 +57,8 @@ const maxIgnored = 128
 type search struct {
 	text  string
 	start int
+	// needsWholeValue means that the beginning of a value is not enough.
+	needsWholeValue bool
 	// end is the offset after the longest value so far, or 0.
 	end int
 	// followed are the readings that have reached an escape sequence. Different choices can lead to
@@ -81,11 +83,11 @@ type readingID struct {
 	first          *string // of the candidates
 }
 
-// endOfValue returns the offset after the longest of some sorted, normalized values that begins at
-// text[start]. It returns 0 if none begins there.
-func endOfValue(values []string, text string, start int) int {
-	s := search{text: text, start: start}
-	s.follow(reading{offset: start, candidates: values})
+// endOfValue returns the offset after the longest value that begins at text[start]. It returns 0 if
+// none begins there.
+func (r *Redactor) endOfValue(text string, start int) int {
+	s := search{text: text, start: start, needsWholeValue: r.needsWholeValues}
+	s.follow(reading{offset: start, candidates: r.values})
 	return s.end
 }
 
@@ -144,12 +146,13 @@ func (s *search) endOf(r reading) int {
 		return 0
 	}
 	for _, ellipsis := range []string{"...", "…"} {
-		if strings.HasPrefix(s.text[r.offset:], ellipsis) {
+		if !s.needsWholeValue && strings.HasPrefix(s.text[r.offset:], ellipsis) {
 			return r.offset + len(ellipsis)
 		}
 	}
 	isValue := len(r.candidates[0]) == r.length && (isLong || !splitsWord(s.text, r.offset))
-	if r.ignored == 0 && (isValue || r.length >= minBeginning) {
+	isLongBeginning := !s.needsWholeValue && r.length >= minBeginning
+	if r.ignored == 0 && (isValue || isLongBeginning) {
 		return r.offset
 	}
 	return 0
@@ -166,15 +169,20 @@ func withByteAt(texts []string, offset int, b byte) []string {
 // splitsWord reports whether an offset of a text is between two characters of a word. An escape
 // sequence such as \n or %3D is not a part of the next word.
 func splitsWord(text string, offset int) bool {
-	if offset == 0 || offset == len(text) {
+	if offset == 0 || offset == len(text) || endsInEscape(text[:offset]) {
 		return false
 	}
-	for start := max(offset-len(`\u0000`), 0); start < offset; start++ {
-		if sequence, _ := escapeAt(text[start:offset]); sequence == text[start:offset] {
-			return false
+	return syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
+}
+
+// endsInEscape reports whether a text ends in an escape sequence.
+func endsInEscape(text string) bool {
+	for start := max(len(text)-len(`\u0000`), 0); start < len(text); start++ {
+		if sequence, _ := escapeAt(text[start:]); sequence == text[start:] {
+			return true
 		}
 	}
-	return syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
+	return false
 }
 
 // escape matches an escape sequence at the beginning of a text.
@@ -234,10 +242,26 @@ func parseHex(digits string) rune {
 	return rune(number)
 }
 
-// base64Text matches what may be base64, and is long enough for a value with other bytes around it.
-var base64Text = regexp.MustCompile(`[A-Za-z0-9+/]{10,}=*`)
+// findBase64 returns the parts of a text that may be base64, and are long enough for a value with
+// other bytes around it. A regular expression would be several times slower.
+func findBase64(text string) (spans []span) {
+	const minLength = 10
+	for start := 0; start < len(text); start++ {
+		end := start
+		for end < len(text) && isInBase64(text[end]) {
+			end++
+		}
+		if end-start >= minLength {
+			spans = append(spans, span{start, len(text) - len(strings.TrimLeft(text[end:], "="))})
+		}
+		start = end
+	}
+	return spans
+}
 
-// decodings returns what a match of base64Text can mean. It need not begin with a group of four
+func isInBase64(b byte) bool { return (syntax.IsWordChar(rune(b)) && b != '_') || b == '+' || b == '/' }
+
+// decodings returns what a result of findBase64 can mean. It need not begin with a group of four
 // characters, because a word or a path can stand before it.
 func decodings(encoded string) (all []string) {
 	for start := range 4 {

@@ -1,9 +1,13 @@
-// Package secrets keeps the values of Secrets out of reports.
+// Package secrets keeps credentials and the values of Secrets out of reports.
 //
 // Code that describes a Secret must omit its values: [Omit] does that for objects, [OmitAt] for a
 // field, and [Redactor.Status] for an error of the API server. In other texts, a [Redactor]
 // searches for the values: in what a webhook or a policy has written, and in messages about objects
 // that may have a copy of a value.
+//
+// A credential is a value whose name or look says so, such as that of --api-token, or a JWT. A
+// Redactor finds those in each text. A program can also print one alone, so [InVariables],
+// [InArguments] and [InObjects] collect them from its input for [Redactor.WithCredentials].
 package secrets
 
 import (
