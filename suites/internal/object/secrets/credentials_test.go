@@ -147,6 +147,7 @@ func TestEvidenceStays(t *testing.T) {
 		"invalid token: expired", `failed to get secret: secrets "webhook-cert" not found`,
 		"spec.password: Required value", `spec.auth.token: Invalid value: "a"`, "secret: kube-system/k8s-tls",
 		"E0105 token_controller.go:123] Bearer authentication and Basic authentication failed",
+		`headers = {"Authorization": "Bearer " + token}`, "token: ${{ secrets.TOKEN }}", "login --password-stdin <<< $A",
 		"auth.go:12 +0x1d", "the flag --token is required", "enter a password:\" and more",
 		"image: registry.example/vault-token:1a2b3c4d5e", "checksum/secret: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b",
 		`{"key":"key1","automountServiceAccountToken":false,"secretName":"tls2","password":"","token":"gatehouse"}`,
@@ -199,6 +200,14 @@ func TestCredentialsInObjects(t *testing.T) {
 	review := func(token string) string { return `{"response":{"patch":"` + encode(fmt.Sprintf(patch, token)) + `"}}` }
 	if got := r.Body(review("unknown"), false); got != review(mark) {
 		t.Errorf("got %s, want %s", got, review(mark))
+	}
+}
+
+func TestObjectStaysReadableInAJob(t *testing.T) {
+	written := map[string]any{"app": "postgres", "image": "postgres:16"}
+	r := NewRedactor(written).WithCredentials(InVariables("POSTGRES_PASSWORD=postgres")...)
+	if got := r.Object(written, nil); !reflect.DeepEqual(got, written) {
+		t.Errorf("got %v", got)
 	}
 }
 

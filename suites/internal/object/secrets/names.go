@@ -30,9 +30,9 @@ const (
 var (
 	publicName = regexp.MustCompile(`^(use|enable|disable|no|skip|require|allow|show|print|automount) |` +
 		`(^| )(checksum|hash|sha|digest|commit|revision|fingerprint|public|pub)( |$)|` +
-		`(^| )(names?|namespaces?|files?|filename|path|dir|directory|url|uri|endpoint|host|address|ref|id|uid|uuid|arn|` +
-		`env|var|type|kind|mode|method|provider|header|prefix|suffix|label|annotation|selector|audiences?|issuer|` +
-		`version|image|ttl|timeout|user|username|sock|socket|policy|format|bundle|cert|certificate|crt|ca)$`)
+		`(^| )(names?|namespaces?|files?|filename|path|dir|directory|url|uri|endpoint|host|address|ref|id|uid|uuid|` +
+		`arn|env|var|type|kind|mode|method|provider|header|prefix|suffix|label|annotation|selector|audiences?|issuer|` +
+		`version|image|ttl|timeout|user|username|sock|socket|stdin|policy|format|bundle|cert|certificate|crt|ca)$`)
 	strongName = regexp.MustCompile(`(password|passwd|passphrase|token|api ?key|. pwd|(^| )pass|` +
 		`(client|api|app|jwt|shared|signing|session|hmac|oauth|consumer) ?secret)$`)
 	weakName = regexp.MustCompile(`(secret|credentials?|creds|(^| )(auth|authorization|cookie|pat)|` +
@@ -100,7 +100,7 @@ func (h hint) isCredential(name, value string) bool {
 	case hintFaint:
 		return isRandom(value) || hexadecimal.MatchString(value)
 	case hintWeak:
-		return !isPlain(value)
+		return !isPlain(strings.TrimSpace(value))
 	default:
 		return true
 	}
@@ -110,7 +110,7 @@ var (
 	// placeholder matches a switch, a value that Gatehouse generates, and a reference to a variable.
 	placeholder = regexp.MustCompile(`^(?:(?i:true|false|yes|no|on|off|0|1|none|null|nil|undefined|auto|enabled?|` +
 		`disabled?|required|optional|gatehousex*|a+|redacted|\*+|<[\w -]+>|[|>][-+]?|\[\]|\{\})|` +
-		`\$[A-Z_][A-Z_0-9]*|\{\{.*\}\}|%[sqv])$|\$\([\w.-]+\)|\$\{[\w.:-]+\}`)
+		`\$[A-Z_][A-Z_0-9]*|%[sqv])$|^\$?\{\{|\$\([\w.-]+\)|\$\{[\w.:-]+\}`)
 	// location matches a path, the name of a file, and a URL. A credential inside a URL is found by its look.
 	location = regexp.MustCompile(`^(~|\.{0,2})/[\w./@-]*$|^[A-Za-z]:\\|^[a-z][a-z0-9+]*://\S*$|` +
 		`^[\w./-]+\.(key|pem|crt|p12|pfx|jks|json|ya?ml|toml|txt|conf|env|py|js|jar|sh)$`)
@@ -125,7 +125,8 @@ var (
 // That includes a value that repeats its name, as in password=password.
 func isPlaceholder(name, value string) bool {
 	repeatsName := strings.EqualFold(value, name) || strings.HasSuffix(" "+wordsOf(name), " "+strings.ToLower(value))
-	return strings.TrimSpace(value) == "" || repeatsName || strings.Contains(value, mark) || placeholder.MatchString(value)
+	isRemoved := strings.TrimSpace(value) == "" || strings.Contains(value, mark)
+	return isRemoved || repeatsName || placeholder.MatchString(value)
 }
 
 // isLocation reports whether a value is a path or a URL. Base64 can begin with a slash too.

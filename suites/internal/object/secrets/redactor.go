@@ -35,19 +35,11 @@ type Redactor struct {
 	needsWholeValues bool
 
 	groups []string // see Keeping
-	// written are the fields outside of Secrets in which the user wrote one of the values; see
-	// inField.
+	// written are the fields that the user wrote outside of Secrets; see inField.
 	written sets.Set[textField]
 	// names are the names and the namespaces of the objects.
 	names sets.Set[string]
 }
-
-// textField is a string in an object, with the name of its field or list. The value of a variable
-// or of a flag has the name of that variable or flag.
-type textField struct{ name, text string }
-
-// isCredential reports whether the name of a field says that its text is a credential.
-func (f textField) isCredential() bool { return len(f.text) >= minWord && isCredential(f.name, f.text) }
 
 // NewRedactor returns a Redactor for the Secrets and the credentials anywhere in decoded JSON. It
 // finds their values as text, with escapes, in base64 and as a list of bytes. It keeps the API groups
@@ -78,9 +70,7 @@ func NewRedactor[T any](objects ...T) Redactor {
 	slices.Sort(r.values)
 	r = r.WithCredentials(append(credentials, InObjects(public...)...)...)
 	mapTexts("", public, unchanged, func(f textField) string {
-		if r.Text(f.text) != f.text {
-			r.written.Insert(f)
-		}
+		r.written.Insert(f)
 		return f.text
 	})
 	return r
@@ -276,54 +266,6 @@ func (r Redactor) inField(f textField) string {
 		return r.ServerText(f.text)
 	}
 	return r.Text(f.text)
-}
-
-func unchanged(text string) string { return text }
-
-// mapTexts returns a copy of decoded JSON with mapKey applied to each map key, and mapString to
-// each string. name is the name of the value's field, or "".
-func mapTexts(name string, value any, mapKey func(string) string, mapString func(textField) string) any {
-	switch value := value.(type) {
-	case string:
-		return mapString(textField{name, value})
-	case []any:
-		items := slices.Clone(value)
-		for i, item := range value {
-			items[i] = mapTexts(nameOfItem(name, value, i), item, mapKey, mapString)
-		}
-		return items
-	case map[string]any:
-		fields := make(map[string]any, len(value))
-		for name, field := range value {
-			fields[mapKey(name)] = mapTexts(nameOfField(value, name), field, mapKey, mapString)
-		}
-		return fields
-	}
-	return value
-}
-
-// nameOfItem returns the flag before list[i] if that item is its value, or else the name of the list.
-func nameOfItem(name string, list []any, i int) string {
-	if i == 0 {
-		return name
-	}
-	flag, _ := list[i-1].(string)
-	if item, _ := list[i].(string); isBareFlag(flag) && !strings.HasPrefix(item, "-") {
-		return flag
-	}
-	return name
-}
-
-// nameOfField returns the name of a field. For the field "value" of a variable or of a patch
-// operation, it returns the name of that variable or of the patched field.
-func nameOfField(object map[string]any, name string) string {
-	if name != "value" {
-		return name
-	}
-	variable, _ := object["name"].(string)
-	pointer, _ := object["path"].(string)
-	patched := strings.ReplaceAll(pointer[strings.LastIndex(pointer, "/")+1:], "~1", "/")
-	return cmp.Or(variable, patched, name)
 }
 
 // Object redacts the body of a request: the values of a Secret, and their copies in any object. The
