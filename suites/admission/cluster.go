@@ -18,7 +18,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -63,7 +65,7 @@ func (j *job) confirm(ctx context.Context) error {
 	if err := j.Confirm("Run the cases on this cluster?"); err != nil || j.Progress == nil {
 		return err
 	}
-	showLeftovers(ctx, existing.Config, progress.New(out))
+	showLeftovers(ctx, existing.Config, progress.New(out), j.redactor())
 	return nil
 }
 
@@ -105,6 +107,11 @@ const RunLabel = cluster.RunLabel
 // delete but namespaces of earlier runs are stuck in Terminating.
 func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
 	options.Name = cmp.Or(options.Name, target.Kubeconfig)
+	redactor := driver.Redactor(driver.Options{Credentials: credentialsOf(options)})
+	return secrets.RedactError(cleanUp(ctx, options, out, confirm), redactor.OwnText)
+}
+
+func cleanUp(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
 	if options.Name != target.Kubeconfig {
 		err := fmt.Errorf("the target is %s: a cleanup is only for %s", options.Name, target.Kubeconfig)
 		return &reports.InputError{Err: err}
@@ -185,7 +192,7 @@ func warnOfUnavailableAPIs(ctx context.Context, config *rest.Config, out io.Writ
 }
 
 // showLeftovers prints a warning if the cluster contains objects that other runs created.
-func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Display) {
+func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Display, redactor secrets.Redactor) {
 	leftovers, err := cluster.FindLeftovers(ctx, config, "")
 	runs := sets.New[string]()
 	for _, left := range leftovers {
@@ -193,7 +200,7 @@ func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Dis
 	}
 	switch {
 	case err != nil:
-		shown.Print("warning: could not look for objects of earlier runs: " + err.Error())
+		shown.Print("warning: could not look for objects of earlier runs: " + redactor.OwnText(err.Error()))
 	case len(leftovers) > 0:
 		shown.Print(fmt.Sprintf("warning: the cluster has objects of other runs (%d in total; runs: %s); "+
 			"when these runs have ended, remove them with gatehouse conformance cleanup",

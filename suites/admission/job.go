@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -25,6 +26,8 @@ type job struct {
 	selected []*format.LoadedCase
 	// listen opens the ports of the webhook servers.
 	listen func(network, address string) (net.Listener, error)
+	// credentials are those for an existing cluster.
+	credentials []string
 }
 
 // newJob validates the options, loads the fixtures and selects the cases. Any error is a
@@ -38,6 +41,7 @@ func newJob(o Options) (*job, error) {
 	if err := j.read(); err != nil {
 		return nil, &reports.InputError{Err: err}
 	}
+	j.credentials = credentialsOf(j.Target)
 	return j, nil
 }
 
@@ -94,8 +98,11 @@ func (j *job) driverOptions() driver.Options {
 	return driver.Options{
 		Name: "conformance", Subject: subjectFor(reports.TargetInfo{Name: j.Target.Name}), Unit: reports.KindBehavior,
 		Selection: j.Selection, Reporting: j.Reporting, Target: j.Target.Name, Reports: j.Reports,
+		Credentials: j.credentials,
 	}
 }
+
+func (j *job) redactor() secrets.Redactor { return driver.Redactor(j.driverOptions()) }
 
 func subjectFor(server reports.TargetInfo) string { return "Admission of " + server.Title() }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/owner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -53,6 +54,8 @@ type servers struct {
 	ownerOf func(*format.LoadedCase) runner.Owner
 	stops   []func() error
 	listen  func(network, address string) (net.Listener, error)
+	// redactor is for what is shown before the report.
+	redactor secrets.Redactor
 
 	conditions conditions
 	// confirmed counts the cases so far that failed although they were run again; see maxConfirmed.
@@ -68,12 +71,13 @@ type servers struct {
 // close. announce is called with a message for the user whenever an outage of the cluster begins.
 func (j *job) openServers(ctx context.Context, announce func(string)) (*servers, error) {
 	s, o := &servers{runners: map[*format.LoadedCase]*runner.Runner{}, listen: j.listen}, j.Options
+	s.redactor = j.redactor()
 	o.Target.OnIncident = func(incident reports.Incident) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.incidents = append(s.incidents, incident)
 		if incident.Kind == reports.Outage {
-			announce(describeIncident(incident))
+			announce(s.redactor.OwnText(describeIncident(incident)))
 		}
 	}
 	for _, cases := range groupByServer(j.Target.Name, j.selected) {

@@ -43,7 +43,7 @@ func addEntry(name string, value any) {
 // describe returns the text that "gatehouse conformance" would print for a case that did not pass,
 // including the case's behaviors and the command to run it again.
 func (j *job) describe(c reports.Case) string {
-	result := reports.Result{Command: j.Command, Conformance: &reports.Conformance{}}
+	result := reports.Result{Command: j.redactor().Arguments(j.Command), Conformance: &reports.Conformance{}}
 	for _, id := range c.Behaviors {
 		b, _ := j.set.BehaviorList.Behavior(id) // the loader has checked the ids
 		result.Conformance.Behaviors = append(result.Conformance.Behaviors, reports.Behavior{Behavior: b})

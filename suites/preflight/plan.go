@@ -47,15 +47,18 @@ func (p *plan) allObjects() []manifest.Object {
 
 func (p *plan) describesCluster() bool { return len(p.options.Cluster) > 0 }
 
-// newRedactor returns a redactor for the Secrets in all files.
+// newRedactor returns a redactor for the Secrets and the credentials in all files.
 func (p *plan) newRedactor() secrets.Redactor {
 	var objects []map[string]any
+	var credentials []string
 	for _, o := range p.allObjects() {
 		if secrets.Is(o.Object) {
 			objects = append(objects, o.Object)
+		} else if o.Object["kind"] != "CustomResourceDefinition" { // it is large, and only describes values
+			credentials = append(credentials, secrets.InObjects(o.Object)...)
 		}
 	}
-	return secrets.NewRedactor(objects...)
+	return secrets.NewRedactor(objects...).WithCredentials(credentials...)
 }
 
 func (p *plan) serverOptions() fakeapi.Options {

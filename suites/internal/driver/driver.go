@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -31,6 +32,8 @@ type Options struct {
 	// Reports says where Run writes the report. Run first writes a report that says that the run
 	// did not end, so that a killed process does not leave the report of an earlier run.
 	Reports output.Files
+	// Credentials are redacted in the report, like those in the command line and in the environment.
+	Credentials []string
 }
 
 // Job holds the steps of a run that each command implements in its own way.
@@ -52,7 +55,7 @@ type Job struct {
 // another problem in the input, Run returns a *reports.InputError. Any other error means that the
 // environment failed or that ctx is done; if OnStart was called, the report has the findings so far.
 func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
-	result := Unfinished(o)
+	result, redactor := Unfinished(o), Redactor(o)
 	baseline, baselineErr := ReadBaseline(o.Baseline, o.WriteBaseline)
 	var err error
 	if job.Read != nil {
@@ -61,7 +64,7 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
 	err = errors.Join(err, baselineErr)
 	if err != nil && !errors.Is(err, source.ErrBuildLimit) {
-		return reports.Report{}, &reports.InputError{Err: err}
+		return reports.Report{}, &reports.InputError{Err: secrets.RedactError(err, redactor.OwnText)}
 	}
 	if err := o.Reports.Begin(reports.New(result)); err != nil {
 		return reports.Report{}, err
@@ -79,9 +82,11 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	if ctx.Err() != nil { // the error of a canceled request does not say why it was canceled
 		err = context.Cause(ctx)
 	}
+	err = secrets.RedactError(err, redactor.OwnText)
 	if err != nil {
 		result.Error = err.Error()
 	}
+	redactResult(redactor, &result)
 	wouldFind := func(key string) bool { return !o.Selection.Partial() }
 	if job.WouldFind != nil {
 		wouldFind = func(key string) bool { return job.WouldFind(result, key) }
@@ -105,11 +110,11 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 
 // Unfinished returns the result of a run that starts now, and has not ended.
 func Unfinished(o Options) reports.Result {
-	now := time.Now()
+	now, redactor := time.Now(), Redactor(o)
 	r := reports.Result{
-		Name: o.Name, Subject: o.Subject, Unit: o.Unit, Selection: o.Selection, Strict: o.Strict, Command: o.Command,
+		Name: o.Name, Subject: redactor.OwnText(o.Subject), Unit: o.Unit, Selection: o.Selection, Strict: o.Strict,
 		Target: reports.TargetInfo{Name: o.Target}, Start: now, End: now, Error: reports.NotEnded,
-		WebhookServer: o.WebhookServer,
+		WebhookServer: o.WebhookServer, Command: redactor.Arguments(o.Command),
 	}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		r.Suite = info.Main.Version

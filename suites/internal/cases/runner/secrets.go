@@ -50,7 +50,11 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 // includes Secrets that the case did not create: a list response can contain them, and a webhook
 // can get reviews of other users' requests.
 func (j *journal) redact(result *reports.Case) {
-	redactor := j.redactor()
+	var credentials []string
+	for _, step := range result.Transcript { // a failure shows the value of a field without its name
+		credentials = append(credentials, secrets.InText(step.Response)...)
+	}
+	redactor := j.redactor().WithCredentials(credentials...)
 	if slices.ContainsFunc(ObjectsOf(j.c), secrets.Is) { // the excerpt of the table would show the values
 		result.Fixture = nil
 	}
