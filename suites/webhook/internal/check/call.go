@@ -95,11 +95,18 @@ func (c *Call) Warnings() []string { return c.Redactor.Texts(c.Response.Warnings
 // Status returns the status of the response with a redacted message, or the zero value if the
 // response has no status. As for API servers, the reason stands in for an empty message.
 func (c *Call) Status() metav1.Status {
+	status := c.RawStatus()
+	status.Message = c.Redactor.Text(status.Message)
+	return status
+}
+
+// RawStatus is Status before its redaction. Use it for comparisons, and do not show it.
+func (c *Call) RawStatus() metav1.Status {
 	if c.Response.Result == nil {
 		return metav1.Status{}
 	}
 	status := *c.Response.Result
-	status.Message = c.Redactor.Text(cmp.Or(status.Message, string(status.Reason)))
+	status.Message = cmp.Or(status.Message, string(status.Reason))
 	return status
 }
 

@@ -101,9 +101,8 @@ func (p *Pass) report(f Finding) {
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
 		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
 	}
-	for _, text := range []*string{&f.KeyPart, &f.Field, &f.Message} { // a patch can use a Secret's value as a key
-		*text = p.redactor.ServerText(*text)
-	}
+	f.KeyPart, f.Field = p.redactor.Key(f.KeyPart), p.redactor.Key(f.Field) // a patch can use a value as a key
+	f.Message = p.redactor.ServerText(f.Message)
 	f.Key = f.KeyFor(f.Input.Edits)
 	p.findings = append(p.findings, f)
 }

@@ -169,6 +169,15 @@ func (r *Result) Reason() string {
 	return message
 }
 
+// RawReason is Reason before its redaction. Use it for comparisons, and do not show it.
+func (r *Result) RawReason() string {
+	if r.Denial != nil {
+		return r.Denial.RawReason()
+	}
+	message, _, _ := strings.Cut(r.RawMessage, "\n")
+	return message
+}
+
 // ReasonWithoutName is like Reason, but leaves out the name of an invalid object, which may be
 // random.
 func (r *Result) ReasonWithoutName() string {
