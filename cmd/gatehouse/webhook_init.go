@@ -21,7 +21,8 @@ func webhookInitCommand() *cobra.Command {
 the fields that the webhook sets, and the smallest request for each distinct denial, together with the most similar
 allowed request. The cases expect only results that were the same in two runs, and contain no values of Secrets.
 
-The command also writes the paths and the program to gatehouse.yaml. It replaces no file.`,
+The command also writes the paths and the program to gatehouse.yaml. In place of a credential in the program's
+arguments, it writes ${env:NAME}, and tells you which environment variable to set. It replaces no file.`,
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager --leader-elect=false
   gatehouse webhook`,
 		Args: onlyProgram,

@@ -33,11 +33,13 @@ const (
 // Init writes a table that records the current behavior of a webhook. The table has a case for each
 // sample. For each distinct reason for which the webhook denies a variation, it has two more: the
 // denied request, and the most similar allowed request. There are at most 30 cases for each kind.
-// The cases expect only results that were equal in two runs, and contain no values of Secrets.
+// The cases expect only results that were equal in two runs, and contain no values of Secrets
+// and no credentials.
 //
 // The table is webhook.yaml in the first directory of Tests, by default test/admission. Init also writes the
 // options to ConfigFile, by default gatehouse.yaml. If that exists, Init reads it instead. It never replaces
-// a file. It returns lines that say what it has written and left out. The errors are those of Start.
+// a file. In place of a credential in Program, it writes the placeholder for an environment variable. It
+// returns lines that say what it has written and left out. The errors are those of Start.
 func Init(ctx context.Context, o Options) (lines []string, err error) {
 	named, tests := o.ConfigFile, o.Tests
 	configPath := config.PathOf(cmp.Or(named, "."))
@@ -69,10 +71,12 @@ func Init(ctx context.Context, o Options) (lines []string, err error) {
 		return append(lines, advice), nil
 	}
 	o.Tests = tests
+	var remarks []string
+	o.Program, remarks = scaffold.Command(table.Redactor(), o.Program, os.Environ())
 	if err := casetext.CreateFile(configPath, configText(o, filepath.Dir(configPath))); err != nil {
 		return lines, err
 	}
-	return append(lines, "wrote "+configPath), nil
+	return slices.Concat(lines, []string{"wrote " + configPath}, remarks), nil
 }
 
 func exists(path string) bool {

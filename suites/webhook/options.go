@@ -165,6 +165,11 @@ func (j *job) read() error {
 		return fmt.Errorf("--image does not work with the target %s, which the image could use to reach this "+
 			"machine: use %s, or a local program", j.Target.Name, target.FakeAPI)
 	}
+	if file.Run != nil {
+		if err := file.Run.ExpandVariables(os.Getenv); err != nil {
+			return fmt.Errorf("%s: %w", cmp.Or(file.Path, "run"), err)
+		}
+	}
 	if j.Progress != nil {
 		j.webhook.Progress = func(line string) { fmt.Fprintln(j.Progress, output.Escape(line)) }
 	}
@@ -182,6 +187,7 @@ func (j *job) read() error {
 		return err
 	}
 	j.Command = redactArguments(j.webhook.Redactor(), j.Command)
+	j.webhook.RedactCredentials(j.credentialsOf(file)...)
 	return j.selectInFocus()
 }
 

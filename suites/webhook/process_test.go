@@ -112,8 +112,8 @@ func withoutCRD(fields string) []string {
 
 const buildArgument = "build-kustomizations"
 
-// TestMain runs the test binary as the operator or the injector if it has the environment of that
-// pod, and as the child process of a Sandbox if it has buildArgument.
+// TestMain runs the test binary as the operator, the injector or the talker if it has the environment
+// of that pod, and as the child process of a Sandbox if it has buildArgument.
 func TestMain(m *testing.M) {
 	if slices.Contains(os.Args, buildArgument) {
 		_ = source.ServeBuilds() // the parent sees that no response comes
@@ -121,6 +121,9 @@ func TestMain(m *testing.M) {
 	}
 	if os.Getenv(injectorVariable) != "" {
 		log.Fatal(runInjector(context.Background()))
+	}
+	if os.Getenv(talkerVariable) != "" {
+		log.Fatal(runTalker())
 	}
 	if os.Getenv("OPERATOR_POD") == "" {
 		os.Exit(m.Run())

@@ -2,11 +2,13 @@ package webhook
 
 import (
 	"errors"
+	"os"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
 // redactResult removes the values of Secrets from the sentences of a result, so that the code that
@@ -37,7 +39,7 @@ func redactResult(redactor secrets.Redactor, result *reports.Result) {
 }
 
 // redactArguments returns the command that runs a finding again, without the values of Secrets in
-// the arguments of the webhook's program.
+// the arguments of the webhook's program. Package driver removes the credentials.
 func redactArguments(redactor secrets.Redactor, command []string) []string {
 	dashes := slices.Index(command, "--")
 	if dashes < 0 {
@@ -52,19 +54,26 @@ func redactArguments(redactor secrets.Redactor, command []string) []string {
 	return command
 }
 
-// redact removes the values of Secrets from an error, which may quote the output of the webhook.
+// redact removes credentials and the values of Secrets from an error, which may quote the output of
+// the webhook.
 func (j *job) redact(err error) error {
 	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err == nil || isInvalid {
 		return err
 	}
-	return redactedError{err, j.webhook.Redactor().Text(err.Error())}
+	return secrets.RedactError(err, j.webhook.Redactor().Text)
 }
 
-// redactedError is an error whose text does not contain the values of Secrets.
-type redactedError struct {
-	err  error
-	text string
+// credentialsOf returns the credentials that the webhook gets from gatehouse.yaml, from the command
+// line and from the environment of this process.
+func (j *job) credentialsOf(file *config.File) (credentials []string) {
+	if j.Handler != nil || file.IsLocal() { // any other webhook does not have them; see Redactor.OnlyWhole
+		credentials = secrets.InVariables(os.Environ()...)
+	}
+	if run := file.Run; run != nil {
+		credentials = append(credentials, secrets.InArguments(slices.Concat(run.Command, run.Args))...)
+		for name, value := range run.Env {
+			credentials = append(credentials, secrets.InVariables(name+"="+value)...)
+		}
+	}
+	return credentials
 }
-
-func (e redactedError) Error() string { return e.text }
-func (e redactedError) Unwrap() error { return e.err }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
@@ -44,6 +46,7 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		}
 		command.Container = p.info.Container
 	}
+	p.redactSettingsOf(command.Container)
 	if command.Run.Image {
 		return p.startImage(ctx, command)
 	}
@@ -52,6 +55,19 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.project.Config.Path, "run"), err)}
 	}
 	return server, err
+}
+
+// redactSettingsOf redacts the program's token from now on, and the credentials in the arguments and
+// the variables of its containers. The manifests alone do not show a value that comes from a ConfigMap.
+func (p *Program) redactSettingsOf(container pod.Container) {
+	credentials := []string{p.token}
+	for _, c := range container.WithInit() {
+		credentials = append(credentials, secrets.InArguments(slices.Concat(c.Command, c.Args))...)
+		for _, variable := range c.Env {
+			credentials = append(credentials, secrets.InVariables(variable.Name+"="+variable.Value)...)
+		}
+	}
+	p.project.RedactCredentials(credentials...)
 }
 
 // startImage pulls the images of the container, and starts it.
@@ -70,6 +86,10 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 	}
 	if !p.info.Images.Engine.LimitsMemory || !p.info.Images.Engine.LimitsProcesses {
 		p.omit("the container engine cannot limit the container's memory or its number of processes")
+	}
+	for _, image := range p.info.Images.ByName {
+		words := slices.Concat(image.Config.Entrypoint, image.Config.Cmd)
+		p.project.RedactCredentials(append(secrets.InVariables(image.Config.Env...), secrets.InArguments(words)...)...)
 	}
 	command.Images = p.info.Images
 	endpoint, err := deploy.Start(ctx, command)

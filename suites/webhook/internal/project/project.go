@@ -58,8 +58,8 @@ func New() *Project {
 	return &Project{Tables: &tables.Loaded{}, Progress: func(string) {}, Status: func(string) {}, Waits: DefaultWaits()}
 }
 
-// Redactor returns the redactor for the Secrets that the author has written, and for the values
-// that were passed to Redact. It is safe for concurrent use.
+// Redactor returns the redactor for the Secrets and the credentials that the author has written,
+// and for the values that were passed to Redact and RedactCredentials. It is safe for concurrent use.
 func (p *Project) Redactor() secrets.Redactor {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,6 +71,13 @@ func (p *Project) Redact(values ...[]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.redactor = new(p.currentRedactor().With(values...))
+}
+
+// RedactCredentials makes later results of Redactor redact credentials that the program gets.
+func (p *Project) RedactCredentials(credentials ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.redactor = new(p.currentRedactor().WithCredentials(credentials...))
 }
 
 func (p *Project) currentRedactor() secrets.Redactor {

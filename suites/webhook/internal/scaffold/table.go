@@ -37,6 +37,9 @@ type Table struct {
 	requests []request
 }
 
+// Redactor returns the redactor for the input of the webhook.
+func (t *Table) Redactor() secrets.Redactor { return t.webhook.Redactor() }
+
 // setRequests gives the requests unique names, and leaves out those that would copy a Secret into
 // the table, or that a case cannot express.
 func (t *Table) setRequests(requests []request) {
@@ -47,14 +50,15 @@ func (t *Table) setRequests(requests []request) {
 		case r.Old != nil && edit.NameOf(r.Old) == "":
 			t.Remarks = append(t.Remarks, r.name+" is left out, because its object has metadata.generateName")
 		case t.wouldCopySecret(r):
-			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret")
+			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret or a credential")
 		default:
 			t.requests = append(t.requests, r)
 		}
 	}
 }
 
-// wouldCopySecret reports whether the case for a request would contain the value of a Secret.
+// wouldCopySecret reports whether the case for a request would contain a credential or the
+// value of a Secret.
 func (t *Table) wouldCopySecret(r request) bool {
 	redactor, text := t.webhook.Redactor(), t.caseOf(r, nil)
 	isWrittenSecret := func(s *check.Sample) bool { return secrets.Is(s.Object) }

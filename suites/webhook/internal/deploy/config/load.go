@@ -176,8 +176,12 @@ var placeholderPattern = regexp.MustCompile(`\$\{([^}]*)\}`)
 // placeholders reports unknown placeholders.
 func (c *checker) placeholders(n *tree.Node) {
 	for _, match := range placeholderPattern.FindAllStringSubmatch(n.Text, -1) {
-		if !slices.Contains(Placeholders(), match[1]) {
-			c.problems.Addf(n, "unknown placeholder ${%s}: %s", match[1], tree.Suggest(match[1], Placeholders()))
+		switch name := match[1]; {
+		case slices.Contains(Placeholders(), name), variablePattern.FindString(match[0]) == match[0]:
+		case variableName.MatchString(name) && tree.DidYouMean(name, Placeholders()) == "":
+			c.problems.Addf(n, "unknown placeholder ${%s}: for an environment variable, write %s", name, Reference(name))
+		default:
+			c.problems.Addf(n, "unknown placeholder ${%s}: %s", name, tree.Suggest(name, Placeholders()))
 		}
 	}
 }
