@@ -51,8 +51,9 @@ var looks = sync.OnceValue(func() (all []look) {
 	add("hooks.slack.com/", `hooks\.slack\.com/services/([\w/]{20,})`, nil)
 	add("@tcp(", `\w:([^\s:"']+)@tcp\(`, isPassword)                        // an address of MySQL in Go
 	add("machine ", `machine \S+\s+login \S+\s+password (\S+)`, isPassword) // .netrc
+	add(";P", `;P(?:wd|WD)=([^;\s"]+)`, isPassword)                         // a connection string of ODBC
 	// A password can have a slash, but so can what follows a port.
-	add("@", `://[^\s:/"'\\]*:(?:([^\s/"]+)|([^\s\d/"][^\s@"]*))@`, isPassword)
+	add("@", `://[^\s:/"'\\]*:(?:([^\s/"]+)|((?:\d+[A-Za-z]|[^\s\d/"])[^\s@"]*))@`, isPassword)
 	add("@", `://([^\s:/@"'\\]{16,})(?::|:x-oauth-basic)?@`, isNotPlain) // a token in place of the user
 	return all
 })

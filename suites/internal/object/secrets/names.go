@@ -28,12 +28,12 @@ const (
 
 // These expressions match the result of wordsOf.
 var (
-	publicName = regexp.MustCompile(`^(use|enable|disable|no|skip|require|allow|show|print|automount) |` +
-		`(^| )(checksum|hash|sha|digest|commit|revision|fingerprint|public|pub)( |$)|` +
+	switchName = regexp.MustCompile(`^(use|enable|disable|no|skip|require|allow|show|print|automount) `)
+	publicName = regexp.MustCompile(`(^| )(checksum|hash|sha|digest|commit|revision|fingerprint|public|pub)( |$)|` +
 		`(^| )(names?|namespaces?|files?|filename|path|dir|directory|url|uri|endpoint|host|address|ref|id|uid|uuid|` +
 		`arn|env|var|type|kind|mode|method|provider|header|prefix|suffix|label|annotation|selector|audiences?|issuer|` +
 		`version|image|ttl|timeout|user|username|sock|socket|stdin|policy|format|bundle|cert|certificate|crt|ca)$`)
-	strongName = regexp.MustCompile(`(password|passwd|passphrase|token|api ?key|. pwd|(^| )pass|` +
+	strongName = regexp.MustCompile(`(password|passwd|passphrase|token|api ?key|. pwd?|(^| )pass|` +
 		`(client|api|app|jwt|shared|signing|session|hmac|oauth|consumer) ?secret)$`)
 	weakName = regexp.MustCompile(`(secret|credentials?|creds|(^| )(auth|authorization|cookie|pat)|` +
 		`(access|secret|private|license|encryption|signing|master|account|shared|auth|app|client) ?key)$|` +
@@ -47,12 +47,17 @@ var (
 func hintOf(name string) hint {
 	words := encoding.ReplaceAllString(wordsOf(name), "")
 	isLabel := strings.Contains(name, "/") // such as example.com/inject-token
+	isSwitch := switchName.MatchString(words)
 	switch {
-	case publicName.MatchString(words):
-		return hintPublic
-	case strongName.MatchString(words) && !isLabel:
+	case strongName.MatchString(words) && !isLabel && !isSwitch: // the last word decides, as in COMMIT_TOKEN
 		return hintStrong
-	case strongName.MatchString(words), weakName.MatchString(words):
+	case strongName.MatchString(words):
+		return hintWeak
+	case strings.HasSuffix(words, "secret id"): // a credential in Vault, and a name elsewhere
+		return hintFaint
+	case isSwitch, publicName.MatchString(words):
+		return hintPublic
+	case weakName.MatchString(words):
 		return hintWeak
 	case faintName.MatchString(words):
 		return hintFaint
@@ -63,7 +68,7 @@ func hintOf(name string) hint {
 // mayNameCredential is a quick test that is true for each name whose hint is hintFaint or more.
 func mayNameCredential(name string) bool {
 	name = strings.ToLower(name)
-	stems := []string{"pass", "pwd", "token", "secret", "key", "cred", "auth", "cookie", "pat", "sig"}
+	stems := []string{"pass", "pw", "token", "secret", "key", "cred", "auth", "cookie", "pat", "sig"}
 	return slices.ContainsFunc(stems, func(stem string) bool { return strings.Contains(name, stem) })
 }
 
