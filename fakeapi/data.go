@@ -21,7 +21,7 @@ var ErrDataDir = datafile.ErrUnavailable
 // servers set Options.Storage.URL to the address of the listener. ServeData takes the place of etcd
 // for programs that start an etcd and a kube-apiserver, such as envtest.
 func ServeData(ctx context.Context, listener net.Listener, directory string) error {
-	file, err := datafile.Open(directory)
+	file, err := datafile.OpenTemporary(directory)
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}

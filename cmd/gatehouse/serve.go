@@ -60,9 +60,9 @@ path of a kubeconfig.
 
 The server keeps all objects in memory. With --data, it also keeps them in a file. A later server with the same
 directory has the same objects, uids and resource versions. It also has the same port, unless --port is set or
-another process uses it, so earlier kubeconfigs still work. Nothing is lost if the process is killed, but the file
-can be damaged if the machine crashes. The exit status is 3 if another process uses the directory, or if the disk
-is full at startup. Later, writes fail with code 500 while the disk is full.
+another process uses it, so earlier kubeconfigs still work. Nothing is lost if the process is killed or the
+machine crashes. The exit status is 3 if another process uses the directory, or if the disk is full at startup.
+Later, writes fail with code 500 while the disk is full.
 
 It is an API server, not a cluster: workloads get no pods.
 

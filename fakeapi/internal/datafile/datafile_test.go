@@ -105,7 +105,10 @@ func TestDamagedFile(t *testing.T) {
 
 func TestTruncatedFile(t *testing.T) {
 	directory := t.TempDir()
-	file := open(t, directory)
+	file, err := datafile.OpenTemporary(directory) // its file has no spare room at the end
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i := range 20 {
 		write(t, file.Section("a"), fmt.Sprint("/", i), uint64(2+i), strings.Repeat("x", 5000))
 	}

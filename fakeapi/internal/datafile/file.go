@@ -1,8 +1,5 @@
 // Package datafile keeps the objects of API servers in a file. A server opens the file itself, or it
 // uses a Client for a file that another process serves.
-//
-// A write survives the end of the process, even by SIGKILL, because it is in the page cache of the
-// operating system. It is not flushed to the disk, so it can be lost if the machine crashes.
 package datafile
 
 import (
@@ -34,8 +31,22 @@ const lockTimeout = time.Second
 var ErrUnavailable = errors.New("cannot use the data directory")
 
 // Open opens the file in a directory. It creates both if they do not exist. Only one process can
-// have a file open.
+// have a file open. Each write is on the disk when it returns.
 func Open(directory string) (*File, error) {
+	f, err := OpenTemporary(directory)
+	if err != nil {
+		return nil, err
+	}
+	f.db.NoSync, f.db.NoGrowSync = false, false
+	if err := f.db.Sync(); err != nil {
+		return nil, errors.Join(fmt.Errorf("%w: %w", ErrUnavailable, err), f.Close())
+	}
+	return f, nil
+}
+
+// OpenTemporary is like Open, for a file that need not survive a crash of the machine. Its writes are
+// faster. They survive the end of the process, because they are in the page cache.
+func OpenTemporary(directory string) (*File, error) {
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
@@ -157,8 +168,8 @@ func (s section) Write(record store.Record) error {
 		return bucket.Put([]byte(record.Key),
 			append(binary.BigEndian.AppendUint64(nil, record.Revision), record.Data...))
 	})
-	if _, isSystemError := errors.AsType[syscall.Errno](err); isSystemError {
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	return err
+	return nil
 }
