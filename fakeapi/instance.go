@@ -131,6 +131,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Objects:          sources,
 		Services:         resolver,
 		SkipUnreachable:  s.options.Admission.SkipUnreachableWebhooks,
+		NoSideEffects:    s.options.Admission.NoSideEffects,
 		RecordAllDenials: s.options.Admission.RecordAllDenials,
 		Plugins:          enabled,
 		Authorizer:       authorizer,

@@ -64,6 +64,10 @@ type Admission struct {
 	// connects to no other address, so calls of other conversion webhooks fail, and so do redirects.
 	OnlyServiceAddresses bool
 
+	// NoSideEffects makes the server tell each webhook that declares side effects that the request is a
+	// dry run. The server itself still stores the object.
+	NoSideEffects bool
+
 	// RecordAllDenials makes the validating phase continue after a denial, so that Server.Decisions
 	// lists all denials. The client still gets the first one, but webhooks and quotas see requests
 	// that they would not see in a cluster.
@@ -156,9 +160,8 @@ type Storage struct {
 	// Serving.Address does not select a port, it also has the same port, unless another process
 	// uses it. Clients cannot list or watch from a resource version before the restart.
 	//
-	// Each write reaches the file before the client gets the response, so that a killed process
-	// loses nothing. But the file can be damaged if the machine itself crashes. If Dir is empty,
-	// the server keeps everything in memory.
+	// Each write is on the disk before the client gets the response, so that a crash loses nothing.
+	// If Dir is empty, the server keeps everything in memory.
 	Dir string
 
 	// URL is the address of ServeData in another process, in the form "http://HOST:PORT/PREFIX". The

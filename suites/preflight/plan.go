@@ -70,7 +70,7 @@ func (p *plan) serverOptions() fakeapi.Options {
 			// it is usually off here (see below), so a claim that is a Helm hook could not be
 			// deleted and created again.
 			DisablePlugins:       []string{"StorageObjectInUseProtection"},
-			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !p.options.Explain,
+			OnlyServiceAddresses: true, NoSideEffects: true, RecordAllDenials: true, BriefDecisions: !p.options.Explain,
 			TraceExpressions: p.options.Explain,
 		},
 		API:     fakeapi.API{ServiceClusterIPRanges: serviceRanges(p.manifests)},

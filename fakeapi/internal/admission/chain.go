@@ -60,8 +60,9 @@ type Options struct {
 	Objects        lookup.Objects
 	// Services finds the addresses of webhooks. The chain sets its Objects.
 	Services services.Resolver
-	// SkipUnreachable is described in webhook.Options.
+	// SkipUnreachable and NoSideEffects are described in webhook.Options.
 	SkipUnreachable func(configuration, webhook string, reason error)
+	NoSideEffects   bool
 	// RecordAllDenials makes the validating phase continue after a stage has rejected the request.
 	RecordAllDenials bool
 	// Plugins are the enabled plugins in the order in which they run.
@@ -142,6 +143,7 @@ func New(options Options) *Chain {
 			Clients:         clients,
 			Authorizer:      options.Authorizer,
 			SkipUnreachable: options.SkipUnreachable,
+			NoSideEffects:   options.NoSideEffects,
 		}
 	}
 	for _, plugin := range options.Plugins {

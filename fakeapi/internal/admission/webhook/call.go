@@ -20,8 +20,12 @@ import (
 
 // prepare creates the review for a webhook that matches the request. It returns an error if the
 // webhook must not be called.
-func (h *webhook) prepare(objects *versions.Version, outcome match.Outcome) (review, error) {
-	if objects.IsDryRun() {
+func (o Options) prepare(h *webhook, objects *versions.Version, outcome match.Outcome) (review, error) {
+	attributes := objects.Attributes
+	if o.NoSideEffects && h.hasSideEffects() {
+		attributes = dryRun{attributes}
+	}
+	if attributes.IsDryRun() {
 		if err := h.checkDryRun(); err != nil {
 			return review{}, err
 		}
@@ -30,7 +34,7 @@ func (h *webhook) prepare(objects *versions.Version, outcome match.Outcome) (rev
 	if err != nil {
 		return review{}, h.callErrorf(http.StatusBadRequest, "could not create admission objects: %w", err)
 	}
-	prepared, err := newReview(uuid.NewUUID(), version, objects, outcome)
+	prepared, err := newReview(uuid.NewUUID(), version, attributes, objects, outcome)
 	if err != nil {
 		return review{}, h.callErrorf(http.StatusBadRequest, "could not create admission objects: %w", err)
 	}

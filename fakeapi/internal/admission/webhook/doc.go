@@ -59,4 +59,6 @@ type Options struct {
 	// SkipUnreachable, if not nil, makes the plugins skip webhooks whose service has no address. It
 	// is called for each such webhook whose rules and selectors match a request.
 	SkipUnreachable func(configuration, webhook string, reason error)
+	// NoSideEffects makes each review a dry run for the webhooks that declare side effects.
+	NoSideEffects bool
 }

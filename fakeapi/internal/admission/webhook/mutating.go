@@ -172,7 +172,7 @@ func (m *mutation) invoke(
 	ctx context.Context, h *webhook, objects *versions.Version, outcome match.Outcome,
 	suffix string, step *decision.Step,
 ) (changed bool, err error) {
-	review, err := h.prepare(objects, outcome)
+	review, err := m.prepare(h, objects, outcome)
 	if err != nil {
 		return false, err
 	}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
@@ -38,7 +39,9 @@ func (h *webhook) reviewVersion() (string, error) {
 
 // newReview creates the review of the objects in the version that the webhook's rule names. The Go
 // type is that of v1; the requests of v1beta1 have the same fields.
-func newReview(uid types.UID, version string, objects *versions.Version, outcome match.Outcome) (review, error) {
+func newReview(
+	uid types.UID, version string, attributes admission.Attributes, objects *versions.Version, outcome match.Outcome,
+) (review, error) {
 	object, err := objects.ObjectJSON()
 	if err != nil {
 		return review{}, err
@@ -47,7 +50,6 @@ func newReview(uid types.UID, version string, objects *versions.Version, outcome
 	if err != nil {
 		return review{}, err
 	}
-	attributes := objects.Attributes
 	requestKind := metav1.GroupVersionKind(attributes.GetKind())
 	requestResource := metav1.GroupVersionResource(attributes.GetResource())
 	dryRun := attributes.IsDryRun()

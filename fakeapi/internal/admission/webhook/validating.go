@@ -120,7 +120,7 @@ func markNotCalled(steps []decision.Step, invocations []*invocation, why string)
 // call calls the webhooks in parallel and waits for all of them.
 func (s *Validating) call(ctx context.Context, invocations []*invocation) {
 	for _, i := range invocations {
-		i.review, i.err = i.webhook.prepare(i.objects, i.outcome)
+		i.review, i.err = s.options.prepare(i.webhook, i.objects, i.outcome)
 	}
 	var calls sync.WaitGroup
 	for _, i := range invocations {
