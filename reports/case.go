@@ -120,6 +120,9 @@ type Case struct {
 	Cause NotRunCause `json:"cause,omitempty"`
 	// Reason explains in one line why the case was not run, or why its failure does not count.
 	Reason string `json:"reason,omitempty"`
+	// Lacks names what the target lacks for a case that was not run, such as hooks or pods. All cases
+	// with the same value share a gap.
+	Lacks string `json:"lacks,omitempty"`
 	// Fix says how to give the target what it lacks for the case, if that is known.
 	Fix string `json:"fix,omitempty"`
 	// Failures are the expectations that did not hold, in order. If Outcome is error, the last one
@@ -221,8 +224,10 @@ func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
 // IsFlaky reports whether the case got a wrong response that was not reproduced, either because the
 // case passed when it was repeated or because it could not be repeated.
-func (c Case) IsFlaky() bool {
-	return c.Cause == CauseFlaky || c.Cause == CauseShortWaits || c.Cause == CauseUnconfirmed
+func (c Case) IsFlaky() bool { return c.Cause.isFlaky() }
+
+func (c NotRunCause) isFlaky() bool {
+	return c == CauseFlaky || c == CauseShortWaits || c == CauseUnconfirmed
 }
 
 // Interrupted is the Cause of the error of a case that was running when the run ended.
@@ -259,11 +264,14 @@ func (c Case) Item() Item {
 // Key returns the key that the case has in a baseline if it fails.
 func (c Case) Key() string { return caseRule().ID + " " + c.ID }
 
-// Keys returns all keys that the case can have in a baseline: as a failure, and as a gap.
+// Keys returns the keys that the case can have in a baseline, as a failure and as a gap, except those
+// for a flaky result.
 func (c Case) Keys() []string {
 	keys := []string{c.Key()}
 	for _, e := range waivers() {
-		keys = append(keys, e.keyOf(c))
+		if !e.cause.isFlaky() {
+			keys = append(keys, e.keyOf(c))
+		}
 	}
 	return keys
 }

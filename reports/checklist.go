@@ -68,6 +68,18 @@ type Gap struct {
 	Fix string `json:"remedy,omitempty"`
 	// Accepted says why the baseline accepts the gap. It is empty if no baseline accepts it.
 	Accepted string `json:"accepted,omitempty"`
+
+	// IsNote means that the gap must not fail a run, because the user has chosen it, or because it
+	// comes from a limit of Gatehouse or from the speed of the machine. AddChecklist makes it a note.
+	IsNote bool `json:"-"`
+	// IsSporadic means that the gap comes only now and then, so a run without it proves no fix.
+	IsSporadic bool `json:"-"`
+	// Follows, if not "", is the id of the rule whose findings cause the gap. A baseline that accepts
+	// all of them also accepts the gap.
+	Follows string `json:"-"`
+	// Parts are narrower keys, one for each case or behavior. A baseline with all of them also accepts
+	// the gap.
+	Parts []string `json:"-"`
 }
 
 // Checklist tracks which items of a run were checked. An item counts as not checked until Check is
@@ -136,30 +148,60 @@ func (l *Checklist) AddCases(cases []Case) {
 	}
 }
 
-// AddChecklist adds the items that were checked, and gaps for the others.
+// AddChecklist adds the items that were checked, and gaps or notes for the others.
 func (r *Result) AddChecklist(l *Checklist) {
+	for _, item := range l.order {
+		if e := l.entries[item]; e.isChecked && !e.isSkipped {
+			item.Requests = e.requests
+			r.Checked = append(r.Checked, item)
+		}
+	}
+	for _, gap := range l.gaps() {
+		if gap.IsNote {
+			r.Add(leftOutRule(), gap.note())
+		} else {
+			gap.Key = newKey(GapRule(), gap.Key)
+			r.Gaps = append(r.Gaps, gap)
+		}
+	}
+}
+
+// gaps returns one gap for each key, with its items.
+func (l *Checklist) gaps() (gaps []Gap) {
 	byKey := map[string]int{}
 	for _, item := range l.order {
 		e := l.entries[item]
-		item.Requests = e.requests
 		if e.isChecked && !e.isSkipped {
-			r.Checked = append(r.Checked, item)
 			continue
 		}
+		item.Requests = e.requests
 		if len(e.gaps) == 0 { // an unchecked item is a gap even without a reason
 			e.gaps = []Gap{{}}
 		}
 		for _, gap := range e.gaps {
-			gap.Key = newKey(GapRule(), cmp.Or(gap.Key, item.String()))
-			i, isKnown := byKey[gap.Key]
+			gap.Key = cmp.Or(gap.Key, item.String())
+			id := fmt.Sprint(newKey(GapRule(), gap.Key), gap.IsNote) // a note must not hide a gap
+			i, isKnown := byKey[id]
 			if !isKnown {
-				i = len(r.Gaps)
-				byKey[gap.Key] = i
-				r.Gaps = append(r.Gaps, gap)
+				i, byKey[id] = len(gaps), len(gaps)
+				gaps = append(gaps, gap)
+			} else {
+				gaps[i].Parts = append(gaps[i].Parts, gap.Parts...)
 			}
-			r.Gaps[i].Items = append(r.Gaps[i].Items, item)
+			gaps[i].Items = append(gaps[i].Items, item)
 		}
 	}
+	return gaps
+}
+
+// note returns the finding for a gap with IsNote.
+func (g Gap) note() Finding {
+	const maxNames = 2
+	var names []string
+	for _, item := range g.Items {
+		names = append(names, item.String())
+	}
+	return Finding{Key: g.Key, Message: "not checked: " + Some(names, maxNames) + ": " + g.Reason, Fix: g.Fix}
 }
 
 // Tally counts the items of one kind.

@@ -188,10 +188,10 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(r.inFocus(listed), r.Target, r.Cases)
 	deselected, applicable, waived := sets.New[string](), sets.New[string](), sets.New[string]()
-	fixes := map[string]string{} // by reason
+	lacking := map[string]Case{}
 	for _, c := range r.Cases {
-		if c.Fix != "" {
-			fixes[c.NotRunReason()] = c.Fix
+		if c.Lacks != "" {
+			lacking[c.ID] = c
 		}
 		if c.isWaived() {
 			waived.Insert(c.ID)
@@ -218,7 +218,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		case untested.Has(item): // the failed case is reported, and has the key for a baseline
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
-			list.Add(item, Gap{Reason: b.Reason, Fix: fixes[b.Reason]})
+			list.Add(item, gapOfBehavior(b, lacking))
 		}
 	}
 	r.AddChecklist(&list)
@@ -261,85 +261,6 @@ func (r *Result) inFocus(listed *model.BehaviorList) *model.BehaviorList {
 	return &part
 }
 
-// waiver describes a NotRunCause for which a case is reported as a gap instead of as a failure,
-// such as a denial by one of the cluster's own policies. The gap is reported even if other cases
-// cover the same behaviors. reason and fix are texts for that gap.
-type waiver struct {
-	cause       NotRunCause
-	reason, fix string
-}
-
-func waivers() []waiver {
-	return []waiver{
-		{cause: CauseKind, fix: "If the server should have these APIs, enable them. If not, accept the gap in a " +
-			"baseline."},
-		{cause: CauseUsers, fix: "Give the group system:authenticated permission to reach this server. The cases " +
-			"impersonate users in this group, and give them all other permissions with ClusterRoles."},
-		{cause: CauseRoute, fix: "With --enable-aggregator-routing, Services need a --webhook-address that is " +
-			"not loopback. If the cluster reaches webhooks only by URL or only through Services, accept the " +
-			"gap in a baseline."},
-		{cause: CauseClusterRule, fix: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
-			"from the cluster's own webhooks and policies, or add the labels they need with --namespace-label."},
-		{
-			cause: CauseFlaky, reason: "the server is flaky: it gave a wrong response, and then passed: ",
-			fix: "Look for the cause in the log of the API server. With --out, failures/ has the requests.",
-		},
-		{
-			cause: CauseShortWaits, reason: "the server is flaky: it passed only with long waits, and first failed with: ",
-			fix: "Add --long-waits if the cluster has several API servers, or applies changes late. Fewer --procs " +
-				"help a busy server. If neither helps, the server is sometimes wrong.",
-		},
-		{
-			cause: CauseUnconfirmed, reason: "the run ended before Gatehouse could reproduce a wrong response: ",
-			fix: "Run these cases again.",
-		},
-	}
-}
-
-// keyOf returns the baseline key of the gap for a waived case. The key contains the case's id, so
-// that a baseline entry does not also accept other cases that are waived in later runs.
-func (e waiver) keyOf(c Case) string { return newKey(GapRule(), string(e.cause)+" "+c.ID) }
-
-// addWaivedCases adds a gap for each waived case. All gaps with the same cause get the same Reason
-// text, so that reports show them as one. That text lists the most frequent reasons of the cases
-// first.
-func (r *Result) addWaivedCases() {
-	const maxReasons = 3
-	notChecked := sets.New[string]()
-	for _, b := range r.Conformance.Behaviors {
-		if b.Verdict == NotChecked {
-			notChecked.Insert(b.ID)
-		}
-	}
-	for _, e := range waivers() {
-		cases := slices.DeleteFunc(slices.Clone(r.Cases), func(c Case) bool { return c.Cause != e.cause })
-		counts := map[string]int{} // by reason
-		for _, c := range cases {
-			if c.IsFlaky() {
-				counts[c.ID+" ("+c.Reason+")"]++
-			} else {
-				counts[c.Reason]++
-			}
-		}
-		reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
-			return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
-		})
-		reason := fmt.Sprintf("for %s, %s%s", Count(len(cases), KindCase), e.reason, Some(reasons, maxReasons))
-		for _, c := range cases {
-			gap := Gap{Key: e.keyOf(c), Reason: reason, Fix: e.fix}
-			for _, id := range c.Behaviors {
-				if notChecked.Has(id) {
-					gap.Items = append(gap.Items, Item{Kind: KindBehavior, Name: id})
-				}
-			}
-			if len(gap.Items) == 0 { // its behaviors got their verdicts from other cases
-				gap.Items = []Item{c.Item()}
-			}
-			r.Gaps = append(r.Gaps, gap)
-		}
-	}
-}
-
 // noteNewerServer adds a note if the server's minor version is newer than any version of Kubernetes
 // on which the listed behaviors were confirmed.
 func (r *Result) noteNewerServer(listed *model.BehaviorList) {
@@ -357,6 +278,7 @@ func (r *Result) noteNewerServer(listed *model.BehaviorList) {
 // baseline accepted stay accepted.
 func (r *Result) redoConformance() {
 	accepted := map[string]string{}
+	maps.Copy(accepted, r.AcceptedGaps)
 	for _, gap := range r.Gaps {
 		accepted[gap.Key] = cmp.Or(accepted[gap.Key], gap.Accepted)
 	}
@@ -378,11 +300,9 @@ func (r *Result) redoConformance() {
 	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return order(a) - order(b) })
 	r.AddConformance(r.Conformance.source())
-	for i, gap := range r.Gaps {
-		r.Gaps[i].Accepted = accepted[gap.Key]
-	}
-	for i, f := range r.Findings {
-		r.Findings[i].Accepted = accepted[f.Key]
+	r.Accept(func(key string) string { return accepted[key] })
+	if r.Selection.Shard == "" {
+		r.AcceptedGaps = nil
 	}
 }
 

@@ -78,7 +78,7 @@ func TestExclusion(t *testing.T) {
 
 func TestExitStatus(t *testing.T) {
 	for v, want := range map[Verdict]int{
-		VerdictConformant: 0, VerdictPassed: 0, VerdictPartial: 0, VerdictNotConformant: 1, VerdictFailed: 1,
+		VerdictConformant: 0, VerdictPassed: 0, VerdictPartial: 4, VerdictNotConformant: 1, VerdictFailed: 1,
 		VerdictError: 3,
 		"":           3, "unheard-of": 3,
 	} {

@@ -9,7 +9,7 @@
 //	failed, not conformant  there is a failure; with Strict, a warning or a gap      1
 //	error                   the environment failed, the run was interrupted, or      3
 //	                        nothing was checked
-//	partial                 there is a gap                                           0
+//	partial                 there is a gap                                           4
 //	passed, conformant      anything else                                            0
 //
 // Some commands add optional sections to the result: cases, a [Conformance], or the coverage of

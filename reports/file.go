@@ -33,7 +33,11 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
-	return replace(path, content.Bytes(), 0o644, createTemp)
+	mode := fs.FileMode(0o644)
+	if info, err := os.Stat(path); err == nil {
+		mode = info.Mode().Perm()
+	}
+	return replace(path, content.Bytes(), mode, createTemp)
 }
 
 // WriteBelow is like WriteFile, but writes the file name inside dir, a directory that the user

@@ -72,7 +72,8 @@ func (r *Result) addPanics(incidents []Incident) {
 		if c != nil && (c.Outcome == Fail || c.Outcome == KnownFault) {
 			continue
 		}
-		f := Finding{Key: id, Message: fmt.Sprintf("the server panicked %s; first: %s", Count(len(all), "time"), all[0])}
+		message := fmt.Sprintf("the server panicked %s; first: %s", Count(len(all), "time"), all[0])
+		f := Finding{Key: id, Message: message, IsSporadic: true}
 		if c != nil {
 			f.Item, f.Position = c.Item(), c.Item().Position
 		}

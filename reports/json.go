@@ -58,6 +58,9 @@ func readJSON(data []byte) (Report, error) {
 	if err := checkWords(r); err != nil {
 		return Report{}, err
 	}
+	if r.Verdict == VerdictPartial && r.ExitStatus == 0 { // as v0.1.0 wrote it
+		r.ExitStatus = r.Verdict.ExitStatus()
+	}
 	if err := checkVerdict(r); err != nil {
 		return Report{}, err
 	}

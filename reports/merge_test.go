@@ -156,3 +156,46 @@ func TestMergeRejects(t *testing.T) {
 		})
 	}
 }
+
+// lacking returns the cases of a run whose target can run only the first one.
+func lacking(cause reports.NotRunCause) []reports.Case {
+	cases := samples.Passing()
+	for i := range cases[1:] {
+		c := &cases[i+1]
+		c.Outcome, c.Cause, c.Reason, c.Lacks = reports.NotRun, cause, "no hooks", "hooks"
+	}
+	return cases
+}
+
+func TestWhatTheTargetLacksIsOneGap(t *testing.T) {
+	for _, cause := range []reports.NotRunCause{reports.CauseTarget, reports.CauseRoute, reports.CauseKind} {
+		run := samples.Run(lacking(cause)...)
+		if len(run.Gaps) != 1 || run.Gaps[0].Key != "gap target hooks" || len(run.Gaps[0].Parts) < 2 {
+			t.Errorf("%s: got the gaps %+v, want one with several parts", cause, run.Gaps)
+		}
+	}
+}
+
+// TestMergeAcceptsGapsThatNoShardHas has a behavior with a case in each shard.
+func TestMergeAcceptsGapsThatNoShardHas(t *testing.T) {
+	cases := samples.Passing()
+	twin := cases[len(cases)-1]
+	twin.Outcome, twin.Cause, twin.Reason, twin.Lacks = reports.NotRun, reports.CauseTarget, "no hooks", "hooks"
+	cases[len(cases)-1] = twin
+	twin.ID += "-twin"
+	run := samples.Run(append(cases, twin)...)
+	for key, want := range map[string]reports.Verdict{
+		"gap target hooks": reports.VerdictPassed, "gap target controllers": reports.VerdictPartial,
+	} {
+		parts := []reports.NamedReport{shard(run, 1, 2), shard(run, 2, 2)}
+		for i := range parts {
+			if gaps := parts[i].Report.Gaps; len(gaps) > 0 {
+				t.Fatalf("the shard has the gaps %v", gaps)
+			}
+			parts[i].Report.AcceptedGaps = map[string]string{key: "on purpose"}
+		}
+		if got, err := reports.Merge(parts...); err != nil || got.Verdict != want {
+			t.Errorf("with %s, got %q and %v, want %s", key, got.Summary, err, want)
+		}
+	}
+}

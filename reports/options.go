@@ -10,11 +10,11 @@ import (
 
 // Reporting holds the options that all suites share.
 type Reporting struct {
-	// Strict makes warnings and gaps fail the run.
+	// Strict turns warnings and gaps into failures.
 	Strict bool
 	// Baseline is the path of a YAML file that lists the accepted findings and gaps. If
-	// WriteBaseline is true, the run first rewrites the file with the findings and gaps that it
-	// found.
+	// WriteBaseline is true, the run adds its findings and gaps to the file, and removes the entries
+	// that it has shown to be fixed.
 	Baseline      string
 	WriteBaseline bool
 	// Command is the command line that reports print so that the user can reproduce a finding. It

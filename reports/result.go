@@ -30,7 +30,7 @@ type Result struct {
 	Target TargetInfo `json:"target"`
 	// Selection holds the filters with which the user limited the run, such as --focus.
 	Selection Selection `json:"selection"`
-	// Strict says that warnings and gaps fail the run.
+	// Strict says that warnings and gaps count as failures.
 	Strict bool `json:"strict,omitempty"`
 	// Exact is true if the run used --exact, which turns differences in wording and missing
 	// optional behaviors into failures.
@@ -51,6 +51,9 @@ type Result struct {
 	Findings []Finding `json:"findings,omitempty"`
 	// Gaps are the items that were not checked.
 	Gaps []Gap `json:"gaps,omitempty"`
+	// AcceptedGaps is set in the report of a shard. It has the reasons of the baseline's entries for
+	// gaps, by key, because some gaps appear only when the shards are merged.
+	AcceptedGaps map[string]string `json:"acceptedGaps,omitempty"`
 	// Rules describes the rules that the findings refer to.
 	Rules []Rule `json:"rules,omitempty"`
 	// Statistics are short texts about the amount of work in the run, such as "1200 requests".
@@ -247,6 +250,11 @@ type Finding struct {
 	Saved Saved `json:"saved,omitzero"`
 	// Accepted says why the baseline accepts the finding. It is empty if no baseline accepts it.
 	Accepted string `json:"accepted,omitempty"`
+
+	// Input is the sample or the case without which a run may not show the finding, if that is not Item.
+	Input Item `json:"-"`
+	// IsSporadic means that the finding comes only now and then, so a run without it proves no fix.
+	IsSporadic bool `json:"-"`
 }
 
 // Saved names the directory in which the requests and responses of a finding are saved.

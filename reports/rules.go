@@ -5,7 +5,7 @@ func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), flakyRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
 		probeRule(), outageRule(), resentRule(), eventuallyRule(), lostUpdateRule(), panicRule(), undeletableRule(),
-		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
+		GapRule(), leftOutRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
 
@@ -148,8 +148,16 @@ func GapRule() Rule {
 	return Rule{
 		ID: "gap", Level: LevelWarning, Source: reportsSource,
 		Statement: "The command checks all of its input.",
-		Effect:    "The verdict is partial, and with --strict the run fails.",
+		Effect:    "The verdict is partial, with the exit status 4.",
 		Fix:       "Apply the fix that is shown with the gap, or accept the gap in a baseline.",
+	}
+}
+
+func leftOutRule() Rule {
+	return Rule{
+		ID: "input.left-out", Level: LevelNote, Source: reportsSource,
+		Statement: "The options of the run and the speed of the machine let the command check all of its input.",
+		Effect:    "The verdict says nothing about what was left out.",
 	}
 }
 
@@ -196,6 +204,6 @@ func StaleRule() Rule {
 	return Rule{
 		ID: "baseline.unused", Level: LevelNote, Source: reportsSource,
 		Statement: "Each entry of the baseline accepts a finding or a gap.",
-		Fix:       "Remove the entry from the baseline, or run the command with --write-baseline.",
+		Fix:       "Remove the entry if its finding is fixed, or if its input is gone.",
 	}
 }

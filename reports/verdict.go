@@ -21,7 +21,7 @@ type Report struct {
 	SchemaVersion int `json:"schemaVersion"`
 	// Verdict is the overall result of the run.
 	Verdict Verdict `json:"verdict"`
-	// ExitStatus is the exit status of a command with this verdict: 0, 1 or 3.
+	// ExitStatus is the exit status of a command with this verdict: 0, 1, 3 or 4.
 	ExitStatus int `json:"exitStatus"`
 	// Summary states the verdict and the counts, such as "partial: 2 gaps; checked 1 of 33
 	// webhooks".
@@ -39,7 +39,7 @@ const (
 	// VerdictConformant replaces VerdictPassed if an API server passed the whole conformance suite,
 	// and no baseline had to accept a finding or a gap.
 	VerdictConformant Verdict = "conformant"
-	// VerdictPartial means that nothing failed, but that there are gaps.
+	// VerdictPartial means that nothing failed, but that there is a gap that no baseline accepts.
 	VerdictPartial Verdict = "partial"
 	// VerdictFailed means that there is a failure. In a strict run, a warning or a gap is enough.
 	VerdictFailed Verdict = "failed"
@@ -61,10 +61,12 @@ func (Verdict) Values() []string {
 // ExitStatus returns the exit status of a command with this verdict.
 func (v Verdict) ExitStatus() int {
 	switch v {
-	case VerdictPassed, VerdictConformant, VerdictPartial:
+	case VerdictPassed, VerdictConformant:
 		return 0
 	case VerdictFailed, VerdictNotConformant:
 		return 1
+	case VerdictPartial:
+		return 4
 	default:
 		return 3
 	}
@@ -151,6 +153,9 @@ func countOpen(r Result) (n openCounts) {
 func (r Result) Fails(f Finding) bool {
 	return f.Accepted == "" && (f.Level == LevelFailure || (f.Level == LevelWarning && r.Strict))
 }
+
+// FailsFor reports whether a gap fails its test. In a run that ended early, the error does that.
+func (r Result) FailsFor(gap Gap) bool { return gap.Accepted == "" && r.Error == "" }
 
 // Problem returns the reason why the run is incomplete, such as an interruption or a case that
 // ended in an error. It returns "" for a complete run.

@@ -51,7 +51,7 @@ func TestVerdict(t *testing.T) {
 	}{
 		{newResult(false), 0, "passed: checked 1 of 1 webhook"},
 		{newResult(false, note, warning), 0, "passed: 1 warning; checked 1 of 1 webhook"},
-		{newResult(true, warning), 0, "partial: 1 warning, 1 gap; checked 1 of 2 webhooks"},
+		{newResult(true, warning), 4, "partial: 1 warning, 1 gap; checked 1 of 2 webhooks"},
 		{newResult(true, warning, failure), 1, "failed: 1 failure, 1 warning, 1 gap; checked 1 of 2 webhooks"},
 		{with(newResult(false, note), strict), 0, "passed: checked 1 of 1 webhook"},
 		{with(newResult(false, warning), strict), 1, "failed: 1 warning; checked 1 of 1 webhook (--strict)"},
@@ -68,7 +68,7 @@ func TestVerdict(t *testing.T) {
 			"passed: checked 1 of 1 webhook (a selection: --focus x)"},
 
 		{samples.Run(samples.Passing()...), 0, "conformant: checked 6 of 6 behaviors (profile server)"},
-		{samples.Run(samples.Passing()[:2]...), 0, "partial: 1 gap; checked 3 of 6 behaviors (profile server)"},
+		{samples.Run(samples.Passing()[:2]...), 4, "partial: 1 gap; checked 3 of 6 behaviors (profile server)"},
 		{samples.Selected(selection, samples.Passing()[:2]...), 0,
 			"passed: checked 3 of 3 behaviors (profile server; a selection: --focus x)"},
 		{samples.Run(failing...), 1, "not conformant: 1 failure; checked 6 of 6 behaviors (profile server)"},

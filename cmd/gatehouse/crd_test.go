@@ -17,7 +17,7 @@ func TestCRDTest(t *testing.T) {
 	}{
 		"coverage": {[]string{example, "--coverage-min", "100", "--all"}, 0,
 			"    29         3      2      1      0   <0.1%  spec.size rule[0]: self >= oldSelf\n", ""},
-		"CRDs elsewhere": {[]string{example + "/invalid", "--crds", example + "/crd.yaml", "--all"}, 0,
+		"CRDs elsewhere": {[]string{example + "/invalid", "--crds", example + "/crd.yaml", "--all"}, exitPartial,
 			"invalid: volumes.storage.example.com spec rule[0] (crd.yaml:22)", ""},
 		"no arguments": {nil, exitUsage, "", "want at least one directory or file with custom resources or tables"},
 		"no tests":     {[]string{example + "/crd.yaml"}, exitUsage, "", "found no tests"},

@@ -167,8 +167,11 @@ func (b block) run(t *testing.T, dir, searchPath string) {
 		if failure.MatchString(shown) {
 			status = 1
 		}
-		if strings.HasPrefix(command, "make ") { // it has status 2 for each failure
-			status *= 2
+		if strings.Contains(shown, "\npartial: ") {
+			status = exitPartial
+		}
+		if strings.HasPrefix(command, "make ") && status != 0 { // it has status 2 for each failure
+			status = 2
 		}
 		want := fmt.Sprintf("^%sexit status %d\n$", patternOf(cmp.Or(shown, "...")), status)
 		if !regexp.MustCompile(want).MatchString(printed()) {

@@ -77,6 +77,9 @@ spec:
 			status := <-process.status
 			output := string(process.stdout.Contents()) + string(process.stderr.Contents())
 			output = strings.Join(strings.Fields(output), " ")
+			if test.status == 0 && command[0] != "webhook" { // no case is denied
+				test.status = exitPartial
+			}
 			if status != test.status || !strings.Contains(output, test.output) {
 				t.Errorf("%s --kubernetes-version %s: status %d, %s; want status %d, %q", command[0], test.flags,
 					status, output, test.status, test.output)

@@ -64,7 +64,7 @@ func TestHistory(t *testing.T) {
 			"policy.resources team-label"},
 		{"an invalid policy", first, "policy test DIR", "policy.yaml", "&&", "&", "input.valid"},
 		{"a CRD", suites + "policy/crd-example", "crd test DIR", "crd.yaml", ">= oldSelf", "<= oldSelf", "test/smaller"},
-		{"preflight", preflightExample, "preflight DIR/shop.yaml",
+		{"preflight", preflightExample, "preflight DIR/shop.yaml --focus Deployment",
 			"shop.yaml", "replicas: 2", "replicas: -1", "object Deployment default/web"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

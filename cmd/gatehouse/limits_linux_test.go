@@ -109,7 +109,7 @@ func TestLimitsOfWebhookRuns(t *testing.T) {
 	})
 	check(t, os.CopyFS(c.dir, os.DirFS("../../suites/webhook/example")))
 	const flags = " --manifests manifests.yaml --samples large.yaml "
-	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"--config patient.yaml", 0)
+	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"--config patient.yaml", exitPartial)
 
 	const exceeded = "the run exceeded its limit of CPU time (--max-cpu-time 200ms): raise the limit, or lower --inputs"
 	c.expect(t, "webhook init --max-cpu-time 200ms"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)

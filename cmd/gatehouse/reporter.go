@@ -26,8 +26,8 @@ type reporter struct {
 }
 
 // exitStatuses ends the help of each command with a verdict.
-const exitStatuses = `Exit status: 0 passed, or partial if something was not checked; 1 failed, with --strict also for warnings and
-gaps; 2 invalid flag or file; 3 the environment failed, or nothing was checked.`
+const exitStatuses = `Exit status: 0 passed; 1 failed, with --strict also for warnings and gaps; 2 invalid flag or file; 3 the
+environment failed, or nothing was checked; 4 partial: something was not checked, and no baseline accepts that.`
 
 // addFlags adds the shared flags. focus says what --focus selects.
 func (r *reporter) addFlags(command *cobra.Command, focus string) {
@@ -115,11 +115,11 @@ func outIn(args []string) (dir string) {
 }
 
 // verdictError returns an error with the worst exit status of the reports, or nil if all are 0.
-// "Not conformant" is worse than "error".
+// Among the others, the lowest is the worst: failed, then error, then partial.
 func verdictError(all ...reports.Report) error {
 	worst := 0
 	for _, r := range all {
-		if worst != exitNotConformant && r.ExitStatus != 0 {
+		if r.ExitStatus != 0 && (worst == 0 || r.ExitStatus < worst) {
 			worst = r.ExitStatus
 		}
 	}

@@ -75,7 +75,7 @@ func TestOwnSuite(t *testing.T) {
 	runs := []run{
 		{specs: "admission", want: "passed: checked", passes: true},
 		{specs: "policy", want: "passed: checked", passes: true},
-		{specs: "webhook", want: "partial: ", passes: true},
+		{specs: "webhook", want: "partial: "},
 		{specs: "admission", focus: "wrong", want: "AfterEach sees a failure: true"},
 	}
 	for _, specs := range []string{"admission", "policy", "webhook"} {

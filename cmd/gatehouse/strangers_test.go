@@ -248,7 +248,7 @@ func checkWebhooksOfTables(t *testing.T, target string) {
 `, strings.TrimSpace(plainObject), fmt.Sprintf(configuration, "setup", "{url: '"+url+"'}", "Ignore"),
 			fmt.Sprintf(configuration, "own", `"${webhook.own}"`, "Fail"), url),
 	})
-	c.expect(t, "policy test . --target "+target, 0, "NOT CHECKED", "beside", "does not call it")
+	c.expect(t, "policy test . --target "+target, exitPartial, "NOT CHECKED", "beside", "does not call it")
 }
 
 func TestPathsStayInTheWorkTree(t *testing.T) {
@@ -331,7 +331,7 @@ func TestUnreadPathsAreReported(t *testing.T) {
 		"built/kustomization.yaml": "resources: [a]", "built/a": "fifo",
 	})
 	for _, line := range []string{"preflight dir", "policy test dir"} {
-		c.expect(t, line, 0, "NOT CHECKED file dir/more", "leads out of the Git work tree", "partial: ")
+		c.expect(t, line, exitPartial, "NOT CHECKED file dir/more", "leads out of the Git work tree", "partial: ")
 	}
 	c.expect(t, "preflight built", exitNotConformant, "not a regular file")
 }

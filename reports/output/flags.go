@@ -45,9 +45,10 @@ func (f *Flags) AddTo(set *pflag.FlagSet, focus string) {
 	}
 	set.StringVar(&f.Focus, "focus", "", "check only "+focus)
 	set.BoolVar(&f.All, "all", false, "show all findings with all their evidence, and what passed")
-	set.BoolVar(&f.Strict, "strict", false, "let warnings and gaps fail the run")
+	set.BoolVar(&f.Strict, "strict", false, "turn warnings and gaps into failures")
 	set.StringVar(&f.Baseline, "baseline", "", "accept the findings and gaps in this `FILE`")
-	set.BoolVar(&f.WriteBaseline, "write-baseline", false, "write all findings and gaps to the file of --baseline")
+	set.BoolVar(&f.WriteBaseline, "write-baseline", false,
+		"accept this run's findings and gaps in the file of --baseline, and remove what is fixed")
 	set.StringVar(&f.Out, "out", "", "write "+strings.Join(files, ", ")+" to this `DIR`")
 	set.StringVar(&f.Output, "output", Text, "the `FORMAT` of standard output: "+reports.JoinOr(Outputs()))
 	AddJUnitFlags(set, &f.JUnitFlavor, &f.JUnitPrefix)

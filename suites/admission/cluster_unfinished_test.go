@@ -311,8 +311,8 @@ func TestServerWithoutWorkloads(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 		got := cluster.run(t, "--focus "+deniedCase+"|^patching/subresources/deployment-status$")
-		if got.report.ExitStatus != 0 {
-			t.Errorf("exit status %d, want 0: %s%s", got.report.ExitStatus, got.stdout, got.stderr)
+		if got.report.ExitStatus != 4 || got.report.Gaps[0].Key != "gap target deployments.apps" {
+			t.Errorf("exit status %d, want 4 for one gap: %s%s", got.report.ExitStatus, got.stdout, got.stderr)
 		}
 		expectTexts(t, "the output", got.stdout, "the target does not serve deployments.apps", "partial: 1 gap; checked 1 of 2 behaviors")
 	})

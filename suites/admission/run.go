@@ -77,7 +77,7 @@ func (j *job) run(ctx context.Context) outcome {
 		mu.Lock()
 		defer mu.Unlock()
 		o.results[c.ID] = result
-		if result.Outcome == reports.Fail && driver.Accepts(j.Reporting, result) {
+		if result.Outcome == reports.Fail && driver.Accepts(j.Reporting, result.Key()) {
 			shown.Accepted()
 		} else {
 			shown.Finished(result)

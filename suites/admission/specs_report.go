@@ -73,7 +73,7 @@ func (j *job) begin(files output.Files) error {
 }
 
 // conclude runs after the last spec and computes the verdict. If the verdict is a failure although
-// no spec failed, as for a gap with --strict, it fails the suite. It prints the verdict only if
+// no spec failed, as for a gap, it fails the suite. It prints the verdict only if
 // there is no launcher to do that.
 func (s *suite) conclude(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {

@@ -127,7 +127,7 @@ func (r *run) listTables(list *reports.Checklist) {
 		if slices.ContainsFunc(table.Cases, r.hasRun) {
 			list.Check(item)
 		} else if r.Focus == "" {
-			list.Add(item, reports.Gap{Reason: "no case of the table ran"})
+			list.Add(item, reports.Gap{Reason: "no case of the table ran", Fix: "Add a case that can run."})
 		}
 	}
 }
@@ -149,7 +149,7 @@ func (r *run) listTested(list *reports.Checklist) {
 		case r.Target.Name != target.FakeAPI:
 			list.Add(item, reports.Gap{
 				Key: "decisions", Reason: "this API server does not record which policies or CRDs apply to a request",
-				Fix: "Run the tests with --target fakeapi too.",
+				Fix: "Run the tests with --target fakeapi too.", IsNote: true,
 			})
 		default:
 			list.Add(item, reports.Gap{

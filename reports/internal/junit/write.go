@@ -86,8 +86,8 @@ const (
 
 // Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has
 // the same suite, class and name whatever its outcome is, and tests of different targets or
-// webhook servers have different suites and classes. A warning, a gap or a finding that the baseline
-// accepts marks its test as skipped, unless it fails the run.
+// webhook servers have different suites and classes. A gap fails its test. A warning, or what the baseline
+// accepts, marks its test as skipped, unless it fails the run.
 //
 // The first test is named "run". It has an error if the run ended early, or checked nothing and no
 // case reports an error.
@@ -184,11 +184,12 @@ func (j *writer) newElement(t *test) (c caseElement) {
 	}
 	isOpen := func(gap reports.Gap) bool { return gap.Accepted == "" }
 	open := slices.IndexFunc(t.gaps, isOpen)
+	isRed := len(t.entries) > 0 && (t.entries[0].Fails || t.entries[0].Label == layout.Error)
 	switch {
+	case open >= 0 && j.report.FailsFor(t.gaps[open]) && !isRed:
+		c.Failure, c.Skipped = gapProblem(t.gaps[open], details(t)), nil
 	case len(t.entries) > 0 && (t.entries[0].Label != layout.Accepted || open < 0):
 		j.addEntry(&c, t.entries[0], details(t))
-	case open >= 0 && j.report.Strict && j.report.ExitStatus == 1:
-		c.Failure, c.Skipped = gapProblem(t.gaps[open], details(t)), nil
 	case len(t.gaps) > 0:
 		c.Skipped = gapProblem(t.gaps[max(open, 0)], details(t))
 	case t.State == reports.TestNotApplicable:

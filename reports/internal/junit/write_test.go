@@ -114,7 +114,11 @@ func TestCounts(t *testing.T) {
 			}
 			// The exit status and the dashboard must agree.
 			status := reports.New(run).ExitStatus
-			if (whole["failures"] > 0) != (status == 1) || (status != 1 && (whole["errors"] > 0) != (status == 3)) {
+			hasFailures, hasErrors := whole["failures"] > 0, whole["errors"] > 0
+			agrees := map[int]bool{
+				0: !hasFailures && !hasErrors, 1: hasFailures, 3: hasErrors, 4: hasFailures && !hasErrors,
+			}
+			if !agrees[status] {
 				t.Errorf("the exit status is %d, but the counts are %v", status, whole)
 			}
 		})
@@ -217,7 +221,7 @@ func TestOutcomes(t *testing.T) {
 	cases := samples.Passing()
 	cases[2].Outcome, cases[2].Cause = reports.NotRun, reports.CauseDeselected
 	const ofWebhook = "run; contract.answers pods.example.com failure; contract.timeout pods.example.com %[1]s; " +
-		"contract.idempotent pods.example.com; gap %[1]s; input.valid; input.unique-keys"
+		"contract.idempotent pods.example.com; gap failure; input.valid; input.unique-keys"
 	for name, tt := range map[string]struct {
 		run  reports.Result
 		want string

@@ -158,10 +158,10 @@ func Heading(all []reports.Report) string { return Line("gatehouse " + all[0].Na
 // VerdictMark returns the CSS class of a verdict.
 func VerdictMark(v reports.Verdict) string {
 	switch {
-	case v.ExitStatus() != 0:
-		return "bad"
 	case v == reports.VerdictPartial:
 		return "soft"
+	case v.ExitStatus() != 0:
+		return "bad"
 	default:
 		return "good"
 	}

@@ -167,7 +167,11 @@ func MechanismLines(r reports.Report) (lines []MechanismLine) {
 	return lines
 }
 
-// Meaning says in one sentence what the verdict of a report means for the reader.
+// AboutGaps says what to do after a partial run.
+const AboutGaps = "Close each gap with its fix, or accept it: give the check --baseline FILE, and once " +
+	"--write-baseline, before any \"--\"."
+
+// Meaning says what the verdict of a report means for the reader.
 func Meaning(r reports.Report) string {
 	except := ""
 	if slices.ContainsFunc(r.Findings, func(f reports.Finding) bool { return f.Accepted != "" }) ||
@@ -182,7 +186,7 @@ func Meaning(r reports.Report) string {
 	case reports.VerdictPassed:
 		return "Nothing failed, and nothing is left to check" + except + "."
 	case reports.VerdictPartial:
-		return "Nothing failed, but not everything was checked."
+		return "Nothing failed, but not everything was checked. " + AboutGaps
 	case reports.VerdictFailed:
 		return "The run found problems that must be fixed."
 	}

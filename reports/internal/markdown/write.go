@@ -41,6 +41,9 @@ func Write(w io.Writer, all ...reports.Report) error {
 			fmt.Fprintf(&head, "- %s: %s\n", code(line.Name), line.Text)
 		}
 		head.WriteString("\n")
+		if r.Verdict == reports.VerdictPartial {
+			head.WriteString(layout.AboutGaps + "\n\n")
+		}
 		for _, group := range layout.ByRule(layout.ByCause(layout.Entries(r))) {
 			switch group[0].Label {
 			case layout.Accepted:

@@ -456,10 +456,11 @@ func (p *writer) effort(r reports.Report) {
 
 func (p *writer) verdict(r reports.Report) {
 	color := layout.SGRGreen
-	if r.ExitStatus != 0 {
-		color = layout.SGRRed
-	} else if r.Verdict == reports.VerdictPartial {
+	if r.Verdict == reports.VerdictPartial {
 		color = layout.SGRYellow
+		p.Lines(0, layout.NewText(layout.Plain, layout.AboutGaps))
+	} else if r.ExitStatus != 0 {
+		color = layout.SGRRed
 	}
 	p.Line(p.Paint(layout.SGRBold+";"+color, layout.Line(r.Summary)))
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/cel/openapi/resolver"
@@ -54,9 +55,9 @@ func pathOf(gv schema.GroupVersion) string {
 
 // NotServedError means that discovery does not list a kind or resource.
 type NotServedError struct {
-	// Group is the API group of the missing kind or resource.
-	Group string
-	what  string
+	// GroupResource is the missing resource. For a kind, its name is a guess.
+	schema.GroupResource
+	what string
 }
 
 func (e *NotServedError) Error() string { return e.what + " is not served" }
@@ -65,7 +66,9 @@ func (e *NotServedError) Error() string { return e.what + " is not served" }
 func (c *Client) ResourceOf(ctx context.Context, kind schema.GroupVersionKind) (Resource, error) {
 	found, ok, err := c.Find(ctx, kind.GroupVersion(), func(r Resource) bool { return r.Kind == kind.Kind })
 	if err == nil && !ok {
-		err = &NotServedError{Group: kind.Group, what: kind.GroupVersion().String() + " " + kind.Kind}
+		resource, _ := meta.UnsafeGuessKindToResource(kind)
+		what := kind.GroupVersion().String() + " " + kind.Kind
+		err = &NotServedError{GroupResource: resource.GroupResource(), what: what}
 	}
 	return found, err
 }
@@ -83,7 +86,8 @@ func (c *Client) ResourceNamed(ctx context.Context, name string, gv schema.Group
 			return found, err
 		}
 	}
-	return Resource{}, &NotServedError{Group: versions[0].Group, what: fmt.Sprintf("resource %s of %v", name, versions)}
+	missing := versions[0].WithResource(name).GroupResource()
+	return Resource{}, &NotServedError{GroupResource: missing, what: fmt.Sprintf("resource %s of %v", name, versions)}
 }
 
 // Find finds the first resource of a group version for which match returns true. It caches the

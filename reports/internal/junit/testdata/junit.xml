@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="gatehouse" tests="7" failures="1" errors="1" time="83.000">
+<testsuites name="gatehouse" tests="7" failures="2" errors="1" time="83.000">
   <testsuite name="envtest/run" tests="1" failures="0" errors="0" skipped="0" time="0.000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
@@ -109,20 +109,20 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
 </error>
     </testcase>
   </testsuite>
-  <testsuite name="envtest/rules" tests="1" failures="0" errors="0" skipped="1" time="0.000" timestamp="2026-03-01T12:00:00">
+  <testsuite name="envtest/rules" tests="1" failures="1" errors="0" skipped="0" time="0.000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
     </properties>
     <testcase classname="gatehouse.envtest.gap" name="gap" time="0.000">
-      <skipped message="not checked: a case ended in an error" type="gap">not checked: a case ended in an error
+      <failure message="not checked: a case ended in an error" type="gap">not checked: a case ended in an error
 NOT CHECKED behavior webhook.order.by-name
   a case ended in an error
 NOT CHECKED behavior webhook.order.parallel
   target cannot: nodes
 NOT CHECKED behavior metrics.rejections
   no case covers this behavior
-</skipped>
+</failure>
     </testcase>
   </testsuite>
 </testsuites>

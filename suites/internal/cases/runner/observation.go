@@ -102,12 +102,12 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 		// Even a pass does not count: the case may have caused the outage.
 		err = cluster.JoinErrors(err, cluster.ErrOutage)
 	}
-	cause, reason := whyNotRun(s, interference, err)
-	if reason != "" && left == nil {
-		o.Cause, o.Reason = cause, reason
+	skipped := whyNotRun(s, interference, err)
+	if skipped.reason != "" && left == nil {
+		skipped.addTo(&o.Case)
 		return o
 	}
-	if reason != "" { // the cluster explains what went wrong in the steps, so only the failed cleanup counts
+	if skipped.reason != "" { // the cluster explains what went wrong in the steps, so only the failed cleanup counts
 		r.journal.failures, hasMismatch, err, rejection = nil, false, nil, ""
 	}
 	if !hasMismatch && err == nil {
@@ -135,19 +135,19 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	return o
 }
 
-// whyNotRun returns why a case that has started must be reported as not run, or "". Either the
+// whyNotRun returns why a case that has started must be reported as not run. Either the
 // cluster's own webhooks, policies or quotas got in the way, as interference describes, or err says
 // that an existing cluster does not serve a built-in kind.
-func whyNotRun(s *Runner, interference string, err error) (reports.NotRunCause, string) {
+func whyNotRun(s *Runner, interference string, err error) skip {
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
 	switch {
 	case interference != "":
-		return reports.CauseClusterRule, interference
+		return skip{cause: reports.CauseClusterRule, reason: interference}
 	case !isMissing, !s.target.IsExistingCluster(), errors.Is(err, ErrCannotWait), errors.Is(err, cluster.ErrOutage):
 	case isBuiltIn(missing.Group):
-		return reports.CauseKind, missing.Error()
+		return skip{cause: reports.CauseKind, reason: missing.Error(), lacks: missing.GroupResource.String()}
 	}
-	return "", ""
+	return skip{}
 }
 
 // isBuiltIn reports whether kube-apiserver serves an API group without a CRD.

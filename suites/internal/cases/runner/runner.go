@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -129,101 +127,6 @@ func (s *Runner) CheckAlive(ctx context.Context) error {
 
 func (s *Runner) checkDeletable(kinds ...string) error {
 	return cluster.CheckDeletable(s.target.Info().Cluster.Undeletable, kinds...)
-}
-
-// begin checks whether a case can run on this server, and returns its initial result. If canRun is
-// false, the result is final: the case is skipped, or fails because the server lacks an admission
-// mechanism.
-func (s *Runner) begin(ctx context.Context, c *format.LoadedCase, denial string) (_ reports.Case, canRun bool) {
-	result := Describe(c)
-	result.Start, result.Outcome = time.Now(), reports.NotRun
-	result.Cause, result.Reason = s.whyNotRun(ctx, c, denial)
-	needsControllers := slices.Contains(c.NeedsIn(s.target.Info().Profile()), format.NeedControllers)
-	if result.Cause == reports.CauseTarget && needsControllers && !s.can.Has(format.NeedControllers) {
-		result.Fix = "Run kube-controller-manager with the server. For envtest, put it beside kube-apiserver. " +
-			"If the server has no controllers on purpose, accept the gap in a baseline."
-	}
-	if result.Reason != "" {
-		return result, false
-	}
-	failIfMechanismIsMissing(&result, c, s.target.Info().Probes)
-	return result, len(result.Missing) == 0
-}
-
-// whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
-// are empty if the case can run. denial is the result of Owner.SkipReason.
-func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase, denial string) (reports.NotRunCause, string) {
-	if versions, isExcluded := c.Excludes(s.release); isExcluded {
-		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
-			s.target.Info().VersionText())
-	}
-	if denial != "" {
-		return reports.CauseClusterRule, denial
-	}
-	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
-	if reason == "" {
-		hasUser := func(step format.Step) bool { return step.User != nil }
-		if denial := s.target.Info().Cluster.UserDenial; denial != "" && slices.ContainsFunc(c.KnownSteps(), hasUser) {
-			return reports.CauseUsers, "the cluster rejects the suite's test users despite their RBAC role: " + denial
-		}
-		if err := s.checkDeletable(c.ClusterKinds...); err != nil {
-			return reports.CauseClusterRule, err.Error()
-		}
-		if routes, _ := s.routesFor(ctx, c); routes.whyUnfit(c) != "" { // the case will report any error
-			return reports.CauseRoute, routes.whyUnfit(c)
-		}
-		return s.missingResource(ctx, c.WorkloadResources)
-	}
-	// If a Kubernetes release does not serve a removed API version, no target of that release can
-	// run the case. So the cause is the version, not the target.
-	for _, need := range format.RemovedVersions() {
-		if slices.Contains(c.Needs, need) && !s.can.Has(need) {
-			return reports.CauseVersion, reason
-		}
-	}
-	return reports.CauseTarget, reason
-}
-
-// missingResource returns a skip reason, as a cause and as text, if the server does not serve one
-// of the resources. Otherwise, both are empty.
-func (s *Runner) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
-	for _, gr := range resources {
-		// The case itself reports other errors, when it looks for the resource again.
-		_, err := s.client.ResourceNamed(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
-		if errors.As(err, new(*client.NotServedError)) {
-			return reports.CauseKind, "the target does not serve " + gr.String() + " in v1"
-		}
-	}
-	return "", ""
-}
-
-// abilities describes each thing that a case can need from a target, as the end of the sentence
-// "the target cannot ...".
-var abilities = map[format.Need]string{
-	format.NeedHooks:                 "call the suite's webhook servers (see --webhook-address)",
-	format.NeedAudit:                 "return audit events",
-	format.NeedMetrics:               "return admission metrics",
-	format.NeedRawStore:              "store objects without admission and validation",
-	format.NeedControllers:           "run kube-controller-manager",
-	format.NeedRestart:               "restart its API server",
-	format.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
-	format.NeedStaticConfigurations:  "read webhook configurations and policies from files",
-	format.NeedWebhookCredentials:    "send the suite's credentials to webhooks",
-	format.NeedDisposable:            "run a case that may harm it",
-	format.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
-	format.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
-}
-
-// missingNeeds returns a skip reason that lists what the target lacks, such as "audit: the target
-// cannot return audit events". It returns "" if the target meets all needs.
-func (s *Runner) missingNeeds(needs []format.Need) string {
-	var missing []string
-	for _, need := range needs {
-		if !s.can.Has(need) {
-			missing = append(missing, fmt.Sprintf("%s: the target cannot %s", need, abilities[need]))
-		}
-	}
-	return strings.Join(missing, "; ")
 }
 
 // cached returns a function that calls f until it succeeds, and then returns that result.
