@@ -136,7 +136,8 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 		result.AddUndeletable()
 		return errors.Join(o.err, removeErr)
 	}
-	return driver.Run(ctx, j.driverOptions(), driver.Job{Run: add, WouldFind: j.wouldFind, Save: j.save})
+	scope := func() driver.Scope { return driver.Scope{WouldFind: j.wouldFind} }
+	return driver.Run(ctx, j.driverOptions(), driver.Job{Run: add, Scope: scope, Save: j.save})
 }
 
 // wouldFind reports whether this run would have reported the baseline entry with this key if its

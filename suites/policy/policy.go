@@ -67,7 +67,7 @@ type Options struct {
 func Test(ctx context.Context, o Options) (reports.Report, error) {
 	j := newJob(o)
 	test := func(ctx context.Context, result *reports.Result) error { return newRun(j).finish(ctx, result) }
-	return driver.Run(ctx, j.driverOptions(), driver.Job{Read: j.read, Run: test, WouldFind: j.wouldFind})
+	return driver.Run(ctx, j.driverOptions(), driver.Job{Read: j.read, Run: test, Scope: j.scope})
 }
 
 // Rules returns the rules of Test.
@@ -149,6 +149,11 @@ func (j *job) driverOptions() driver.Options {
 		Name: j.command() + " test", Subject: reports.Some(j.Paths, maxNames), Unit: reports.KindCase,
 		Selection: reports.Selection{Focus: j.Focus}, Reporting: j.Reporting, Target: j.Target.Name, Reports: j.Reports,
 	}
+}
+
+func (j *job) scope() driver.Scope {
+	static := []string{rules.ServedRule().ID, rules.TypesRule().ID, rules.ResourcesRule().ID, bindingRule().ID}
+	return driver.Scope{WouldFind: j.wouldFind, StaticRules: static}
 }
 
 // wouldFind reports whether the run was complete enough to produce the finding with this baseline

@@ -22,7 +22,7 @@ func Specs(o Options) bool {
 	return driver.Describe("policies", o.Reports, func() {
 		j := newJob(o)
 		err := j.read(nil)
-		steps := driver.Job{Read: func(*driver.Baseline) error { return err }, WouldFind: j.wouldFind}
+		steps := driver.Job{Read: func(*driver.Baseline) error { return err }, Scope: j.scope}
 		if err == nil {
 			r := newRun(j)
 			r.addTables()
@@ -45,7 +45,7 @@ func (r *run) addTables() {
 		switch {
 		case result.Outcome == reports.NotRun:
 			ginkgo.Skip(output.Escape(result.NotRunReason()))
-		case result.Outcome == reports.Fail && driver.Accepts(r.Reporting, result):
+		case result.Outcome == reports.Fail && driver.Accepts(r.Reporting, result.Key()):
 			ginkgo.Skip("the baseline accepts the failure")
 		}
 		expect(result).To(matchers.HavePassed())

@@ -62,7 +62,9 @@ func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step) {
 	for _, step := range steps {
 		for _, f := range rules.Errors(step, path.Base(c.ID)) {
 			if owner := rules.Owner(c.Manifests, f.Place); owner != nil {
-				g.warnings = append(g.warnings, newWarning(f, owner))
+				w := newWarning(f, owner)
+				w.Input = reports.Item{Kind: reports.KindCase, Name: c.ID}
+				g.warnings = append(g.warnings, w)
 			}
 		}
 	}

@@ -169,11 +169,11 @@ func TestBaseline(t *testing.T) {
 	dir := writeFiles(t, map[string]string{
 		"manifest.yaml": version(bug.manifest, false),
 		"test.yaml":     "cases: [{name: a, create: " + bug.good + "}]",
-		"baseline":      "- key: policy.error p gone\n",
+		"baseline":      "- key: policy.types p gone\n",
 	})
 	options := policy.Options{Paths: []string{dir}, Bind: true,
 		Reporting: reports.Reporting{Strict: true, Baseline: filepath.Join(dir, "baseline")}}
-	if got := text(run(t, options)); !strings.Contains(got, "no longer occurs: policy.error p gone") ||
+	if got := text(run(t, options)); !strings.Contains(got, "no longer occurs: policy.types p gone") ||
 		!strings.Contains(got, "\nfailed: ") {
 		t.Errorf("with another warning in the baseline:\n%s", got)
 	}
@@ -182,9 +182,11 @@ func TestBaseline(t *testing.T) {
 	written, err := os.ReadFile(options.Baseline)
 	const want = "key: gap expression p spec.validations[0].expression\n" +
 		"  reason: the validation was never false, or the mutation never changed an object\n" +
+		"  origin: [gatehouse policy test, 'expression p validations[0] in manifest.yaml']\n" +
 		"- key: policy.types p spec.variables[0].expression imutable\n" +
-		"  reason: 'the type check fails: undefined field ''imutable''; the expression: has(object.imutable)'\n"
-	_, keys, _ := strings.Cut(string(written), "\n- ")
+		"  reason: 'the type check fails: undefined field ''imutable''; the expression: has(object.imutable)'\n" +
+		"  origin: [gatehouse policy test, policy p in manifest.yaml]\n"
+	keys := strings.TrimPrefix(strings.ReplaceAll(string(written), dir+"/", ""), "- ")
 	if diff := cmp.Diff(want, keys); err != nil || diff != "" {
 		t.Errorf("the baseline (-want +got): %v\n%s", err, diff)
 	}
@@ -265,7 +267,7 @@ func TestOrderOfMutatingPolicies(t *testing.T) {
 			"manifest.yaml": test.first + "---\n" + test.second,
 			"test.yaml":     "{bind: true, cases: [{name: a, create: " + configMap("") + ", expect: {object: {data: {tier: gold}}}}]}",
 		})}})
-		if strings.Contains(text(report), "WARN policy.order") != test.warns || report.ExitStatus != 0 {
+		if strings.Contains(text(report), "WARN policy.order") != test.warns || hasFailed(report) {
 			t.Errorf("%s: got\n%s", name, text(report))
 		}
 	}

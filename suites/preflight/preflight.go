@@ -122,7 +122,7 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 		Name: "preflight", Subject: reports.Some(names, maxNames), Unit: reports.KindObject,
 		Selection: reports.Selection{Focus: o.Focus, Exclude: strings.Join(o.Exclude, " --exclude ")},
 		Reporting: o.Reporting, Target: "fakeapi",
-	}, driver.Job{Read: j.read, Run: j.run})
+	}, driver.Job{Read: j.read, Run: j.run, Scope: o.scope})
 }
 
 // validate returns the problems of all options except Focus, which readInput compiles.

@@ -524,20 +524,6 @@ func TestInvalidInput(t *testing.T) {
 	})
 }
 
-func TestBaseline(t *testing.T) {
-	t.Parallel()
-	s := scenario{cluster: []string{limits}, manifests: []string{workload("Job", "a", "", "", large), workload("Job", "b", "", "", large)},
-		options: preflight.Options{Reporting: reports.Reporting{Baseline: filepath.Join(t.TempDir(), "baseline"),
-			WriteBaseline: true}},
-		want: []string{"passed: 2 accepted by the baseline; checked 2 of 2 objects"}}
-	s.run(t)
-	s.options.WriteBaseline, s.manifests[0] = false, workload("Job", "c", "", "", large)
-	s.want = []string{"new:1  Job default/c: " + tooLarge,
-		"note: no longer occurs: preflight.pods Job default/a LimitRanger",
-		"failed: 1 failure, 1 accepted by the baseline; checked 2 of 2 objects"}
-	s.run(t)
-}
-
 // TestKeys checks that the entry of a baseline for one violation accepts no other.
 func TestKeys(t *testing.T) {
 	t.Parallel()

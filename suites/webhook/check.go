@@ -49,7 +49,7 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 		j.accepted = baseline.Accepted(time.Now())
 		return err
 	}
-	return driver.Run(ctx, options, driver.Job{Read: read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
+	return driver.Run(ctx, options, driver.Job{Read: read, Run: j.check, Scope: j.scope, Save: j.save})
 }
 
 // Command is the name of the command in the reports that Check returns, as in "gatehouse webhook".
@@ -464,3 +464,5 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
 	return isSelected && hasAllInputs && !slices.ContainsFunc(r.Gaps, isInGap)
 }
+
+func (j *job) scope() driver.Scope { return driver.Scope{WouldFind: j.wouldFind} }

@@ -15,9 +15,9 @@ inputs:
   crds:
     description: A directory with CustomResourceDefinitions and their tests
   strict:
-    description: If true, warnings and gaps fail the job
+    description: If true, warnings fail the job too
   baseline:
-    description: A file with the findings and gaps to accept. It needs exactly one of manifests, webhook, policies and crds.
+    description: A file with the findings and gaps to accept.
   assets:
     description: If true, suites that use envtest run on the fake API server in later steps
     default: "false"
@@ -29,21 +29,6 @@ inputs:
 runs:
   using: composite
   steps:
-  # Commands cannot share a baseline: each reports the entries of the others as unused, and --write-baseline removes them.
-  - name: Check the inputs
-    if: inputs.baseline
-    shell: bash
-    env:
-      MANIFESTS: ${{ inputs.manifests }}
-      WEBHOOK: ${{ inputs.webhook }}
-      POLICIES: ${{ inputs.policies }}
-      CRDS: ${{ inputs.crds }}
-    run: |
-      checks=(${MANIFESTS:+manifests} ${WEBHOOK:+webhook} ${POLICIES:+policies} ${CRDS:+crds})
-      if [ ${#checks[@]} != 1 ]; then
-        echo "::error::baseline needs exactly one check, got ${checks[*]:-none}: use the action once for each check, with its own baseline"
-        exit 2
-      fi
   - name: Install gatehouse
     id: install
     shell: bash

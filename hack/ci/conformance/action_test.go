@@ -141,8 +141,8 @@ echo '{manifests: [pod.yaml], run: {command: ["true"]}}' >gatehouse.yaml`
 		"baseline for policies": {inputs{"policies": ".", "baseline": "x"}, 2, "read the baseline"},
 		"baseline for crds":     {inputs{"crds": ".", "baseline": "x"}, 2, "read the baseline"},
 		"baseline for several checks": {
-			inputs{"manifests": "pod.yaml", "webhook": ".", "policies": ".", "crds": ".", "baseline": "x"},
-			2, "got manifests webhook policies crds: use the action once for each check",
+			inputs{"manifests": "pod.yaml", "crds": ".", "strict": "true", "baseline": "my baseline.yaml"},
+			2, "found no tests", // that is the second check, so the first one has passed
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"regexp"
@@ -12,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"al.essio.dev/pkg/shellescape"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
@@ -32,6 +31,12 @@ type Baseline struct {
 	path      string
 	isWritten bool
 	entries   map[string]baselineEntry // by key
+	// text is the content of the file, and keys are its keys in their order.
+	text []byte
+	keys []string
+	// added and fixed are the changes of Apply: the new entries, and the keys of the removed ones.
+	added []baselineEntry
+	fixed []string
 }
 
 type baselineEntry struct {
@@ -39,6 +44,10 @@ type baselineEntry struct {
 	Reason string `json:"reason,omitempty"`
 	// Expires is the last day (UTC) on which the entry is valid.
 	Expires string `json:"expires,omitempty"`
+	// Origin names the command that has written the entry, and the inputs that showed its finding.
+	Origin []string `json:"origin,omitempty"`
+	// Sporadic means that the finding comes only now and then, so that no run can show it to be fixed.
+	Sporadic bool `json:"sporadic,omitempty"`
 
 	position model.Position
 }
@@ -49,10 +58,10 @@ func (e baselineEntry) hasExpired(now time.Time) bool {
 }
 
 // onlyComments matches what is left of a baseline when its last entry is removed.
-var onlyComments = regexp.MustCompile(`^(\s|---|#.*)*$`)
+var onlyComments = regexp.MustCompile(`^\x{FEFF}?(\s|---|#.*)*$`)
 
 // ReadBaseline reads a baseline. It returns nil if the path is empty. isWritten is the value of
-// --write-baseline: if it is true, the file need not exist, and Apply replaces it. The error has a
+// --write-baseline: if it is true, the file need not exist, and Write changes it. The error has a
 // line for each problem, with its position.
 func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
 	if path == "" && isWritten {
@@ -62,21 +71,22 @@ func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
 		return nil, nil
 	}
 	b := &Baseline{path: path, isWritten: isWritten, entries: map[string]baselineEntry{}}
-	data, err := manifest.ReadFile(path)
+	var err error
+	b.text, err = manifest.ReadFile(path)
 	isAbsent := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case isAbsent && !isWritten:
 		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
 	case err != nil && !isAbsent:
 		return nil, fmt.Errorf("read the baseline: %w", err)
-	case onlyComments.Match(data):
+	case onlyComments.Match(b.text):
 		return b, nil
 	}
-	return b, b.parse(data)
+	return b, b.parse()
 }
 
-func (b *Baseline) parse(data []byte) error {
-	root, problems := tree.Parse(b.path, data)
+func (b *Baseline) parse() error {
+	root, problems := tree.Parse(b.path, b.text)
 	if root == nil {
 		return problems.Err()
 	}
@@ -101,7 +111,7 @@ func (b *Baseline) parse(data []byte) error {
 				"expires: got %q, want the last day on which the entry applies, such as 2026-12-31", e.Expires)
 		}
 		e.position = model.Position{File: b.path, Line: node.Pos.Line}
-		b.entries[e.Key] = e
+		b.entries[e.Key], b.keys = e, append(b.keys, e.Key)
 	}
 	return d.Problems.Err()
 }
@@ -126,91 +136,99 @@ func (b *Baseline) Accepted(now time.Time) (keys []string) {
 }
 
 // Apply marks the findings and the gaps that the baseline accepts, and adds notes on entries that
-// have expired or no longer occur. With --write-baseline, Apply first replaces the entries by the
-// failures, the warnings and the gaps of the result. Existing entries do not change. A new one gets
-// the start of its message as its reason, so the result must already be redacted. Apply does not
-// write the file after an incomplete run, such as one that ended in an error.
-//
-// wouldFind reports whether the run checked what a key is about. If not, for example because
-// --focus left it out, the entry stays and gets no note.
-func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) error {
+// have expired or no longer occur. With --write-baseline, it first adds an entry for each new failure,
+// warning and gap, and removes those that the run has shown to be fixed; [Baseline.Write] stores that.
+// A new entry gets the start of its message as its reason, so the result must already be redacted.
+func (b *Baseline) Apply(r *reports.Result, scope Scope) {
 	if b == nil {
-		return nil
+		return
 	}
-	occurring, isComplete := messagesByKey(*r), r.Problem() == ""
 	var unused []baselineEntry
-	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
-		if _, occurs := occurring[key]; isComplete && !occurs && wouldFind(key) {
-			unused = append(unused, b.entries[key])
-		}
+	tested := scope.tested(*r)
+	isComplete := withAllAccepted(*r).Problem() == ""
+	if isComplete {
+		unused = b.unused(*r, scope)
 	}
-	if b.isWritten && !isComplete {
-		r.Statistics = append(r.Statistics, "did not write "+b.path+": "+whyIncomplete(*r))
-	} else if b.isWritten {
-		if err := b.write(occurring, unused); err != nil {
-			return err
-		}
-		r.Statistics = append(r.Statistics, fmt.Sprintf("wrote %s to %s", reports.Count(len(b.entries), "entry"), b.path))
-		unused = nil
+	if b.isWritten && isComplete {
+		unused = b.removeFixed(unused, tested)
+		b.addNew(r, scope.command(*r))
 	}
 	b.accept(r)
 	for _, e := range unused {
-		r.Add(reports.StaleRule(), reports.Finding{
-			Key: e.Key, Position: e.position, Message: "no longer occurs: " + e.Key,
-		})
+		r.Add(reports.StaleRule(), reports.Finding{Key: e.Key, Position: e.position, Message: tested.describe(e)})
 	}
-	return nil
 }
 
-// whyIncomplete explains why no baseline is written for a run, and names the cases that ended in an
-// error. For a conformance run, it adds the flag that leaves them out.
-func whyIncomplete(r reports.Result) string {
-	const maxNames = 20
-	inError := r.CasesInError()
-	if r.Error != "" || len(inError) == 0 {
-		problem, _, _ := strings.Cut(r.Problem(), "\n")
-		return "the run is incomplete (" + problem + ")"
-	}
-	text := "a baseline cannot accept errors, and " + reports.Count(len(inError), reports.KindCase) + " ended in one"
-	if r.Conformance == nil { // only that command has --skip
-		return text + " (" + reports.Some(inError, maxNames) + ")"
-	}
-	return text + "; if the errors recur, run with " + skipFlag(r.Selection.Skip, inError)
+// withAllAccepted returns a result as it would be with a baseline that accepts everything. A failure
+// then no longer hides that the run has checked nothing.
+func withAllAccepted(r reports.Result) reports.Result {
+	r.Findings, r.Gaps = slices.Clone(r.Findings), slices.Clone(r.Gaps)
+	r.Accept(func(string) string { return "accepted" })
+	return r
 }
 
-// skipFlag returns the flag --skip, quoted for a shell, that leaves out the cases with these ids in
-// addition to those that the pattern of an earlier --skip matches.
-func skipFlag(earlier string, ids []string) string {
-	var patterns []string
-	for _, id := range ids {
-		patterns = append(patterns, regexp.QuoteMeta(id))
-	}
-	pattern := "^(" + strings.Join(patterns, "|") + ")$"
-	if earlier != "" {
-		pattern = earlier + "|" + pattern
-	}
-	return "--skip=" + shellescape.Quote(pattern)
-}
-
-// messagesByKey returns the messages of the failures and the warnings, and the reasons of the gaps.
-func messagesByKey(r reports.Result) map[string]string {
-	messages := map[string]string{}
+// unused returns the entries that accept nothing, although the run may have tested them.
+func (b *Baseline) unused(r reports.Result, scope Scope) (unused []baselineEntry) {
+	occurring := sets.New[string]()
 	for _, f := range r.Findings {
 		if f.Level != reports.LevelNote {
-			messages[f.Key] = f.Message
+			occurring.Insert(f.Key)
 		}
 	}
 	for _, gap := range r.Gaps {
-		messages[gap.Key] = gap.Reason
+		occurring.Insert(gap.Key).Insert(gap.Parts...)
 	}
-	return messages
+	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
+		e := b.entries[key]
+		isOfOtherCommand := len(e.Origin) > 0 && e.Origin[0] != scope.command(r)
+		if !occurring.Has(key) && !e.Sporadic && !isOfOtherCommand && scope.wouldFind(r, key) {
+			unused = append(unused, e)
+		}
+	}
+	return unused
+}
+
+// removeFixed removes those of the unused entries that the run has tested, and returns the others.
+func (b *Baseline) removeFixed(unused []baselineEntry, tested tested) (kept []baselineEntry) {
+	for _, e := range unused {
+		if tested.has(e) {
+			delete(b.entries, e.Key)
+			b.fixed = append(b.fixed, e.Key)
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	return kept
+}
+
+// addNew adds an entry for each failure, warning and gap that no entry covers.
+func (b *Baseline) addNew(r *reports.Result, command string) {
+	add := func(key, message string, isSporadic bool, items ...reports.Item) {
+		firstLine, _, _ := strings.Cut(message, "\n")
+		e := baselineEntry{Key: key, Reason: Brief(firstLine), Sporadic: isSporadic}
+		if !isSporadic {
+			e.Origin = originOf(command, items)
+		}
+		b.entries[key], b.added = e, append(b.added, e)
+	}
+	for _, f := range r.Findings {
+		if f.Level != reports.LevelNote && !b.Has(f.Key) {
+			add(f.Key, f.Message, f.IsSporadic, itemsOf(f)...)
+		}
+	}
+	r.Accept(func(key string) string { return b.entries[key].Key }) // an expired entry is not replaced
+	for _, gap := range r.Gaps {
+		if gap.Accepted == "" && !b.Has(gap.Key) {
+			add(gap.Key, gap.Reason, gap.IsSporadic, gap.Items[:min(len(gap.Items), 1)]...)
+		}
+	}
 }
 
 // accept marks each finding and gap that has a current entry as accepted. If its entry has expired,
 // accept adds a finding that says so.
 func (b *Baseline) accept(r *reports.Result) {
 	expired := map[string]baselineEntry{}
-	reasonFor := func(key string) string {
+	r.Accept(func(key string) string {
 		e, has := b.entries[key]
 		switch {
 		case !has:
@@ -219,43 +237,30 @@ func (b *Baseline) accept(r *reports.Result) {
 			expired[key] = e
 			return ""
 		}
-		return cmp.Or(e.Reason, "it is in "+b.path)
-	}
-	for i, f := range r.Findings {
-		r.Findings[i].Accepted = reasonFor(f.Key)
-	}
-	for i, gap := range r.Gaps {
-		r.Gaps[i].Accepted = reasonFor(gap.Key)
-	}
+		return b.reasonOf(e)
+	})
 	for _, key := range slices.Sorted(maps.Keys(expired)) {
 		e := expired[key]
 		r.Add(reports.ExpiredRule(), reports.Finding{
 			Key: e.Key, Position: e.position, Message: "expired on " + e.Expires + ": " + e.Key,
 		})
 	}
+	if r.Selection.Shard != "" {
+		r.AcceptedGaps = b.acceptedGaps(r.Start)
+	}
 }
 
-// write adds an entry for each new key of messages, removes the unused entries, and replaces the file.
-func (b *Baseline) write(messages map[string]string, unused []baselineEntry) error {
-	for key, message := range messages {
-		if !b.Has(key) {
-			firstLine, _, _ := strings.Cut(message, "\n")
-			b.entries[key] = baselineEntry{Key: key, Reason: Brief(firstLine)}
+func (b *Baseline) reasonOf(e baselineEntry) string { return cmp.Or(e.Reason, "it is in "+b.path) }
+
+// acceptedGaps returns the value of Result.AcceptedGaps.
+func (b *Baseline) acceptedGaps(now time.Time) (reasons map[string]string) {
+	reasons = map[string]string{}
+	for _, key := range b.Accepted(now) {
+		if strings.HasPrefix(key, reports.GapRule().ID+" ") {
+			reasons[key] = b.reasonOf(b.entries[key])
 		}
 	}
-	for _, e := range unused {
-		delete(b.entries, e.Key)
-	}
-	const header = "# The findings and gaps that Gatehouse accepts. An entry may have a reason, and a date: expires: 2030-12-31.\n" +
-		"# --write-baseline keeps both, but no comments.\n"
-	list := &tree.Node{Kind: tree.List}
-	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
-		list.Items = append(list.Items, b.entries[key].node())
-	}
-	return reports.WriteFile(b.path, func(w io.Writer) error {
-		_, err := w.Write(append([]byte(header), tree.Encode(list)...))
-		return err
-	})
+	return reasons
 }
 
 // Brief returns the beginning of a text, in one line.
@@ -266,16 +271,4 @@ func Brief(text string) string {
 		return string(line[:maxLength]) + "..."
 	}
 	return string(line)
-}
-
-// node returns the entry as a YAML mapping in which the field "key" comes first.
-func (e baselineEntry) node() *tree.Node {
-	n := tree.FromAny(map[string]string{"key": e.Key})
-	if e.Reason != "" {
-		n = n.With("reason", tree.FromAny(e.Reason))
-	}
-	if e.Expires != "" {
-		n = n.With("expires", tree.FromAny(e.Expires))
-	}
-	return n
 }

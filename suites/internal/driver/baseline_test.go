@@ -32,7 +32,7 @@ func writeBaseline(t *testing.T, text string) string {
 // newResult returns a result in which one of two webhooks is a gap, with findings of some levels.
 func newResult(levels ...reports.Level) reports.Result {
 	r := reports.Result{
-		Unit: reports.KindWebhook, Start: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC),
+		Name: "webhook", Unit: reports.KindWebhook, Start: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC),
 		Checked: []reports.Item{{Kind: reports.KindWebhook, Name: "a"}},
 		Gaps: []reports.Gap{
 			{Key: "gap webhook b", Reason: "no request", Items: []reports.Item{{Kind: reports.KindWebhook, Name: "b"}}},
@@ -49,7 +49,10 @@ func apply(t *testing.T, path string, isWritten bool, r reports.Result) reports.
 	t.Helper()
 	baseline, err := driver.ReadBaseline(path, isWritten)
 	if err == nil {
-		err = baseline.Apply(&r, func(key string) bool { return key != "untried" })
+		baseline.Apply(&r, driver.Scope{WouldFind: func(_ reports.Result, key string) bool { return key != "untried" }})
+		if _, isWritten := baseline.Outlook(r); isWritten {
+			err = baseline.Write()
+		}
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +93,8 @@ func TestBaselineWithoutEntries(t *testing.T) {
 }
 
 func TestBaselineIsWritten(t *testing.T) {
-	const before = "[{key: rule failure, reason: 'see: #7', expires: 2030-01-01}, {key: gone}, {key: old}, {key: untried}]"
+	const before = "[{key: rule failure, reason: 'see: #7', expires: 2030-01-01}, {key: gap webhook a}, {key: old}, " +
+		"{key: untried}]"
 	path := writeBaseline(t, before)
 	result := func() reports.Result {
 		r := newResult(reports.LevelFailure, reports.LevelNote)
@@ -108,17 +112,17 @@ func TestBaselineIsWritten(t *testing.T) {
 	}
 	written := apply(t, path, true, result())
 	data, _ := os.ReadFile(path)
-	const want = `- key: gap webhook b
+	const want = `- {key: rule failure, reason: 'see: #7', expires: 2030-01-01}
+- {key: old}
+- {key: untried}
+- key: gap webhook b
   reason: no request
+  origin: [gatehouse webhook, webhook b]
 - key: 'odd a: [b] #c'
   reason: 'the first: line'
-- key: old
-- key: rule failure
-  reason: 'see: #7'
-  expires: "2030-01-01"
-- key: untried
+  origin: [gatehouse webhook]
 `
-	if !strings.HasSuffix(string(data), "comments.\n"+want) {
+	if string(data) != want {
 		t.Errorf("got\n%s\nwant\n%s", data, want)
 	}
 	if read := apply(t, path, false, result()); read.Verdict != reports.VerdictPassed ||

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -43,10 +44,8 @@ type Job struct {
 	Read func(*Baseline) error
 	// Run sends the requests. It adds its findings to the result, even if it returns an error.
 	Run func(context.Context, *reports.Result) error
-	// WouldFind reports whether the run checked what a baseline key is about, so that an entry
-	// without a finding is stale. If it is nil, that holds for all keys, unless the user selected
-	// only a part of the run, such as with --focus.
-	WouldFind func(r reports.Result, key string) bool
+	// Scope, if not nil, says after the run which entries of the baseline it has tested.
+	Scope func() Scope
 	// Save, if not nil, saves the requests of the findings.
 	Save func(*reports.Result) error
 }
@@ -87,25 +86,46 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 		result.Error = err.Error()
 	}
 	redactResult(redactor, &result)
-	wouldFind := func(key string) bool { return !o.Selection.Partial() }
-	if job.WouldFind != nil {
-		wouldFind = func(key string) bool { return job.WouldFind(result, key) }
+	var scope Scope
+	if job.Scope != nil {
+		scope = job.Scope()
 	}
-	err = errors.Join(err, baseline.Apply(&result, wouldFind))
+	baseline.Apply(&result, scope)
 	result.End = time.Now()
 	if job.Save != nil {
 		err = errors.Join(err, job.Save(&result))
 	}
+	return finish(o, baseline, result, err)
+}
+
+// finish writes the reports, and then the baseline, which no run with an error may change. err is the
+// error of the run so far.
+func finish(o Options, baseline *Baseline, result reports.Result, err error) (reports.Report, error) {
+	report, writesBaseline := conclude(baseline, result, err)
+	if writeErr := o.Reports.Write(report); writeErr != nil {
+		err = errors.Join(err, writeErr)
+		report, writesBaseline = conclude(baseline, result, err)
+	}
+	if !writesBaseline {
+		return report, err
+	}
+	if err := baseline.Write(); err != nil {
+		report, _ = conclude(baseline, result, err)
+		return report, errors.Join(err, o.Reports.Write(report))
+	}
+	return report, nil
+}
+
+// conclude returns the report of a run that ends with err, and whether the run writes its baseline.
+func conclude(baseline *Baseline, result reports.Result, err error) (_ reports.Report, writesBaseline bool) {
 	if err != nil {
 		result.Error = err.Error()
 	}
-	report := reports.New(result)
-	if writeErr := o.Reports.Write(report); writeErr != nil {
-		err = errors.Join(err, writeErr)
-		result.Error = err.Error()
-		report = reports.New(result)
+	line, writesBaseline := baseline.Outlook(result)
+	if line != "" {
+		result.Statistics = append(slices.Clip(result.Statistics), line)
 	}
-	return report, err
+	return reports.New(result), writesBaseline
 }
 
 // Unfinished returns the result of a run that starts now, and has not ended.
@@ -122,15 +142,10 @@ func Unfinished(o Options) reports.Result {
 	return r
 }
 
-// Accepts reports whether the baseline accepts a failed case. With --write-baseline, it accepts all
-// of them.
-func Accepts(o reports.Reporting, failed reports.Case) bool {
-	const isWritten = false
-	result := reports.Result{Start: time.Now()}
-	result.AddCases([]reports.Case{failed})
-	baseline, _ := ReadBaseline(o.Baseline, isWritten) // Run reports the error
-	_ = baseline.Apply(&result, func(string) bool { return false })
-	return o.WriteBaseline || result.Findings[0].Accepted != ""
+// Accepts reports whether the baseline accepts a key. With --write-baseline, it accepts all of them.
+func Accepts(o reports.Reporting, key string) bool {
+	baseline, _ := ReadBaseline(o.Baseline, o.WriteBaseline) // Run reports the error
+	return o.WriteBaseline || slices.Contains(baseline.Accepted(time.Now()), key)
 }
 
 // AddInvalid adds a failure for each manifest that cannot be read or installed, unless the result

@@ -20,6 +20,14 @@ func Redactor(o Options) secrets.Redactor {
 	return secrets.Redactor{}.WithCredentials(credentials...).OnlyWhole()
 }
 
+// RedactReport removes the credentials from a report that was read from a file.
+func RedactReport(r *reports.Report) {
+	redactor := Redactor(Options{Reporting: reports.Reporting{Command: r.Command}})
+	r.Command = redactor.Arguments(r.Command)
+	texts{redactor}.redact(&r.Subject, &r.Summary)
+	redactResult(redactor, &r.Result)
+}
+
 // redactResult removes the credentials from the texts of a result.
 func redactResult(redactor secrets.Redactor, r *reports.Result) {
 	t := texts{redactor}

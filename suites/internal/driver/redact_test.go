@@ -75,7 +75,7 @@ func TestEachTextIsRedacted(t *testing.T) {
 		Untested Fault File Path Policy Binding AuditID Hook Kind EmulatedVersion Server Mutating NamespaceLabels
 		Undeletable Description Columns Cases.Title Section.Title Tables.Title Transcript.Step Step.Step
 		Failures.Step Retries.Step Wording.Step Decided.Step Decided.Expressions
-		Areas Mechanisms Levels Faults Reasons Behaviors.Behavior Behaviors.Cases`)
+		Areas Mechanisms Levels Faults Reasons Behaviors.Behavior Behaviors.Cases Lacks Follows Parts Input AcceptedGaps`)
 	var result reports.Result
 	eachText(reflect.ValueOf(&result).Elem(), "", func(text reflect.Value, _ string) { text.SetString(credential) })
 	redactResult(Redactor(Options{Credentials: []string{credential}}), &result)
