@@ -29,6 +29,8 @@ type submission struct {
 	// checked, such as a webhook that was not called.
 	omissions      []omission
 	calledWebhooks []string
+	// failedWebhooks are gaps even if they have answered for another object.
+	failedWebhooks []string
 	// skippedMutation names a mutating webhook that was not called for the object or its children.
 	skippedMutation string
 	// isUnconverted means that the object replaces one that was stored without its conversion
@@ -107,7 +109,11 @@ func (s *submission) omit(kind reports.ItemKind, name, reason, fix string) {
 	s.omissions = append(s.omissions, omission{item, gap})
 }
 
-const callWebhook = "Start the webhook and name its address with --service, or accept the gap in a baseline."
+const (
+	callWebhook  = "Start the webhook and name its address with --service, or accept the gap in a baseline."
+	reachWebhook = "Check the address in --service. The webhook's certificate must be valid for the name in its " +
+		"clientConfig, and the caBundle there must have its authority."
+)
 
 // omitConversion records that the conversion webhook of the kind is not called. old is the object
 // that the manifest replaces, or nil.
@@ -126,6 +132,9 @@ func (s *submission) addWebhooks(record decision.Record) {
 			if step.Phase == decision.Mutating {
 				s.skippedMutation = cmp.Or(s.skippedMutation, step.Name)
 			}
+		case step.Call != nil && step.Call.Error != "":
+			s.omit(reports.KindWebhook, step.Name, "the webhook gave no valid response: "+step.Call.Error, reachWebhook)
+			s.failedWebhooks = append(s.failedWebhooks, step.Name)
 		case step.Call != nil:
 			s.calledWebhooks = append(s.calledWebhooks, step.Name)
 		}
@@ -186,7 +195,10 @@ func (s *submission) list(list *reports.Checklist, object reports.Item) {
 	if s.state == podsAnswered {
 		list.Check(pods)
 	} else if workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod" {
-		list.Add(pods, reports.Gap{Reason: "Gatehouse did not check the pods, because the workload was not admitted"})
+		list.Add(pods, reports.Gap{
+			Reason: "Gatehouse did not check the pods, because the workload was not admitted",
+			Fix:    "Remove the cause for which it was not admitted.",
+		})
 	}
 }
 
@@ -198,7 +210,11 @@ func (s *submission) listResponse(list *reports.Checklist, item reports.Item) {
 		list.Check(item)
 	}
 	for _, o := range s.omissions {
-		list.Add(o.item, o.gap)
+		if slices.Contains(s.failedWebhooks, o.item.Name) {
+			list.Skip(o.item, o.gap)
+		} else {
+			list.Add(o.item, o.gap)
+		}
 	}
 	for _, name := range s.calledWebhooks {
 		list.Check(reports.Item{Kind: reports.KindWebhook, Name: name, Requests: 1})

@@ -72,12 +72,21 @@ func TestWebhooks(t *testing.T) {
 			want: []string{"new:1  Deployment default/a: its pods are denied by webhook validating.example.com of " +
 				"ValidatingWebhookConfiguration w (cluster:1): ...never", "failed: ...; checked 1 of 1 object..."},
 		},
+		"fails open": { // it has no caBundle
+			cluster:   []string{webhook("Validating", "pods", "clientConfig: {url: 'https://example.com'}, failurePolicy: Ignore")},
+			manifests: []string{deployment("a", 1)},
+			options: preflight.Options{
+				ServiceAddresses: map[string]string{"example.com:443": server.Listener.Addr().String()},
+			},
+			want: []string{"gap webhook validating.example.com: the webhook gave no valid response: ...", "partial: ..."},
+		},
 		"with the address of its Service": { // the certificate is for another name
 			cluster: []string{webhook("Validating", "deployments",
 				"clientConfig: {service: {namespace: a, name: b}, caBundle: "+caBundle+"}")},
 			manifests: []string{deployment("a", 1)},
 			options:   preflight.Options{ServiceAddresses: map[string]string{"a/b": server.Listener.Addr().String()}},
-			want:      []string{"new:1  ...denied by webhook validating.example.com ...not b.a.svc", "gap workload ...", "failed: ...; checked 1 of 1 object..."},
+			want: []string{"new:1  ...denied by webhook validating.example.com ...not b.a.svc", "gap webhook ...",
+				"gap workload ...", "failed: ...; checked 1 of 1 object..."},
 		},
 		"conversion": {
 			manifests: []string{widget("a", ""), object("example.com/v2 Widget", "b", "spec: {size: 3}"), definition("maximum: 2",
@@ -93,4 +102,30 @@ func TestWebhooks(t *testing.T) {
 				"partial: 1 warning, 1 gap; checked 2 of 2 objects and 0 of 1 webhook"},
 		},
 	})
+}
+
+func TestWebhookWithSideEffectsGetsOnlyDryRuns(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var review admissionv1.AdmissionReview
+		_ = json.NewDecoder(r.Body).Decode(&review) // the API server has encoded it
+		isDryRun := *review.Request.DryRun && strings.Contains(string(review.Request.Options.Raw), `"dryRun":["All"]`)
+		review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: isDryRun}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(review)
+	}))
+	t.Cleanup(server.Close)
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	config := "clientConfig: {url: 'https://example.com', caBundle: " + base64.StdEncoding.EncodeToString(certificate) + "}"
+	scenarios := map[string]scenario{}
+	for _, kind := range []string{"Validating", "Mutating"} {
+		scenarios[kind] = scenario{
+			cluster:   []string{strings.Replace(webhook(kind, "deployments", config), "None", "NoneOnDryRun", 1)},
+			manifests: []string{deployment("a", 1)},
+			options: preflight.Options{
+				ServiceAddresses: map[string]string{"example.com:443": server.Listener.Addr().String()},
+			},
+			want: []string{"passed: checked 1 of 1 object"},
+		}
+	}
+	runAll(t, scenarios)
 }
