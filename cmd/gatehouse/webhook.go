@@ -44,7 +44,8 @@ Flags after the program replace those of the container. An image gets no network
 environment variables. With --image, Gatehouse reads files only in the Git work tree and in the paths on the
 command line. The container engine is $GATEHOUSE_ENGINE, else docker, else podman.
 
-For a webhook that is already running, give --url and --ca in place of a program.
+For a webhook that is already running, give --url and --ca in place of a program. If it declares side effects,
+only the steps of your cases are real requests for it, and all others are dry runs.
 
 gatehouse.yaml can hold these settings; the command line wins.
 gatehouse webhook init writes that file, and a first table.

@@ -22,7 +22,8 @@ the fields that the webhook sets, and the smallest request for each distinct den
 allowed request. The cases expect only results that were the same in two runs, and contain no values of Secrets.
 
 The command also writes the paths and the program to gatehouse.yaml. In place of a credential in the program's
-arguments, it writes ${env:NAME}, and tells you which environment variable to set. It replaces no file.`,
+arguments, it writes ${env:NAME}, and tells you which environment variable to set. It knows a credential by the
+name of its flag or by its look. It replaces no file.`,
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager --leader-elect=false
   gatehouse webhook`,
 		Args: onlyProgram,

@@ -214,7 +214,7 @@ func TestWebhook(t *testing.T) {
 	}{
 		{"gatehouse.yaml", nil, 0, []string{
 			"WARN contract.registration.names-unique colors.test.example.com (validating)",
-			"Gatehouse did not start the webhook's process", "\npartial: 1 warning, 1 gap; checked 1 of 1 webhook and ",
+			"Gatehouse did not start the webhook's process", "\npassed: 1 warning; checked 1 of 1 webhook\n",
 		}},
 		{"gatehouse.yaml", []string{"--strict", "--focus", "names-unique"}, 1, []string{" rule (--strict;"}},
 		{"wrong.yaml", []string{"--inputs", "0"}, 1, []string{

@@ -211,7 +211,7 @@ func TestCrashOfALeader(t *testing.T) {
 	o := operatorProject(t, "usual", "leader-crashes")
 	o.Focus = "contract.answers$"
 	wantMatches(t, unwrapped(check(t, o)), map[string]int{
-		"^WARN contract.answers": 1, "panic: nil map .*did not occur again": 1, "at /src/controller.go:12": 1,
+		"^FAIL contract.answers": 1, "panic: nil map .*did not occur again": 1, "at /src/controller.go:12": 1,
 		"the last request, which may not be the cause: .*ConfigMap sky": 1,
 		"fix: Fix the line .* waited for the Lease operator":            1,
 	})

@@ -62,7 +62,9 @@ func TestNoCrashIsLost(t *testing.T) {
 		t.Fatalf("without a crash, there are %d calls:\n%s", calls, text(report))
 	}
 	for i := range calls {
-		if report, _ := run(i + 1); len(keys(report, reports.LevelWarning, reports.LevelFailure)) != 1 {
+		report, _ := run(i + 1)
+		gaps := slices.DeleteFunc(slices.Clone(report.Gaps), func(gap reports.Gap) bool { return gap.FromFinding })
+		if len(gaps)+len(keys(report, reports.LevelWarning, reports.LevelFailure)) != 1 {
 			t.Errorf("call %d of %d has crashed:\n%s", i+1, calls, text(report))
 		}
 	}

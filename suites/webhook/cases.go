@@ -51,6 +51,9 @@ func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
 		}
 	}
 	result.AddCases(runner.AllResults(j.cases, j.cases, ran, result.Selection, endedEarly))
+	for i, f := range result.Findings {
+		result.Findings[i].IsSporadic = f.IsSporadic || j.webhook.Cases.ResultOf(f.Case).IsSporadic
+	}
 	list.AddCases(result.Cases)
 	for _, loaded := range j.cases {
 		c := j.webhook.Cases.ResultOf(loaded.ID)

@@ -122,6 +122,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		result.Section.Prominent = run != nil && run.Image && !j.isSelection() && ctx.Err() == nil
 	}
 	err = errors.Join(err, j.stop())
+	j.finished = sets.New[string]()
 	for _, c := range j.run.Checks {
 		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
 		summary := check.Summary{Check: c}
@@ -130,9 +131,11 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		}
 		summary.UnconfirmedFix = j.webhook.Program.FixForLease()
 		j.addFindings(result, summary)
-		noteRaces(result, summary)
 		if i < 0 || err != nil {
 			summary.SkipReason = reports.Gap{Key: "run", Reason: endedEarly, Fix: check.CorrectFirst}
+		}
+		if summary.IsComplete() {
+			j.finished.Insert(c.ID)
 		}
 		summary.List(&list, result)
 		result.Tests = append(result.Tests, j.testsOf(summary)...)
@@ -148,6 +151,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.addProgramFindings(result)
 	j.noteProcessDifferences(result)
 	j.noteRequestDifferences(result)
+	j.noteSideEffects(result)
 	j.describe(result)
 	if j.webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
 		markNotesAboutRun(result.Findings)
@@ -200,7 +204,8 @@ func (j *job) addProgramFindings(result *reports.Result) {
 		trace := strings.TrimSpace(stacktrace.WithOwnFrames(traces.String()))
 		result.Add(stackTracesRule(), reports.Finding{
 			Message: withException(message, traces), Cause: check.CauseOfCrash(traces), Excerpt: placeOf(traces),
-			Evidence: []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
+			IsSporadic: true,
+			Evidence:   []reports.Evidence{{Title: "output of the program", Text: shorten(trace)}},
 		})
 	}
 	for _, status := range j.webhook.FatalStatuses() {
@@ -215,7 +220,7 @@ func (j *job) statusFinding(fatal *sender.FatalStatus) reports.Finding {
 		fatal.Ending, object["kind"])
 	status := cutAround(check.Object{"status": object["status"]}, nil)
 	return reports.Finding{
-		Key: fatal.Key(), Message: withException(message, traces),
+		Key: fatal.Key(), Message: withException(message, traces), IsSporadic: true,
 		Effect: "If another version of the operator or a restored backup leaves such a status, the process ends " +
 			"after each start.",
 		Fix: "Let the controller ignore a status that it does not expect. If no object can have this status, " +
@@ -225,73 +230,6 @@ func (j *job) statusFinding(fatal *sender.FatalStatus) reports.Finding {
 			{Title: "the stored object", Text: shorten(strings.TrimSpace(whole(object)))},
 			{Title: "output of the program", Text: shorten(strings.TrimSpace(stacktrace.WithOwnFrames(fatal.Output)))},
 		},
-	}
-}
-
-// noteProcessDifferences adds a note for each way in which the webhook did not run as in its pod.
-func (j *job) noteProcessDifferences(result *reports.Result) {
-	info := j.webhook.Program.Info()
-	if info.HasExitedOnce {
-		result.Add(podRule(), reports.Finding{
-			Key:     "restart",
-			Message: "the program exited with status 0 before it was ready, so Gatehouse started it again",
-			Fix:     "Nothing, if it exits after it has written its certificate: a kubelet starts it again too.",
-		})
-	}
-	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
-	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
-		result.Add(podRule(), reports.Finding{
-			Key: "handler", Message: "the rules about the webhook's process do not apply to Options.Handler",
-			Fix: "Nothing. To check the process too, run the program with gatehouse webhook.",
-		})
-	}
-	if info.CommandLine == nil || j.webhook.Manifests.ServerWorkload() == nil {
-		return
-	}
-	item := objectItem(&j.webhook.Manifests.ServerWorkload().Object)
-	for _, omitted := range info.Container.Omitted {
-		result.Add(podRule(), reports.Finding{
-			Key: omitted, Item: item, Position: item.Position, Message: omitted,
-			Fix: "Nothing, unless the webhook depends on this difference from a cluster. If it does, provide " +
-				"what it needs with flags or run.env in gatehouse.yaml, or with objects in the manifests.",
-		})
-	}
-}
-
-// noteRequestDifferences adds a note for each way in which the webhook was not called as in a cluster.
-func (j *job) noteRequestDifferences(result *reports.Result) {
-	const maxNames = 2
-	for _, o := range j.webhook.Manifests.Placeholders {
-		result.Add(podRule(), reports.Finding{
-			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
-			Message: "Gatehouse replaced a placeholder in caBundle; in a cluster, another program must replace it",
-			Fix:     "Nothing, if a script or a program replaces it in a cluster.",
-		})
-	}
-	if added := j.webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
-		result.Add(podRule(), reports.Finding{
-			Key: "token-mount",
-			Message: "unlike in a cluster, the containers that a webhook added got no service account token mount: " +
-				j.webhook.Redactor().Text(reports.Some(added, maxNames)),
-			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
-		})
-	}
-	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
-		result.Add(podRule(), reports.Finding{
-			Key: "setup",
-			Message: "Gatehouse checked the properties without these setup objects of your cases, because the " +
-				"API server does not serve their kinds: " + reports.Some(unserved, maxNames),
-			Fix: "Add their CRDs to the manifests, or, if the program creates a CRD for another object, put " +
-				"that object first.",
-		})
-	}
-	if unvaried := j.webhook.Samples().Unvaried; len(unvaried) > 0 && j.Inputs != NoInputs {
-		result.Add(check.InputsRule(), reports.Finding{
-			Key: "patches",
-			Message: "Gatehouse did not vary the patched objects of these cases, because only the API server knows " +
-				"them: " + reports.Some(unvaried, maxNames),
-			Fix: "To get variations of such an object, also write it with create or update.",
-		})
 	}
 }
 
@@ -321,10 +259,13 @@ func (j *job) execute(
 		}
 		j.run.Progress(fmt.Sprintf("%d of %d cases", i, len(j.cases)))
 		j.webhook.Cases.Run(ctx, c)
+		if j.WriteBaseline { // its entry must say whether a run without the crash proves a fix
+			j.webhook.Cases.RepeatCrash(ctx, c.ID)
+		}
 	}
 	summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	failed := j.webhook.Program.Info().StartError
-	if err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
+	if err == nil && failed != nil && !hasFinding(summaries, check.StartsRule) {
 		err = failed
 	}
 	return summaries, err
@@ -445,24 +386,3 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 func objectItem(o *manifest.Object) reports.Item {
 	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
 }
-
-// wouldFind reports whether this run was complete enough to find the problem with a baseline key.
-// Only then can the report say that the baseline entry no longer occurs.
-func (j *job) wouldFind(r reports.Result, key string) bool {
-	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
-		return r.Cases[i].Outcome == reports.Pass
-	}
-	id, _, _ := strings.Cut(key, " ")
-	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
-	if i < 0 {
-		return !j.isSelection() && j.Inputs != NoInputs
-	}
-	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, check.RuleItem(id)) }
-	isSelected := slices.ContainsFunc(j.run.Checks, func(c *check.Check) bool { return c.ID == id })
-	c := checks()[i]
-	// A check with Observe evaluates the requests of other checks, which --focus may leave out.
-	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
-	return isSelected && hasAllInputs && !slices.ContainsFunc(r.Gaps, isInGap)
-}
-
-func (j *job) scope() driver.Scope { return driver.Scope{WouldFind: j.wouldFind} }

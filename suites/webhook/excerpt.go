@@ -16,8 +16,9 @@ import (
 // This file chooses the evidence that a terminal shows.
 
 // excerptOf returns the essential evidence of a finding: where the webhook crashed, the faulty patch
-// operation, the request, and for a failure its object.
-func (j *job) excerptOf(f check.Finding) []reports.Evidence {
+// operation, the request, and for a failure its object. isRepeated means that the request has caused
+// the finding more than once.
+func (j *job) excerptOf(f check.Finding, isRepeated bool) []reports.Evidence {
 	r, level := f.Result, cmp.Or(f.Level, f.Check.Level)
 	if r == nil || level == reports.LevelNote {
 		return nil
@@ -38,7 +39,7 @@ func (j *job) excerptOf(f check.Finding) []reports.Evidence {
 	brief := func(object check.Object) string { return briefObject(f, object) }
 	switch {
 	case r.Title == "":
-	case r.Defect == check.EndsProcess && level != reports.LevelFailure:
+	case r.Defect == check.EndsProcess && (level != reports.LevelFailure || !isRepeated):
 		add("the last request, which may not be the cause: "+titleOf(f), "")
 	case r.Broken != nil && !r.Broken.HasConnected():
 		add("the request did not reach the program", "")

@@ -2,6 +2,8 @@ package webhook
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"k8s.io/utils/clock"
 
@@ -13,4 +15,14 @@ func CheckWithClock(ctx context.Context, o Options, c clock.WithDelayedExecution
 	j := newJob(o)
 	j.webhook.Waits.Clock = c
 	return j.report(ctx)
+}
+
+// StartPatiently is like Start, but the speed of the machine cannot end the delay of a write.
+func StartPatiently(ctx context.Context, o Options) (*Instance, error) {
+	j := newJob(o)
+	j.webhook.Waits.HeldWrite = 10 * time.Minute
+	if err := j.launch(ctx); err != nil {
+		return nil, errors.Join(err, j.stop())
+	}
+	return &Instance{stop: j.stop}, nil
 }

@@ -95,6 +95,7 @@ type initializer struct {
 // run starts a new API server and the webhook, calls do, and stops both servers.
 func (i *initializer) run(ctx context.Context, do func(*job) error) error {
 	j := newJob(i.Options)
+	j.webhook.HasDraftCases = true
 	if i.Stdin != nil {
 		j.Stdin = io.MultiReader(strings.NewReader(i.stdin.String()), io.TeeReader(i.Stdin, &i.stdin))
 	}

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -126,17 +127,19 @@ type job struct {
 	cases []*format.LoadedCase
 	// accepted are the keys that the baseline accepts.
 	accepted []string
+	// finished has the ids of the rules that nothing has kept from checking their inputs.
+	finished sets.Set[string]
 
 	// cancel ends the context of the servers. It is nil before they start.
 	cancel   context.CancelFunc
 	startErr error
-	// confirmed contains the keys of the reproduced findings whose requests can be saved. Each
-	// value is the webhook call that shows the finding, or nil.
-	confirmed map[string]*check.Call
+	// calls has the indexes of the findings in the result whose requests can be saved. Each value is
+	// the webhook call that shows the finding, or nil.
+	calls map[int]*check.Call
 }
 
 func newJob(o Options) *job {
-	j := &job{Options: o, webhook: undertest.NewWebhook(project.New()), confirmed: map[string]*check.Call{}}
+	j := &job{Options: o, webhook: undertest.NewWebhook(project.New()), calls: map[int]*check.Call{}}
 	j.load = sync.OnceValue(j.read)
 	return j
 }

@@ -144,6 +144,9 @@ func runOperator(ctx context.Context) error {
 	if starts, _ := os.ReadFile("starts"); *mode == "starts-once" && len(starts) > 1 {
 		return errors.New("the lock is taken")
 	}
+	if starts, _ := os.ReadFile("starts"); *mode == "waits-for-a-lock" && len(starts) > 1 {
+		time.Sleep(time.Hour)
+	}
 	if starts, _ := os.ReadFile("starts"); *mode == "exits" || (*mode == "exits-once" && len(starts) == 1) {
 		os.Exit(0)
 	}
@@ -205,6 +208,9 @@ func runOperator(ctx context.Context) error {
 		if *mode == "quotes-keystore" {
 			fmt.Println(quoteKeystore(*key))
 			return admission.Errored(http.StatusInternalServerError, errors.New("panic: "+quoteKeystore(*key)))
+		}
+		if ending, isRare := strings.CutPrefix(*mode, "once-"); isRare && r.Name != "sky" {
+			endOnce(ending)
 		}
 		if *mode == "gives-up" {
 			giveUp()
@@ -584,7 +590,7 @@ func TestNotFoundWithoutAContainerIsAGap(t *testing.T) {
 	}
 }
 
-func TestRunSkipsACaseWithOnlyNotFound(t *testing.T) {
+func TestRunSkipsAnAcceptedCaseWithOnlyNotFound(t *testing.T) {
 	t.Parallel()
 	o := operatorProject(t, "usual", "serves-second", "      volumes:", "      - {name: loader, image: a}\n      volumes:")
 	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
@@ -594,8 +600,10 @@ func TestRunSkipsACaseWithOnlyNotFound(t *testing.T) {
 	if err := os.WriteFile(o.Tests[0], []byte(table), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o.Inputs = webhook.NoInputs
-	if report := webhook.Run(t, o); report.Verdict != reports.VerdictPartial {
+	o.Inputs, o.Baseline, o.WriteBaseline = webhook.NoInputs, filepath.Join(t.TempDir(), "baseline.yaml"), true
+	check(t, o)
+	o.WriteBaseline = false
+	if report := webhook.Run(t, o); !slices.Contains(gapKeys(report), "gap case test/reached") {
 		t.Errorf("got\n%s", text(report))
 	}
 }

@@ -28,8 +28,7 @@ import (
 
 // This file turns the summaries of the checks into findings and items.
 
-// addFindings adds the confirmed findings of a check to the result. Crashes that were not
-// reproducible become warnings, one for each location in the webhook's code.
+// addFindings adds the findings of a check to the result.
 func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	shown := sets.New[string]()
 	for i, f := range check.Numbered(o.Findings) {
@@ -39,7 +38,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
 			others := j.otherBugs(o.Findings, i)
 			finding.Evidence = append(j.evidenceOf(f), others...)
-			finding.Excerpt = append(j.excerptOf(f), others...)
+			finding.Excerpt = append(j.excerptOf(f, true), others...)
 		}
 		shown.Insert(finding.Cause)
 		finding.Focus = f.Check.ID
@@ -49,34 +48,17 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		if f.NeedsWholeRun {
 			finding.Focus = ""
 		}
-		result.Add(f.Check.Documented(), finding)
-		if f.Check.Needs != check.NeedManifests { // there is no request to save
-			j.confirmed[result.Findings[len(result.Findings)-1].Key] = decidingCall(f)
-		}
+		j.addWithRequest(result, f.Check.Documented(), finding, f)
 	}
-	var crashes []check.Finding
-	for _, f := range o.Unconfirmed {
-		if !f.IsCrash() {
-			continue
-		}
-		f.Key = f.Result.Broken.Webhook.String() + " unconfirmed" // no request in the key: it varies between runs
-		if !slices.ContainsFunc(crashes, func(other check.Finding) bool { return other.Covers(f) }) {
-			crashes = append(crashes, f)
-		}
+	j.addUnconfirmed(result, o)
+}
+
+// addWithRequest adds the finding that was made of f, and keeps its request for save.
+func (j *job) addWithRequest(result *reports.Result, rule reports.Rule, finding reports.Finding, f check.Finding) {
+	if f.Check.Needs != check.NeedManifests { // otherwise, there is no request
+		j.calls[len(result.Findings)] = decidingCall(f)
 	}
-	for _, f := range check.Numbered(crashes) {
-		f.Level = reports.LevelWarning
-		finding := j.newFinding(f)
-		finding.Evidence, finding.Excerpt = j.evidenceOf(f), j.excerptOf(f)
-		if f.Place() == "" { // nothing shows that it is one of the confirmed crashes
-			finding.Cause = ""
-		}
-		finding.Message += " (this did not occur again for the same request)"
-		if o.UnconfirmedFix != "" {
-			finding.Fix = cmp.Or(finding.Fix, f.Check.Fix) + " " + o.UnconfirmedFix
-		}
-		result.Add(f.Check.Documented(), finding)
-	}
+	result.Add(rule, finding)
 }
 
 // otherBugs returns the stack traces or the messages of the other findings that have the same key as
@@ -95,22 +77,12 @@ func (j *job) otherBugs(findings []check.Finding, index int) (evidence []reports
 	return evidence
 }
 
-// noteRaces adds a note for each finding that did not occur again after a controller had changed its object.
-func noteRaces(result *reports.Result, o check.Summary) {
-	for _, f := range o.Races {
-		result.Add(raceRule(), reports.Finding{
-			Key: f.Check.ID + " " + f.Key, Item: check.RuleItem(f.Check.ID),
-			Message: "a finding did not occur again after the webhook's process changed the object: " + f.Message,
-		})
-	}
-}
-
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	redact := j.webhook.Redactor().ServerText // for the paths in a patch
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
-		Rank: f.Rank(), AboutRun: f.IsAboutRun,
+		Rank: f.Rank(), AboutRun: f.IsAboutRun, Input: inputOf(f), IsSporadic: f.IsSporadic(),
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Fix = redact(cmp.Or(fixFor(*o, j.webhook.SchemaOf(f.Result.Sent)), f.Fix))
@@ -146,6 +118,18 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		finding.Fix = f.Check.Fix + " " + f.Check.InGo
 	}
 	return finding
+}
+
+// inputOf returns the sample or the case of the user that shows a finding, or the zero value.
+func inputOf(f check.Finding) reports.Item {
+	sample := f.Input.Sample
+	if sample == nil && f.Result != nil {
+		sample = f.Result.Input.Sample
+	}
+	if sample == nil {
+		return reports.Item{}
+	}
+	return sample.Origin()
 }
 
 // writtenByProgram says in which fields a stored webhook differs from the manifests.

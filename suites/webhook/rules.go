@@ -16,7 +16,7 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, podRule(), raceRule(), storedRule(), orderRule(), stackTracesRule(),
+	return append(rules, podRule(), raceRule(), storedRule(), orderRule(), stackTracesRule(), remoteRule(),
 		check.InputsRule(), check.CallsRule())
 }
 
@@ -25,6 +25,15 @@ func podRule() reports.Rule {
 		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The webhook runs as it does in its pod, and gets the requests that it gets in a cluster.",
 		Effect:    "The run does not test code that depends on the difference.",
+	}
+}
+
+func remoteRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.side-effects", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
+		Statement: "A webhook at a URL that declares side effects gets only dry runs, except for the steps of your cases.",
+		Effect: "The run does not test what the webhook does for other real requests. The side effects of your " +
+			"cases stay, because their cleanup is a dry run too.",
 	}
 }
 
@@ -39,9 +48,9 @@ func storedRule() reports.Rule {
 func raceRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
-		Statement: "Gatehouse can reproduce each finding, even if the webhook's process changes the " +
-			"object during the check.",
-		Fix: "Nothing, if a controller in the webhook's process made the change.",
+		Statement: "Gatehouse can reproduce each finding.",
+		Effect: "A wrong response that does not occur again is a gap, unless the webhook's process has changed " +
+			"the object in the meantime. This note shows the request.",
 	}
 }
 
@@ -57,7 +66,7 @@ func orderRule() reports.Rule {
 
 func stackTracesRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
+		ID: check.TracesRule, Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
 		Fix: "Look for the reason in the stack trace. During the check, some objects are stored without admission, " +

@@ -19,7 +19,7 @@ import (
 
 // Run checks a webhook in a Go test and returns the report. The test fails exactly when the command
 // "gatehouse webhook" would. It has a subtest for each case, for each rule, and for the verdict.
-// The subtest of a rule is skipped if the rule was not checked.
+// The subtest of a case or a rule that was not checked fails, unless the baseline accepts that.
 //
 // If -run selects only cases, nothing else runs, and the report is empty. There is one exception:
 // if a case fails and the program has permission to change its webhook configurations, the whole
@@ -116,8 +116,8 @@ func (s *suite) close(t testing.TB) {
 	}
 }
 
-// assertCase runs a case, and fails t unless the case passes. It skips t if the case was not
-// checked, or if the baseline accepts its failure.
+// assertCase runs a case, and fails t unless the case passes. It skips t if the baseline accepts its
+// failure or its gap.
 func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCase) {
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))
@@ -127,8 +127,10 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	}
 	switch result := withOutput(s.webhook.Cases.ResultOf(c.ID)); {
 	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
-		t.Skip("not checked: " + output.Escape(cmp.Or(s.gapOf(c).Reason, result.NotRunReason())))
-	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result):
+		gap := s.gapOf(c)
+		key := reports.GapRule().ID + " " + result.Item().String()
+		endUnchecked(t, cmp.Or(gap.Reason, result.NotRunReason()), gap.IsNote || driver.Accepts(s.Reporting, key))
+	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result.Key()):
 		t.Skip("the baseline accepts the failure")
 	case result.Outcome != reports.Pass:
 		s.failedCases = append(s.failedCases, c.ID)
@@ -136,7 +138,15 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	}
 }
 
-// assertRule fails a test if a finding of a rule fails the run, and skips it if the rule was not checked.
+// endUnchecked ends the test of a case or a rule that was not checked.
+func endUnchecked(t testing.TB, reason string, isAccepted bool) {
+	if isAccepted {
+		t.Skip("not checked: " + output.Escape(reason))
+	}
+	t.Fatal("not checked: " + output.Escape(reason))
+}
+
+// assertRule fails a test if a finding or a gap of a rule fails the run.
 func assertRule(t testing.TB, report reports.Report, id string) {
 	fails := func(f reports.Finding) bool { return f.Rule == id && report.Fails(f) }
 	if text := output.Findings(report, fails); text != "" {
@@ -146,13 +156,13 @@ func assertRule(t testing.TB, report reports.Report, id string) {
 	if text := output.Findings(report, func(f reports.Finding) bool { return f.Rule == id }); text != "" {
 		t.Log(text)
 	}
-	for _, gap := range report.Gaps {
-		if slices.Contains(gap.Items, check.RuleItem(id)) {
-			t.Skip("not checked: " + output.Escape(gap.Reason))
-		}
+	isOfOther := func(gap reports.Gap) bool { return !slices.Contains(gap.Items, check.RuleItem(id)) }
+	if gaps := slices.DeleteFunc(slices.Clone(report.Gaps), isOfOther); len(gaps) > 0 {
+		open := slices.IndexFunc(gaps, report.FailsFor)
+		endUnchecked(t, gaps[max(open, 0)].Reason, open < 0)
 	}
 	if !slices.Contains(report.Checked, check.RuleItem(id)) {
-		t.Skip("the rule does not apply to this webhook")
+		t.Skip("the rule does not apply to this webhook, or a note says why it was left out")
 	}
 }
 

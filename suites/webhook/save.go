@@ -10,19 +10,20 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // maxSaved limits how many findings are saved for each rule.
 const maxSaved = 20
 
-// save writes the requests of confirmed failures and warnings to disk, if SaveFindings is set. It
+// save writes the requests of failures, warnings and inconclusive findings to disk, if SaveFindings is set. It
 // saves one finding for each cause, and skips the findings that the baseline accepts.
 func (j *job) save(result *reports.Result) (err error) {
 	root, counts, causes := j.Failures, map[string]int{}, sets.New[string]()
 	for i, finding := range result.Findings {
-		_, isConfirmed := j.confirmed[finding.Key]
-		hasRequests := isConfirmed || finding.Case != ""
-		isRead := finding.Accepted == "" && finding.Level != reports.LevelNote &&
+		call, hasCall := j.calls[i]
+		hasRequests := hasCall || finding.Case != ""
+		isRead := finding.Accepted == "" && (finding.Level != reports.LevelNote || finding.Rule == raceRule().ID) &&
 			(finding.Cause == "" || !causes.Has(finding.Rule+finding.Cause))
 		if !j.SaveFindings || !hasRequests || !isRead || counts[finding.Rule] == maxSaved {
 			continue
@@ -38,14 +39,15 @@ func (j *job) save(result *reports.Result) (err error) {
 		if c := result.Case(finding.Case); c != nil {
 			c.Saved = result.Findings[i].Saved
 		}
-		err = errors.Join(err, output.Save(*result, result.Findings[i], j.reviewOf(finding)))
+		err = errors.Join(err, output.Save(*result, result.Findings[i], j.reviewOf(finding, call)))
 	}
 	return err
 }
 
-// reviewOf returns the body of the review that reproduces a finding, or "" if there is none.
-func (j *job) reviewOf(finding reports.Finding) string {
-	deciding := cmp.Or(j.confirmed[finding.Key], j.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
+// reviewOf returns the body of the review that reproduces a finding, or "" if there is none. call
+// may be nil.
+func (j *job) reviewOf(finding reports.Finding, call *check.Call) string {
+	deciding := cmp.Or(call, j.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
 	if deciding == nil {
 		return ""
 	}

@@ -129,7 +129,7 @@ func TestBrokenFileBesideATable(t *testing.T) {
 	const draft = "cases:\n- {create: red.yaml, expect: {denied: a: b}}"
 	o := project(t, nil, map[string]string{"draft.yaml": draft})
 	o.Inputs = webhook.NoInputs
-	if report := check(t, o); report.ExitStatus != 0 || !strings.Contains(text(report), "draft.yaml:2") {
+	if report := check(t, o); report.ExitStatus != 4 || !strings.Contains(text(report), "draft.yaml:2") {
 		t.Errorf("want a run that names the file:\n%s", text(report))
 	}
 	o = project(t, nil, map[string]string{"draft.yaml": draft, "test.yaml": "cases: [{create: draft.yaml}]"})

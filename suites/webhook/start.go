@@ -30,6 +30,7 @@ func Start(ctx context.Context, o Options) (*Instance, error) {
 	if err != nil {
 		return nil, errors.Join(err, j.stop())
 	}
+	j.webhook.Forwarder.ServeUserClients()
 	return &Instance{config: j.webhook.API.RESTConfig(), stop: sync.OnceValue(j.stop)}, nil
 }
 

@@ -284,9 +284,10 @@ func TestCorrectWebhook(t *testing.T) {
 func TestBaseline(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "baseline.yaml")
+	path, config := filepath.Join(t.TempDir(), "baseline.yaml"), project(t, nil, nil).ConfigFile
 	run := func(bug func(corev1.ConfigMap), inputs int, writes bool) reports.Report {
 		o := project(t, bug, nil)
+		o.ConfigFile = config
 		o.Baseline, o.Inputs, o.WriteBaseline = path, inputs, writes
 		return check(t, o)
 	}
@@ -303,6 +304,33 @@ func TestBaseline(t *testing.T) {
 	}
 	if short := text(run(nil, 1, false)); strings.Contains(short, "baseline.unused") {
 		t.Errorf("a note names an entry that was not tried:\n%s", short)
+	}
+}
+
+// TestWrittenBaselineLosesOnlyWhatIsFixed has a bug that only one of two samples shows.
+func TestWrittenBaselineLosesOnlyWhatIsFixed(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
+	t.Parallel()
+	var isFixed atomic.Bool
+	o := project(t, func(c corev1.ConfigMap) {
+		if !isFixed.Load() && c.Name == "sky" {
+			needsShape(c)
+		}
+	}, map[string]string{"sea.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: sea}, data: {shape: flat}}"})
+	dir := filepath.Dir(o.ConfigFile)
+	o.Baseline, o.WriteBaseline = filepath.Join(dir, "baseline.yaml"), true
+	hasEntryAfter := func(sample string) bool {
+		o.Samples = []string{filepath.Join(dir, sample)}
+		checkWithClock(t, o, newFakeClock())
+		written, _ := os.ReadFile(o.Baseline)
+		return strings.Contains(string(written), "-data.shape")
+	}
+	if !hasEntryAfter("blue.yaml") || !hasEntryAfter("sea.yaml") {
+		t.Error("the entry is missing, although the bug is not fixed")
+	}
+	isFixed.Store(true)
+	if hasEntryAfter("blue.yaml") {
+		t.Error("the entry stays after the fix")
 	}
 }
 
@@ -432,21 +460,6 @@ func TestGaps(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, gapKeys(report)); diff != "" || !strings.Contains(allText(report), "unserved of colors") {
 		t.Errorf("(-want +got):\n%s\n%s", diff, text(report))
-	}
-}
-
-func TestCrashThatDoesNotOccurAgain(t *testing.T) {
-	t.Parallel()
-	var hasCrashed atomic.Bool
-	o := project(t, func(c corev1.ConfigMap) {
-		if c.GenerateName != "" && !hasCrashed.Swap(true) {
-			panic("only once")
-		}
-	}, nil)
-	o.Focus = "contract.answers"
-	report := check(t, o)
-	if got := keys(report, reports.LevelWarning); len(got) != 1 || !strings.Contains(text(report), "generateName") {
-		t.Errorf("want a warning with its evidence:\n%s", text(report))
 	}
 }
 

@@ -32,7 +32,7 @@ type caseRun struct {
 	// otherWebhook is a webhook in the manifests that matches the resource of the last step, but
 	// that the program does not serve. It may explain a failure, and is nil if there is none.
 	otherWebhook *installation.Webhook
-	// resume turns the webhooks on again after Undo paused the forwarder.
+	// resume turns the webhooks on again after Undo.
 	resume func()
 }
 
@@ -68,7 +68,7 @@ func (c *caseRun) OtherCRDCreators(ctx context.Context) []string {
 }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Responses) {
-	r := &check.Result{}
+	r := &check.Result{IsWrittenByUser: !request.IsSetup && !c.runner.project.HasDraftCases}
 	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks
@@ -144,8 +144,8 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 	return original.Succeeded()
 }
 
-// Undo removes the objects that the case created, and restores those that it changed. It leaves the
-// forwarder paused, so that no webhook can block the deletion of the case's namespace.
+// Undo removes the objects that the case created, and restores those that it changed. Until resume is
+// called, no webhook can block the deletion of the case's namespace.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
 	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // deleted with its CRD
 	hasSideEffects := slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*installation.Webhook).HasSideEffects)
@@ -158,7 +158,7 @@ func (c *caseRun) Undo(ctx context.Context) (err error) {
 			c.runner.cleanedUp = append(c.runner.cleanedUp, c.runner.api.PathOf(object))
 		}
 	}
-	c.resume = c.runner.forwarder.Pause()
+	c.resume = c.runner.forwarder.ExemptOthers()
 	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {
 		err = errors.Join(err, c.runner.api.Restore(ctx, check.AsWritten(original)))
 	}

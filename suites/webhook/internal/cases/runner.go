@@ -16,9 +16,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/forwarder"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
@@ -90,7 +92,7 @@ func (l caseLog) writes() (all []expectedWrite) {
 
 // Run runs a case, or returns its result if it already ran. A case gets no second attempt: if the
 // response depends on timing, two cases with opposite expectations could then both pass. Only
-// RerunOutdated repeats a case.
+// RerunOutdated replaces a result.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
 		generation := r.registration.AwaitLasting(ctx)
@@ -98,6 +100,15 @@ func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	}
 	r.notify(c.ID)
 	return r.ResultOf(c.ID)
+}
+
+// RepeatCrash runs a case once more if it has crashed the webhook, only to set Result.IsSporadic.
+func (r *Runner) RepeatCrash(ctx context.Context, id string) {
+	for _, c := range r.log {
+		if c.loaded.ID == id && c.result.Outcome == reports.Fail && c.result.Last().HasCrashed() {
+			c.result.IsSporadic = r.runCaseOnce(ctx, c.loaded).Outcome == reports.Pass
+		}
+	}
 }
 
 func (r *Runner) notify(id string) {
@@ -216,8 +227,10 @@ type Result struct {
 	Requests []*check.Result
 	// Explanations describe the responses of the webhooks for each step, for --explain.
 	Explanations []reports.Evidence
-	// Gap says why the case counts as not checked although it passed. Normally its Reason is empty.
+	// Gap says why the case counts as not checked although it was sent. Normally its Reason is empty.
 	Gap reports.Gap
+	// IsSporadic means that the case has failed, but has passed in RepeatCrash.
+	IsSporadic bool
 
 	// writes are the allowed create and update requests of the case. They are set only if it
 	// passed.
@@ -244,15 +257,24 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
 	r.sender.Clear(ctx)
 	run := &caseRun{runner: r, resume: func() {}}
 	result := run.run(ctx, c)
-	if errors.Is(r.api.Err(), container.ErrLost) {
-		return notRun(container.ErrLost.Error())
-	}
-	if other := run.otherWebhook; other != nil && result.Outcome == reports.Fail {
-		gap := r.project.NotServed(other)
-		if !result.Last().HasReached() {
-			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
+	for _, lost := range []error{container.ErrLost, deploy.ErrKilled} {
+		if errors.Is(r.api.Err(), lost) {
+			return notRun(lost.Error())
 		}
-		result.Failures[0].Fix = fmt.Sprintf("%s also matches this resource, but %s", other, gap.Reason)
+	}
+	if other := run.otherWebhook; other != nil {
+		gap := r.project.NotServed(other)
+		hasReached := slices.ContainsFunc(result.Requests, (*check.Result).HasReached)
+		isUntested := result.Outcome == reports.Pass && !hasReached && tables.ExpectsAdmission(c)
+		if isUntested || (result.Outcome == reports.Fail && !result.Last().HasReached()) {
+			gap.Reason = fmt.Sprintf("the case is for %s, but %s", other, gap.Reason)
+			result = notRun(gap.Reason)
+			result.Gap = gap
+			return result
+		}
+		if result.Outcome == reports.Fail {
+			result.Failures[0].Fix = fmt.Sprintf("%s also matches this resource, but %s", other, gap.Reason)
+		}
 	}
 	if result.Outcome == reports.Pass {
 		result.writes = run.writes

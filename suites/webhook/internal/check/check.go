@@ -50,6 +50,9 @@ type Check struct {
 	// IsKeyedByInput means that different inputs usually show different bugs, so the key of a
 	// finding includes its kind and its edited fields. If Scope is Samples, it names the sample.
 	IsKeyedByInput bool
+	// IsAboutSpeed means that a slow machine can break the rule. IsSporadic means that a webhook with
+	// the bug passes in some runs, as with a race.
+	IsAboutSpeed, IsSporadic bool
 	// ImpliedBy, if not nil, is a check whose bugs break this rule too. A finding has the Cause of
 	// the one with the same key in that check, if there is one.
 	ImpliedBy *Check

@@ -130,6 +130,14 @@ func TestUnconfirmedGapDoesNotRepeatAFinding(t *testing.T) {
 	}
 }
 
+func TestUnconfirmedGapNamesNoField(t *testing.T) {
+	f := check.Finding{Check: allows(), KeyPart: "Widget update spec.size", Field: "spec.size"}
+	s := check.Summary{Check: allows(), Unconfirmed: []check.Finding{f}}
+	if gap := s.Gap(); !strings.HasSuffix(gap.Key, " Widget update") {
+		t.Errorf("got the key %q, which the next run may not have", gap.Key)
+	}
+}
+
 func TestChecksShareRequests(t *testing.T) {
 	tested, observed := &fake{}, 0
 	observer := &check.Check{Requests: func(*check.Pass) {}}

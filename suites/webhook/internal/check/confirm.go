@@ -110,6 +110,7 @@ func (r *run) confirm(findings []Finding) {
 		}
 		switch summary := r.summaries[f.Check]; recurrence {
 		case Always, Flaky:
+			f.isFlaky = recurrence == Flaky
 			r.addConfirmed(f, slices.DeleteFunc(slices.Clone(repeated[id]), f.outweighs))
 		case Unrelated:
 			summary.Races = append(summary.Races, f)
@@ -131,6 +132,7 @@ func (r *run) addConfirmed(first Finding, findings []Finding) {
 		if f.isShownBy(r.seen[id]) {
 			continue
 		}
+		f.isFlaky = first.isFlaky
 		r.seen[id] = append(r.seen[id], f)
 		summary.Findings = append(summary.Findings, f)
 		if r.OnConfirmed != nil {

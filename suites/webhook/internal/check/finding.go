@@ -56,6 +56,8 @@ type Finding struct {
 	ShowsCase bool
 	// IsAboutRun marks a note that says more about the run than about the webhook.
 	IsAboutRun bool
+	// isFlaky means that only some repetitions have shown the finding.
+	isFlaky bool
 
 	// Check, Origin and Input are set by Run. Origin is the check that made the request.
 	Check, Origin *Check
@@ -116,6 +118,11 @@ func (f Finding) Place() string { return f.StackTraces.Place() }
 
 // IsCrash reports whether the finding is about a request that got no valid response.
 func (f Finding) IsCrash() bool { return f.Result != nil && f.Result.HasCrashed() }
+
+// IsSporadic reports whether a run may miss the finding although its bug is there.
+func (f Finding) IsSporadic() bool {
+	return f.isFlaky || f.KeyPart == raceKeyPart || f.Check.IsSporadic || f.Check.IsAboutSpeed
+}
 
 // The ranks of findings, by what their inputs do to a sample.
 const (

@@ -19,6 +19,7 @@ type state int
 const (
 	notApplicable state = iota
 	passed
+	beyondLimit // see BeyondLimit
 	notChecked
 	failed
 )
@@ -61,12 +62,24 @@ func NotApplicable(reason string) Outcome {
 
 // NotChecked means that the rule applies, but that the check cannot evaluate it. Rules that give
 // the same why.Key are reported as one gap. If the key is empty, each rule gets its own gap.
-func NotChecked(why reports.Gap) Outcome { return Outcome{[]part{{state: notChecked, why: why}}} }
+func NotChecked(why reports.Gap) Outcome {
+	if why.IsNote {
+		return Outcome{[]part{{state: beyondLimit, why: why}}}
+	}
+	return Outcome{[]part{{state: notChecked, why: why}}}
+}
 
-// NotCheckedf is like NotChecked, for a gap whose only fix is to accept it in a baseline.
+// NotCheckedf is like NotChecked, for a response of the webhook that no rule expects.
 func NotCheckedf(format string, args ...any) Outcome {
-	const fix = "If you expect this gap, accept it in a baseline."
+	const fix = "Look for the reason in the webhook. If that is deliberate, accept the gap in a baseline."
 	return NotChecked(reports.Gap{Reason: fmt.Sprintf(format, args...), Fix: fix})
+}
+
+// BeyondLimit means that the rule applies, but that Gatehouse's own probe does not fit the webhook, or
+// that the machine is too slow. The user cannot act on that, so it is a note. Never use it after a
+// wrong response.
+func BeyondLimit(format string, args ...any) Outcome {
+	return NotChecked(reports.Gap{Reason: fmt.Sprintf(format, args...), Fix: "Nothing.", IsNote: true})
 }
 
 // Join combines the outcomes of the parts of a check. Without any, the rule does not apply.
@@ -108,7 +121,7 @@ func (o Outcome) HasMoreThanNotes() bool {
 
 // IsNotChecked reports whether a part of the outcome could not be checked.
 func (o Outcome) IsNotChecked() bool {
-	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == notChecked })
+	return slices.ContainsFunc(o.parts, func(p part) bool { return p.state == notChecked || p.state == beyondLimit })
 }
 
 // Unanswered returns a NotChecked outcome if the request could not be sent or got no valid
@@ -135,11 +148,18 @@ func WentWrong(r *Result, why reports.Gap) Outcome {
 // CorrectFirst is the fix for a gap that is only the consequence of a finding, such as a crash.
 const CorrectFirst = "Fix this problem first, then run the check again."
 
-// AfterFinding returns a gap that has nothing to add to the finding that causes it.
-func AfterFinding(key, reason string) reports.Gap {
-	return reports.Gap{Key: key, Reason: reason, Fix: CorrectFirst, FromFinding: true}
+// The ids of the rules from whose findings gaps follow.
+const (
+	AnswersRule = "contract.answers"
+	StartsRule  = "contract.process.starts"
+	TracesRule  = "webhook.traces"
+)
+
+// AfterFinding returns a gap that has nothing to add to the findings of a rule, which cause it.
+func AfterFinding(rule, key, reason string) reports.Gap {
+	return reports.Gap{Key: key, Reason: reason, Fix: CorrectFirst, FromFinding: true, Follows: rule}
 }
 
 func noResponse() reports.Gap {
-	return AfterFinding("answers", "a request for this rule got no valid response")
+	return AfterFinding(AnswersRule, "answers", "a request for this rule got no valid response")
 }

@@ -137,7 +137,7 @@ const maxReplays = 200
 // all requests. It returns the summary for CallsRule, with warnings for the responses that still
 // have no finding, and notes for the waived calls.
 func (r *run) reportUnexplained() Summary {
-	rest := Summary{Check: &Check{Rule: CallsRule(), Only: Process}, whole: tally{checked: 1}}
+	rest := Summary{Check: &Check{Rule: CallsRule(), Only: Process, IsSporadic: true}, whole: tally{checked: 1}}
 	r.readRecordedCalls()
 	replaysLeft := maxReplays
 	for i := 0; i < len(r.callLog.wrong) && r.err() == nil; i++ { // a confirmation can add to the list

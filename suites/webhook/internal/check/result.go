@@ -59,6 +59,8 @@ type Result struct {
 	// APIRequests are the requests that the webhook's process made during the request.
 	APIRequests []apiproxy.Request
 
+	// IsWrittenByUser means that the request is a step of one of the user's own cases.
+	IsWrittenByUser bool
 	// IsConflict means that the object exists already, which the API server finds after admission.
 	IsConflict bool
 	// Gap says why the request could not be sent. It is empty if there is nothing to report to the

@@ -27,6 +27,8 @@ type Sample struct {
 	Position tree.Position
 	// IsFromCase means that one of the user's cases sends the object and checks the response.
 	IsFromCase bool
+	// FromCase is the id of such a case.
+	FromCase string
 	// Case is the id of the case that expects the object to be allowed, or denied in a creation, or "".
 	Case string
 	// User creates the object. The default is [Environment.User].
@@ -139,6 +141,23 @@ func GroupBySetup(samples []*Sample, isSelected func(*Sample) bool) (groups [][]
 // Item returns the entry that represents the sample in a report.
 func (s *Sample) Item() reports.Item {
 	return reports.Item{Kind: reports.KindSample, Name: s.String(), Position: s.Position}
+}
+
+// Origin returns the sample or the case of the user that this sample was made from, or the zero value.
+func (s *Sample) Origin() reports.Item {
+	switch {
+	case s.unshrunk != nil:
+		return s.unshrunk.Origin()
+	case s.Workload != nil:
+		return s.Workload.Origin()
+	case len(s.Readers) > 0:
+		return s.Readers[0].Sample.Origin()
+	case s.IsFromCase:
+		return reports.Item{Kind: reports.KindCase, Name: s.FromCase}
+	case s.IsGenerated(), s.Source == OwnPod:
+		return reports.Item{}
+	}
+	return s.Item()
 }
 
 // PlainUser is a user with few permissions, and ControllerGroup is the group that gives service

@@ -35,15 +35,19 @@ type Summary struct {
 // tally counts the inputs for which a rule was and was not checked.
 type tally struct {
 	checked, notChecked int
-	why                 reports.Gap // the reason for the first input that was not checked
+	// why is the reason for the first input that was not checked. A gap replaces a note.
+	why reports.Gap
 }
 
+// isGap reports whether no input was checked, and the user must know that.
+func (t tally) isGap() bool { return t.checked == 0 && t.notChecked > 0 && !t.why.IsNote }
+
 func (t tally) with(p part) tally {
-	if p.state != notChecked {
+	if p.state != notChecked && p.state != beyondLimit {
 		t.checked++
 		return t
 	}
-	if t.notChecked == 0 {
+	if t.notChecked == 0 || (t.why.IsNote && !p.why.IsNote) {
 		t.why = p.why
 	}
 	t.notChecked++
@@ -77,6 +81,13 @@ func (s Summary) IsChecked() bool {
 	return s.whole.checked > 0 || len(s.testedWith(func(t tally) bool { return t.checked > 0 })) > 0
 }
 
+// IsComplete reports whether the rule has no gap, and has checked some input for each webhook to which
+// it applies.
+func (s Summary) IsComplete() bool {
+	isLeftOut := func(t tally) bool { return t.checked == 0 && t.notChecked > 0 }
+	return s.SkipReason.Reason == "" && len(s.gaps()) == 0 && len(s.testedWith(isLeftOut)) == 0 && !isLeftOut(s.whole)
+}
+
 // testedWith returns the sorted names of the webhooks and samples whose tallies match.
 func (s Summary) testedWith(matches func(tally) bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.tallies)), func(name string) bool {
@@ -98,6 +109,7 @@ func (s Summary) gaps() (gaps []reports.Gap) {
 	if own := s.ownGap(); own.Reason != "" {
 		gaps = append(gaps, own)
 	}
+	gaps = append(gaps, s.unconfirmedGaps()...)
 	for _, kind := range s.blockingKinds() {
 		if kind.Gap.Key != s.SkipReason.Key {
 			gaps = append(gaps, kind.Gap)
@@ -106,14 +118,13 @@ func (s Summary) gaps() (gaps []reports.Gap) {
 	return gaps
 }
 
-// ownGap returns a gap if the check was skipped, no input could be checked for some webhook, a
-// finding other than a crash was not reproducible, or an object of the user was not checked.
-// Otherwise, it returns the zero value.
+// ownGap returns a gap if the check was skipped, no input could be checked for some webhook, or an
+// object of the user was not checked. Otherwise, it returns the zero value.
 func (s Summary) ownGap() reports.Gap {
-	if s.SkipReason.Reason != "" {
+	if s.SkipReason.Reason != "" && !s.SkipReason.IsNote {
 		return s.SkipReason
 	}
-	names := s.testedWith(func(t tally) bool { return t.checked == 0 })
+	names := s.testedWith(tally.isGap)
 	if len(names) > 0 {
 		gap := s.tallies[names[0]].why
 		gap.Key = strings.Join(append([]string{cmp.Or(gap.Key, RuleItem(s.Check.ID).String())}, names...), " ")
@@ -121,14 +132,10 @@ func (s Summary) ownGap() reports.Gap {
 		gap.Reason = reports.Some(names, maxNamesInGap) + ": " + gap.Reason
 		return gap
 	}
-	if s.whole.notChecked > 0 && !s.IsChecked() {
+	if s.whole.isGap() && !s.IsChecked() {
 		gap := s.whole.why
 		gap.Key = cmp.Or(gap.Key, RuleItem(s.Check.ID).String())
 		return gap
-	}
-	// An unconfirmed crash is a warning instead.
-	if unconfirmed := slices.DeleteFunc(slices.Clone(s.Unconfirmed), Finding.IsCrash); len(unconfirmed) > 0 {
-		return s.unconfirmedGap(unconfirmed)
 	}
 	if len(s.skipped) > 0 {
 		return s.skippedGap()
@@ -136,30 +143,19 @@ func (s Summary) ownGap() reports.Gap {
 	return reports.Gap{}
 }
 
-// unconfirmedGap returns the gap for some findings that were not reproducible. It prefers one whose
-// cause no failure or warning shows.
-func (s Summary) unconfirmedGap(unconfirmed []Finding) reports.Gap {
-	i := slices.IndexFunc(unconfirmed, func(f Finding) bool {
-		return !slices.ContainsFunc(s.Findings, func(confirmed Finding) bool {
-			return confirmed.Cause() == f.Cause() && confirmed.level() != reports.LevelNote
-		})
-	})
-	const usualFix = "Run the check again. If the gap stays, find out why equal requests get different responses."
-	return reports.Gap{
-		Reason:      "Gatehouse could not reproduce a finding: " + unconfirmed[max(i, 0)].Message,
-		Fix:         cmp.Or(s.UnconfirmedFix, usualFix),
-		FromFinding: i < 0,
-	}
-}
-
 // List puts the rule on a checklist, unless it does not apply. If only some inputs could not be
 // checked, it adds a note to the result.
 func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 	item := RuleItem(s.Check.ID)
 	if gaps := s.gaps(); len(gaps) > 0 {
-		list.Add(item, gaps...)
+		list.Skip(item, gaps...)
+		if count := len(s.unconfirmedGaps()); count > 0 { // the run has evaluated something
+			list.Check(reports.Item{Kind: item.Kind, Name: item.Name, Requests: count})
+		}
 	} else if s.IsChecked() {
 		list.Check(item)
+	} else if s.SkipReason.IsNote {
+		list.Add(item, s.SkipReason)
 	}
 	if s.ownGap().Reason != "" {
 		return
@@ -200,7 +196,7 @@ func kindOf(h *installation.Webhook) Kinds {
 
 func (s Summary) stateOfRule() reports.TestState {
 	switch {
-	case s.Gap().Reason != "":
+	case s.Gap().Reason != "", !s.IsChecked() && (s.SkipReason.IsNote || s.whole.notChecked > 0):
 		return reports.TestNotChecked
 	case !s.IsChecked():
 		return reports.TestNotApplicable
@@ -210,10 +206,11 @@ func (s Summary) stateOfRule() reports.TestState {
 
 func (s Summary) stateFor(tested string) reports.TestState {
 	own, isCounted := s.tallies[tested]
-	isInconclusive := len(s.Unconfirmed) > 0 && s.ownGap().Reason != ""
+	isInconclusive := len(s.unconfirmedGaps()) > 0
+	isSkipped := s.SkipReason.Reason != "" && !(s.SkipReason.IsNote && isCounted)
 	hasSkipped := slices.ContainsFunc(s.skipped, func(s skip) bool { return s.tested == tested || s.tested == wholeRule })
 	switch {
-	case s.SkipReason.Reason != "", isInconclusive, hasSkipped, s.isBlocked(tested), isCounted && own.checked == 0:
+	case isSkipped, isInconclusive, hasSkipped, s.isBlocked(tested), isCounted && own.checked == 0:
 		return reports.TestNotChecked
 	case isCounted:
 		return ""

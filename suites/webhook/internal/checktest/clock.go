@@ -102,7 +102,8 @@ type timedProgram interface {
 
 // awaitWatches returns when a webhook has reacted to the watch events that the proxy has let through.
 func awaitWatches(ctx context.Context, w *undertest.Webhook, program timedProgram) {
-	if proxy := w.Program.Proxy(); proxy.IsHoldingEvents() || proxy.IsHoldingWrites("widgets") {
+	proxy := w.Program.Proxy()
+	if proxy.IsHoldingEvents() || proxy.IsHoldingWrites("widgets") || w.Forwarder.IsPaused() {
 		return
 	}
 	var widgets metav1.PartialObjectMetadataList

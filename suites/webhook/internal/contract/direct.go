@@ -37,7 +37,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			Source:    properties.GoodPractices,
 		},
 		InGo: "Run the webhook's tests with -race.",
-		Run:  disturbing(w, sameUnderLoad),
+		Run:  disturbing(w, sameUnderLoad), IsSporadic: true,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
@@ -57,7 +57,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook.timeoutSeconds",
 		},
 		InGo: "By default, client-go sends only 5 requests per second: set QPS and Burst.",
-		Run:  disturbing(w, answersInTime),
+		Run:  disturbing(w, answersInTime), IsAboutSpeed: true,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,
@@ -203,7 +203,7 @@ func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, 
 	}
 	if ending, last := w.Registration.Recover(p.Context()); ending != "" {
 		message += "; " + ending
-		r.LastOutput = last
+		r.LastOutput, r.Defect = last, check.EndsProcess
 	}
 	return check.Failedf(r, "%s", message)
 }
@@ -250,7 +250,7 @@ func sameUnderLoad(p *pass) check.Outcome {
 		sent, problems := make([]*check.Call, reviews), make([]string, reviews)
 		concurrently(p, reviews, func(i int) { sent[i], problems[i] = resend(p, originals[i%len(originals)]) })
 
-		outcome := check.NotCheckedf("the webhook answered none of Gatehouse's concurrent reviews in time")
+		outcome := check.BeyondLimit("the webhook answered none of Gatehouse's concurrent reviews in time")
 		varying := map[*check.Call][]edit.Change{} // without load
 		for i, c := range sent {
 			if c == nil || c.Took > c.Webhook.Timeout() { // another check reports the time

@@ -52,8 +52,9 @@ func answersOwnRequests(p *pass) check.Outcome {
 	})
 	if ending, last := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
-			Result: &check.Result{Step: step, LastOutput: last}, StackTraces: stacktrace.Find(output()),
-			KeyPart: "stored " + check.KindItem(p.ResourceOf(p.Sample.Object)).Name, Position: p.Sample.Position,
+			Result:      &check.Result{Step: step, LastOutput: last, Defect: check.EndsProcess},
+			StackTraces: stacktrace.Find(output()),
+			KeyPart:     "stored " + check.KindItem(p.ResourceOf(p.Sample.Object)).Name, Position: p.Sample.Position,
 			Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect:  "The process ends again after each restart, so the webhook answers no review.",
 			Fix:     "Fix the controller in the webhook's process, or make the webhook deny the object.",

@@ -68,7 +68,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Source: caBundle,
 		},
 		InGo:  "Use tls.Config.GetCertificate.",
-		Needs: check.NeedProcess, Run: disturbing(w, ifProcess(reloadsCertificate)),
+		Needs: check.NeedProcess, Run: disturbing(w, ifProcess(reloadsCertificate)), IsAboutSpeed: true,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
@@ -79,10 +79,10 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Source: properties.GoodPractices,
 		},
 		InGo:  "Use http.Server.Shutdown.",
-		Needs: check.NeedProcess, Run: disturbing(w, ifProcess(shutsDownGracefully)),
+		Needs: check.NeedProcess, Run: disturbing(w, ifProcess(shutsDownGracefully)), IsAboutSpeed: true,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.process.starts", Level: reports.LevelFailure,
+			ID: check.StartsRule, Level: reports.LevelFailure,
 			Statement: "The webhook starts with the RBAC roles in its manifests, and can restart while its " +
 				"configuration is installed.",
 			Effect: "All requests that the webhook matches {fail}, because it answers no review.",
@@ -111,7 +111,7 @@ func starts(p *pass) check.Outcome {
 func startsAgain(p *pass) check.Outcome {
 	w := p.webhook
 	if w.Handler == nil && w.SkipReason(check.NeedProcess).Reason == "" {
-		_ = w.Registration.RestartAsInCluster(p.Context()) // see RestartError
+		_ = w.Registration.Restart(p.Context()) // see RestartError
 	}
 	failed, hasRun := errors.AsType[*deploy.StartError](w.Program.RestartError())
 	if !hasRun { // other errors show up as gaps of the checks that need the process
@@ -123,7 +123,7 @@ func startsAgain(p *pass) check.Outcome {
 		Fix: cmp.Or(w.Program.FixForLease(),
 			"Look for the reason in its output, and in what the first process left behind on the API server."),
 	}
-	if w.Registration.Restart(p.Context()) == nil {
+	if w.Registration.RestartWithoutWebhooks(p.Context()) == nil {
 		f.KeyPart, f.IsCertain = "own-requests", false
 		f.Message = "the webhook cannot restart, because its webhook rules match its own API requests"
 		f.Fix = "Serve the webhook before you send requests that it matches, or exclude these requests."
@@ -206,7 +206,7 @@ func isMadeByProgram(w *undertest.Webhook, certificate *x509.Certificate) bool {
 	return w.Config.Run != nil && !isInManifests && age >= 0 && age < 25*time.Hour && now.Before(certificate.NotAfter)
 }
 
-func noCertificate() check.Outcome { return check.NotCheckedf("the server presents no certificate") }
+func noCertificate() check.Outcome { return check.BeyondLimit("the server presents no certificate") }
 
 func reloadsCertificate(p *pass) check.Outcome {
 	w := p.webhook
@@ -225,7 +225,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 	}
 	output := w.Program.Follow()
 	if err := w.Program.RotateCertificate(p.Context()); err != nil {
-		return check.NotCheckedf("Gatehouse cannot replace the webhook's certificate: %v", err)
+		return check.BeyondLimit("Gatehouse cannot replace the webhook's certificate: %v", err)
 	}
 	var exit error
 	hasReacted := func() bool {
@@ -312,7 +312,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	case http.StatusOK:
 		return check.Passed()
 	case http.StatusExpectationFailed:
-		return check.NotCheckedf("the server rejects a review with the header Expect: 100-continue")
+		return check.BeyondLimit("the server rejects a review with the header Expect: 100-continue")
 	}
 	f := check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"}
 	if server := w.Program.Endpoint(); !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {

@@ -182,7 +182,7 @@ func (s writeSearch) writesInBackground(c *check.Call, write apiproxy.Request) b
 	return !waits.Until(ctx, waits.Idle, func() bool { return held().Code != 0 })
 }
 
-// withoutOwnReviews keeps the requests of the program's controllers from its webhooks, until resume
+// withoutOwnReviews delays the reviews for the requests of the program's controllers, until resume
 // is called. A webhook would write for them too, and so seem to write without a review.
 func withoutOwnReviews(p *pass) (resume func()) {
 	w := p.webhook
@@ -288,12 +288,19 @@ func (s writeSearch) writersOf(r *check.Result, kind string, delay time.Duration
 }
 
 // writesAlone sends the review of c directly to its webhook several times, so that no other webhook
-// is involved, and reports whether the given kind of write follows every time.
+// is involved, and reports whether the given kind of write follows every time. If the program sends a
+// request during the review, a webhook that gets this request may be the writer instead.
 func (s writeSearch) writesAlone(c *check.Call, kind string, delay time.Duration) bool {
-	confirmed := check.Confirm([]string{kind}, repetitions, func() func(string) bool {
+	writes := func(c *check.Call) bool {
 		s.webhook.Program.Effects().Undo(s.Context())
-		after := s.writesAfter(func() { resend(s.pass, c) }, delay)
-		return func(kind string) bool { return after[kind] != nil }
+		return s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != nil
+	}
+	isOtherWriter := func(nested *check.Call) bool { return nested.Webhook != c.Webhook && writes(nested) }
+	confirmed := check.Confirm([]string{kind}, repetitions, func() func(string) bool {
+		var hasWritten bool
+		nested := s.webhook.Forwarder.OwnCallsDuring(func() { hasWritten = writes(c) })
+		hasWritten = hasWritten && !slices.ContainsFunc(nested, isOtherWriter)
+		return func(string) bool { return hasWritten }
 	})
 	return len(confirmed) > 0
 }

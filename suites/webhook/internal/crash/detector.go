@@ -31,7 +31,7 @@ type Functions struct {
 	Follow func() func() string
 	// Resend sends the review of a call again.
 	Resend func(context.Context, *check.Call) *check.Call
-	// Pause stops calling the webhooks for the program's own API requests, until resume is called.
+	// Pause delays the reviews for the program's own API requests, until resume is called.
 	Pause func() (resume func())
 }
 

@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 
@@ -158,6 +159,17 @@ func IsTerminated(exit error) bool {
 	}
 	status, _ := local.Sys().(syscall.WaitStatus)
 	return status.Signaled() && status.Signal() == syscall.SIGTERM
+}
+
+// ErrKilled means that the webhook's process got SIGKILL, which no program sends to itself for a bug.
+var ErrKilled = errors.New("the machine killed the webhook's process, probably for a lack of memory")
+
+// IsKilled reports whether an error from Exit means that the process got SIGKILL. output is what it
+// has printed: that is where "go run" reports the signal of its child.
+func IsKilled(exit error, output string) bool {
+	const killed, ofShell = "signal: killed", "exit status 137" // also as a container reports them
+	return strings.HasSuffix(exit.Error(), killed) || strings.HasSuffix(exit.Error(), ofShell) ||
+		strings.HasSuffix(strings.TrimSpace(output), "\n"+killed) || strings.TrimSpace(output) == killed
 }
 
 // Err returns an error if Gatehouse lost its connection to the webhook's container. Missing

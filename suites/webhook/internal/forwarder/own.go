@@ -37,6 +37,8 @@ type ownRequests struct {
 	// while isCollecting is true; see Server.CollectOwn.
 	failed       []*check.Result
 	isCollecting bool
+	// followed, if not nil, gets each call; see Server.OwnCallsDuring.
+	followed *[]*check.Call
 }
 
 func newOwnRequests(username string, detector *crash.Detector, waits project.Waits) *ownRequests {
@@ -72,6 +74,9 @@ func (o *ownRequests) beginInspection(r *check.Result) crash.Patience {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.inspected.Insert(r)
+	if o.followed != nil {
+		*o.followed = append(*o.followed, r.Calls...)
+	}
 	if o.isCollecting {
 		return crash.FullPatience
 	}
@@ -143,6 +148,20 @@ func (o *ownRequests) stopCollecting() {
 func (s *Server) CollectOwn() (take func(context.Context) []*check.Result, stop func()) {
 	s.own.startCollecting()
 	return s.own.take, s.own.stopCollecting
+}
+
+// OwnCallsDuring calls do, and returns the calls that have ended meanwhile and belong to no step.
+func (s *Server) OwnCallsDuring(do func()) (calls []*check.Call) {
+	s.own.follow(&calls)
+	do()
+	s.own.follow(nil)
+	return calls
+}
+
+func (o *ownRequests) follow(calls *[]*check.Call) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.followed = calls
 }
 
 // Disturb marks the start of a period in which Gatehouse interferes with the webhook, for example

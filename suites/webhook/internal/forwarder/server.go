@@ -49,7 +49,8 @@ type Server struct {
 	redactor func() secrets.Redactor
 	calls    atomic.Int64 // of admission webhooks, in progress
 	dropped  atomic.Int64 // see DroppedCalls
-	pauses   atomic.Int32 // see Pause
+	pauses   pauses
+	remote   *remote // nil unless the webhooks run elsewhere
 	recorded recordedCalls
 	own      *ownRequests
 	detector *crash.Detector
@@ -79,6 +80,9 @@ type route struct {
 // with check.ErrNotReady.
 func Start(p *project.Project, authority *certs.Authority) (*Server, error) {
 	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor}
+	if p.Config.URL != "" {
+		s.remote = &remote{}
+	}
 	s.detector = crash.NewDetector(p, crash.Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
 	serviceAccount := p.Manifests.WebhookServiceAccount()
 	username := serviceaccount.MakeUsername(serviceAccount.Namespace, serviceAccount.Name)
@@ -140,13 +144,6 @@ func (s *Server) locked(do func()) {
 	do()
 }
 
-// Pause stops forwarding the admission reviews that do not belong to a step, such as those for the
-// program's own requests. The forwarder allows them itself, until resume is called.
-func (s *Server) Pause() (resume func()) {
-	s.pauses.Add(1)
-	return func() { s.pauses.Add(-1) }
-}
-
 // isOfStep reports whether a conversion webhook is that of the resource of the current step.
 func (s *Server) isOfStep(conversion *installation.Webhook) bool {
 	s.mu.Lock()
@@ -173,17 +170,20 @@ func (s *Server) Forward(h *installation.Webhook) clientConfig {
 			step = nil
 		}
 		isOff := step != nil && isAmong(step.Without, h, review.Request)
-		isPaused := step == nil && !h.IsConversion && s.pauses.Load() > 0
+		if step == nil && !h.IsConversion {
+			isOff = s.isExempt(review.Request)
+			s.awaitResume(r.Context(), review.Request)
+		}
 		switch {
 		case isOff && h.IsConversion:
 			relabel(w, body)
 			return
-		case isOff, isPaused:
+		case isOff:
 			allow(w, review, nil)
 			return
 		}
 		call := func() *check.Call {
-			c := s.call(r.Context(), h, body)
+			c := s.call(r.Context(), h, s.remote.review(h, body, step))
 			c.Request = review.Request
 			return c
 		}
@@ -239,7 +239,7 @@ func (s *Server) call(ctx context.Context, h *installation.Webhook, body []byte)
 // Post sends a body directly to the webhook of an earlier call, bypassing the API server. Use it to
 // repeat a review, or to send one that no API server would send.
 func (s *Server) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
-	c := s.call(ctx, to.Webhook, body)
+	c := s.call(ctx, to.Webhook, s.remote.dryRun(to.Webhook, body))
 	c.Request = to.Request
 	return c
 }

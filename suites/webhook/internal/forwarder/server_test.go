@@ -140,16 +140,21 @@ func TestStepWithoutAWebhook(t *testing.T) {
 	}
 }
 
-func TestPausesAreCounted(t *testing.T) {
+func TestPausesDelayTheProgram(t *testing.T) {
 	f := start(t, configuration)
 	defer f.Collect(&check.Result{}, check.User{Username: user}, widgets)()
 	resumeFirst, resumeSecond := f.Pause(), f.Pause()
 	resumeFirst()
-	if !f.allows(programUser, "deny") || f.allows(user, "deny") {
+	isAllowed := make(chan bool, 1)
+	go func() { isAllowed <- f.allows(programUser, "deny") }()
+	if !f.allows("cleaner", "deny") || f.allows(user, "deny") || len(isAllowed) > 0 {
 		t.Error("want that only the step reaches the webhook during a pause")
 	}
 	resumeSecond()
-	if f.allows(programUser, "deny") {
+	if <-isAllowed {
+		t.Error("the request of the program has skipped its webhook")
+	}
+	if f.allows("cleaner", "deny") {
 		t.Error("the pause does not end")
 	}
 }

@@ -92,13 +92,15 @@ func (p *Program) Effects() *Effects { return p.effects }
 // Info returns how the program has started.
 func (p *Program) Info() Info { return p.info }
 
-// Protection names the objects that the program cannot change. The zero value names none.
+// Protection limits the writes of the program. The zero value sets no limit.
 type Protection struct {
 	// Has reports whether the object at a URL path is protected.
 	Has func(path string) bool
 	// OnWrite is called when the program tries to write a protected object. written is the object
 	// that would have been stored.
 	OnWrite func(path string, written Object)
+	// AwaitWebhooks, if not nil, delays each write of the program until its webhooks are registered.
+	AwaitWebhooks func(apiproxy.Request)
 }
 
 // Start starts the proxy and the server. If the process does not become ready, Start returns nil
@@ -108,6 +110,12 @@ func (p *Program) Start(ctx context.Context, protection Protection) error {
 		return err
 	}
 	p.proxy.IsProtected, p.proxy.OnProtected = protection.Has, protection.OnWrite
+	p.proxy.OnWrite = func(r apiproxy.Request) {
+		if protection.AwaitWebhooks != nil {
+			protection.AwaitWebhooks(r)
+		}
+		p.effects.beforeWrite(context.WithoutCancel(ctx), r)
+	}
 	return p.startServer(ctx)
 }
 
@@ -154,7 +162,6 @@ func (p *Program) startProxy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.proxy.OnWrite = func(r apiproxy.Request) { p.effects.beforeWrite(context.WithoutCancel(ctx), r) }
 	p.proxy.OnCreated = p.effects.afterCreation
 	return nil
 }
@@ -266,18 +273,29 @@ func (p *Program) MayRecover() bool {
 func (p *Program) LacksServer() reports.Gap {
 	switch {
 	case p.endpoint == nil:
-		return reports.Gap{Key: "start", Reason: "the webhook does not start", Fix: check.CorrectFirst}
-	case errors.Is(p.restartError, errEndsOften):
-		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Fix: "Fix the crashes first."}
-	case p.restartError != nil:
-		problem := p.restartError.Error()
-		if failed, hasRun := errors.AsType[*deploy.StartError](p.restartError); hasRun {
-			problem = failed.Summary()
+		return reports.Gap{
+			Key: "start", Reason: "the webhook does not start", Fix: check.CorrectFirst, Follows: check.StartsRule,
 		}
-		reason := "the webhook does not start again: " + p.project.Redactor().Text(problem)
-		return reports.Gap{Key: "restart", Reason: reason, Fix: cmp.Or(p.FixForLease(), check.CorrectFirst)}
+	case errors.Is(p.restartError, errEndsOften):
+		return reports.Gap{
+			Key: "restart", Reason: errEndsOften.Error(), Fix: "Fix the crashes first.", Follows: check.AnswersRule,
+		}
+	case p.restartError != nil:
+		return p.restartGap()
 	}
 	return reports.Gap{}
+}
+
+// restartGap returns the gap for a restart that has failed. It is a note if Gatehouse itself has
+// stopped the process, and the new one only waits for its Lease.
+func (p *Program) restartGap() reports.Gap {
+	gap := reports.Gap{Key: "restart", Fix: cmp.Or(p.FixForLease(), check.CorrectFirst), Follows: check.StartsRule}
+	problem := p.restartError.Error()
+	if failed, hasRun := errors.AsType[*deploy.StartError](p.restartError); hasRun {
+		problem, gap.IsNote = failed.Summary(), !failed.HasEnded && p.recoveries == 0 && p.FixForLease() != ""
+	}
+	gap.Reason = "the webhook does not start again: " + p.project.Redactor().Text(problem)
+	return gap
 }
 
 // FixForLease returns a fix if a restarted process had to wait for the Lease of its leader election,

@@ -10,6 +10,7 @@ package project
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 
 	"k8s.io/client-go/rest"
@@ -40,6 +41,8 @@ type Project struct {
 	Unreadable []*manifest.InvalidError
 	// Tables have the author's cases.
 	Tables *tables.Loaded
+	// HasDraftCases means that Gatehouse has generated the tables, and the author has not seen them yet.
+	HasDraftCases bool
 	// CA has the certificates, in PEM, of the file that Config names, or is nil.
 	CA []byte
 	// Handler makes the webhook's handler if it runs in this process.
@@ -93,6 +96,11 @@ func (p *Project) APIGroups() (groups []string) {
 		groups = append(groups, crd.Spec.Group)
 	}
 	return groups
+}
+
+// HasRemoteSideEffects reports whether a webhook runs elsewhere and declares side effects.
+func (p *Project) HasRemoteSideEffects() bool {
+	return p.Config.URL != "" && slices.ContainsFunc(p.Manifests.Webhooks, (*installation.Webhook).HasSideEffects)
 }
 
 // StartsProcess reports whether Gatehouse starts the program as a process.

@@ -233,7 +233,8 @@ func (p *Project) NotServed(h *installation.Webhook) reports.Gap {
 	if other := p.Manifests.OtherServer(h); other != "" {
 		return reports.Gap{
 			Reason: "another container serves the webhook: " + other,
-			Fix:    "Check it in another run, with --workload " + other + ".",
+			Fix:    "Check each server in its own run, this one with --workload " + other + ".",
+			IsNote: p.Config.Run.Workload != "",
 		}
 	}
 	if p.Config.Run.Image && !p.Manifests.LeadsToServer(h) {

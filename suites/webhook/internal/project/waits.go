@@ -39,6 +39,9 @@ type Waits struct {
 	// HeldWrite is the time that the process gets to answer a review while one of its writes is held
 	// back. After that, the response counts as waiting for the write.
 	HeldWrite time.Duration
+	// HeldReview is the longest delay of a request of the process while no webhook may get a review.
+	// It is shorter than the timeouts of most clients.
+	HeldReview time.Duration
 	// Shutdown is the time that the process gets to begin with a review before SIGTERM, and to close
 	// its port after it.
 	Shutdown time.Duration
@@ -61,6 +64,7 @@ func DefaultWaits() Waits {
 		Rotation:   DefaultRotation,
 		Caches:     config.MinCacheWait,
 		HeldWrite:  2 * time.Second,
+		HeldReview: 8 * time.Second,
 		Shutdown:   time.Second,
 		Response:   30 * time.Second,
 	}

@@ -65,7 +65,7 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 			return check.WentWrong(before, reports.Gap{
 				Key:    "peer",
 				Reason: "the request fails after a simulated webhook adds metadata: " + before.ReasonWithoutName(),
-				Fix:    "Allow the labels and annotations of other webhooks, or accept this gap in a baseline.",
+				Fix:    "Allow the labels and annotations of other webhooks.", IsNote: true,
 			})
 		}
 		if before.Denied() {
@@ -160,7 +160,7 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 			"the object is denied only if Gatehouse's simulated webhook changes it after your mutating webhook")
 	}
 	if !after.Allowed() {
-		return check.NotCheckedf("the request fails if Gatehouse's simulated webhook runs after your mutating webhook")
+		return check.BeyondLimit("the request fails if Gatehouse's simulated webhook runs after your mutating webhook")
 	}
 	// As in SortedMutated, but only before.Sent has the containers of the simulated webhook.
 	diff := func(a, b *check.Result) []edit.Change {

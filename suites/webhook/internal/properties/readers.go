@@ -118,6 +118,6 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 func waived(v variation, r *check.Result, reason string) check.Outcome {
 	return check.NotChecked(reports.Gap{
 		Reason: fmt.Sprintf("%s %s: %.300s", reason, v.Input, r.ReasonWithoutName()),
-		Fix:    "To test such a field, give it a valid value in a sample.",
+		Fix:    "To test such a field, give it a valid value in a sample.", IsNote: true,
 	}).For(r.Deciding().Webhook.Title())
 }

@@ -35,7 +35,7 @@ func responseChecks() []*check.Check {
 		Scope: check.Samples, Requests: sendRequests, Observe: isServed,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.answers", Level: reports.LevelFailure,
+			ID: check.AnswersRule, Level: reports.LevelFailure,
 			Statement: "No valid request crashes the webhook or gets a response that the API server rejects.",
 			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its response.",
 			Fix:       lookForReason + " Answer each review with status 200 and an AdmissionReview, even to deny it.",

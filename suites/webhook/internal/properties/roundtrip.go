@@ -37,7 +37,7 @@ func roundTripChecks() []*check.Check {
 		Run: func(p *check.Pass) check.Outcome { return roundTrip(p, fields) },
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
+			ID: convertsRule, Level: reports.LevelFailure,
 			Statement: "The conversion webhook converts every object that admission allows.",
 			Effect:    "If one object cannot be converted, listing the resource in another version fails.",
 			Fix:       lookForReason + " If a value cannot be converted, deny it in admission or in the schema.",
@@ -110,8 +110,10 @@ func NotStored(r *check.Result) check.Outcome {
 	})
 }
 
+const convertsRule = "contract.round-trip.answers"
+
 func notConverted() check.Outcome {
-	return check.NotChecked(check.AfterFinding("conversion", "a conversion to another API version fails"))
+	return check.NotChecked(check.AfterFinding(convertsRule, "conversion", "a conversion to another API version fails"))
 }
 
 func converts(p *check.Pass) check.Outcome {

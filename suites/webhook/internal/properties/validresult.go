@@ -363,7 +363,7 @@ func failsWithoutName(p *check.Pass, r *check.Result) check.Outcome {
 	if !r.Denied() || r.Mutated == nil {
 		return check.WentWrong(r, reports.Gap{
 			Reason: "the API server rejects the object with generateName: " + r.ReasonWithoutName(),
-			Fix:    "If objects of this kind need a name, accept this gap in a baseline.",
+			Fix:    "Nothing, if objects of this kind need a name.", IsNote: true,
 		})
 	}
 	varying := p.Diff(named.SortedMutated(), p.Repeat(named.Step).SortedMutated())

@@ -69,16 +69,9 @@ func (m *Manager) newClients(
 	return clients, isTrusted
 }
 
-// Restart stops the webhook's process and starts it again. The API server does not call the webhook
-// in the meantime.
+// Restart stops the webhook's process and starts it again. As in a cluster, the API server calls the
+// webhooks for the requests of the starting process, and their failurePolicy decides until they answer.
 func (m *Manager) Restart(ctx context.Context) error {
-	defer m.forwarder.Pause()()
-	return m.RestartAsInCluster(ctx)
-}
-
-// RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
-// starting process.
-func (m *Manager) RestartAsInCluster(ctx context.Context) error {
 	defer m.forwarder.Disturb()()
 	m.forwarder.Disconnect()
 	if err := m.program.Restart(ctx); err != nil {
@@ -88,14 +81,25 @@ func (m *Manager) RestartAsInCluster(ctx context.Context) error {
 	return nil
 }
 
+// RestartWithoutWebhooks is a control for a Restart that has failed: it shows whether the program's own
+// webhooks keep it from starting.
+func (m *Manager) RestartWithoutWebhooks(ctx context.Context) error {
+	defer m.forwarder.Bypass()()
+	return m.Restart(ctx)
+}
+
 // Ending returns a description of the exit of the webhook's process, and its last output, for a
-// finding. ending is "" if the process is still running.
+// finding. ending is "" if the process is still running. A process that the machine has killed is an
+// error of the environment.
 func (m *Manager) Ending(ctx context.Context) (ending, output string) {
 	switch exit := m.program.Endpoint().Exit(ctx); {
 	case exit == nil:
 		return "", ""
 	case errors.Is(exit, container.ErrMemoryLimit):
 		return "the webhook's process is " + exit.Error(), m.program.LastOutput()
+	case deploy.IsKilled(exit, m.program.LastOutput()):
+		m.api.Fail(deploy.ErrKilled)
+		return deploy.ErrKilled.Error(), m.program.LastOutput()
 	default:
 		return "the webhook's process ends with " + exit.Error(), m.program.LastOutput()
 	}

@@ -57,6 +57,7 @@ type Manager struct {
 	stored      *storedWebhooks
 	objects     *checkObjects
 	conversions *heldConversions
+	gate        gate
 
 	registered []Object // Gatehouse's own configurations
 	// lasting are the webhooks that the program stores without the objects of a case or a step.
@@ -104,7 +105,10 @@ func NewManager(
 
 // Install creates the webhook configurations of the manifests, with a match condition that is
 // always false.
-func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
+func (m *Manager) Install(ctx context.Context) {
+	m.stored.install(ctx)
+	m.gate.close(m.project)
+}
 
 // Watch starts to watch the webhook configurations, for [Manager.History].
 func (m *Manager) Watch(ctx context.Context) error { return m.reader.watch(ctx) }
@@ -124,7 +128,7 @@ func (m *Manager) Verify(ctx context.Context) error { return m.objects.verify(ct
 // Protection returns the settings that keep the program from changing Gatehouse's own webhook
 // configurations and its Service.
 func (m *Manager) Protection() program.Protection {
-	return program.Protection{Has: m.objects.has, OnWrite: m.objects.inspect}
+	return program.Protection{Has: m.objects.has, OnWrite: m.objects.inspect, AwaitWebhooks: m.gate.await}
 }
 
 // forwardedName returns the name of Gatehouse's configuration for the webhook with an index,
@@ -170,6 +174,8 @@ func (m *Manager) connectAndRegister(ctx context.Context) error {
 	if err := m.Connect(ctx); err != nil {
 		return err
 	}
+	m.gate.close(m.project)
+	defer m.gate.open()
 	return m.register(ctx)
 }
 
@@ -299,7 +305,7 @@ func (m *Manager) register(ctx context.Context) error {
 	err := create("a", true, peer)
 	peer.ClientConfig = m.forwarder.LastPeer()
 	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
-	defer m.forwarder.Pause()()
+	defer m.forwarder.ExemptOthers()()
 	return errors.Join(err, create("c", true, peer), m.api.WaitUntilInEffect(ctx))
 }
 

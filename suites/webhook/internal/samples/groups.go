@@ -162,6 +162,9 @@ func groupOf(
 			s.Objects = append(s.Objects, object)
 		}
 	}
+	for _, sample := range s.Samples {
+		sample.FromCase = c.ID
+	}
 	s.Named = namedNamespaces(s.Objects, c.OtherNamespaces(vars), settings)
 	s.Objects = slices.DeleteFunc(s.Objects, isNamespace)
 	return s

@@ -123,6 +123,7 @@ func (s *Sampler) collect(ctx context.Context) error {
 	s.stopVaryingRepeats(ctx, written, cases)
 	s.moveDeniedSamples(ctx)
 	s.stopVaryingBarePods(ctx)
+	s.findUnmatched(ctx, written.setup)
 	return nil
 }
 

@@ -47,8 +47,8 @@ func TestRoles(t *testing.T) {
 	}
 	p, set := prepare(t, checktest.ConfigMaps, written...)
 	roles := []samples.Role{
-		samples.Usable, samples.OnlySetup, samples.Rejected, samples.Rejected, samples.Usable,
-		samples.OnlySetup, samples.OnlySetup,
+		samples.Usable, samples.Unmatched, samples.Rejected, samples.Rejected, samples.Usable,
+		samples.Unmatched, samples.Unmatched,
 	}
 	for i, want := range roles {
 		got := set.Written[i]

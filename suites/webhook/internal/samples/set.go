@@ -45,8 +45,10 @@ const (
 	// Usable means that the checks send the sample.
 	Usable Role = iota
 	// OnlySetup means that no webhook matches the sample's kind. The object is only created,
-	// because other samples may refer to it.
+	// because other samples need it.
 	OnlySetup
+	// Unmatched is like OnlySetup, but no other sample needs the object.
+	Unmatched
 	// Rejected means that the API server does not accept the object, so the run leaves it out.
 	Rejected
 	// Foreign means that the object belongs to another project, so the run leaves it out: the API

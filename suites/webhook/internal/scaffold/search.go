@@ -74,6 +74,7 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	for _, key := range s.order {
 		s.addDenial(s.denials[key])
 	}
+	s.addUnmatched()
 	if err := s.run(check.Options{}); err != nil { // reports the calls that failed during addDenial
 		return nil, err
 	}
@@ -157,6 +158,17 @@ func (s *searcher) addSample(p *check.Pass) {
 	}
 	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(created.Stored())).HasReached() {
 		s.add(request{Step: sample.Complete(properties.Deleting(sample.Object)), name: "delete " + name})
+	}
+}
+
+// addUnmatched adds a request for each kind of samples that no webhook gets. Its case will expect that.
+func (s *searcher) addUnmatched() {
+	for _, kind := range s.webhook.Samples().Unmatched() {
+		object := kind[0].Object
+		if s.webhook.OtherWebhookFor(s.webhook.ResourceOf(object)) == nil {
+			name := fmt.Sprint(object["kind"], " ", edit.NameOf(object))
+			s.add(request{Step: check.Creation(object), name: name, isForSample: true})
+		}
 	}
 }
 

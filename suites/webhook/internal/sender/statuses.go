@@ -36,9 +36,10 @@ func (f *FatalStatus) Key() string { return "status " + groupKindOf(f.Object) }
 // Gap returns the gap for the skipped steps.
 func (f *FatalStatus) Gap() reports.Gap {
 	return reports.Gap{
-		Key:    f.Key(),
-		Reason: "Gatehouse stopped storing the statuses that it makes up, because one of them ended the process",
-		Fix:    "Let the controller ignore a status that it does not expect, or accept the gap in a baseline.",
+		Key:     f.Key(),
+		Reason:  "Gatehouse stopped storing the statuses that it makes up, because one of them ended the process",
+		Fix:     "Let the controller ignore a status that it does not expect, or accept the gap in a baseline.",
+		Follows: check.TracesRule,
 	}
 }
 
@@ -169,7 +170,7 @@ func (s *Sender) findFatal(ctx context.Context) *FatalStatus {
 		if ending == "" {
 			continue
 		}
-		if isInConversion := s.forwarder.DroppedCalls() > dropped; isInConversion {
+		if isInReview := s.forwarder.DroppedCalls() > dropped; isInReview {
 			return nil
 		}
 		control := stored
@@ -192,10 +193,9 @@ func (s *Sender) learnStatusesOfSamples(ctx context.Context) {
 	}
 }
 
-// exitFor stores the objects of a step for a while, during which no admission webhook is called. If
-// the process ends, exitFor describes that and starts it again. That exit does not count as a crash.
+// exitFor stores the objects of a step for a while, during which Gatehouse causes no review. If the
+// process ends, exitFor describes that and starts it again. That exit does not count as a crash.
 func (s *Sender) exitFor(ctx context.Context, stored check.Step) (ending, output string) {
-	defer s.forwarder.Pause()()
 	s.Store(ctx, stored)
 	// The controllers of a restarted process first have to fill their caches.
 	s.project.Waits.Until(ctx, 2*s.project.Waits.Caches, func() bool { return !s.program.Endpoint().IsListening(ctx) })

@@ -37,7 +37,6 @@ func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appeara
 	if len(candidates) == 0 || ctx.Err() != nil || w.Err() != nil || w.Program.LacksServer().Reason != "" {
 		return ""
 	}
-	defer w.Forwarder.Pause()()
 	defer w.Sender.Store(ctx, check.Step{})
 	brings := func(step check.Step) bool { return s.comesWith(ctx, a, step) }
 	for _, step := range candidates {

@@ -224,12 +224,12 @@ func (w *Webhook) SkipReason(need check.Need) reports.Gap {
 	all := w.Manifests.Webhooks
 	isReached := w.Counts.HasCallsForInputs() && slices.ContainsFunc(all, w.Reached)
 	if isReached && !slices.ContainsFunc(all, w.Counts.HasAnswered) {
-		return check.AfterFinding("answers", "the webhook gives no valid response")
+		return check.AfterFinding(check.AnswersRule, "answers", "the webhook gives no valid response")
 	}
 	if (need == check.NeedProxy || need == check.NeedProcess) && w.Config.URL != "" {
 		return reports.Gap{
 			Key: "process", Reason: "Gatehouse did not start the webhook's process",
-			Fix: "Name the program after -- in place of the URL, or accept the gap in a baseline.",
+			Fix: "To check these rules too, name the program after -- in place of the URL.", IsNote: true,
 		}
 	}
 	return reports.Gap{}

@@ -3,23 +3,19 @@ package undertest
 import (
 	"cmp"
 	"context"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/footprint"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
 // This file finds out which webhooks there are, and which of them the requests have reached.
@@ -54,68 +50,6 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 // Reached reports whether a request of a check has reached a webhook.
 func (w *Webhook) Reached(h *installation.Webhook) bool { return w.Counts.Calls(h) > 0 }
 
-// ListSamples puts the author's samples on the checklist, and marks those that reached a webhook as
-// checked.
-func (w *Webhook) ListSamples(list *reports.Checklist) {
-	for _, s := range w.Samples().Written {
-		if s.Role != samples.Usable {
-			continue
-		}
-		item := s.Item()
-		gap := reports.Gap{
-			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
-			Fix: "Check the webhook rules, selectors and match conditions, and the namespace and labels of the " +
-				"sample. If its namespace needs labels, add the Namespace to the samples.",
-		}
-		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
-			skipReason.Key = gap.Key
-			gap = skipReason
-		}
-		list.Add(item, gap)
-		item.Requests = w.Counts.RequestsFor(s.Sample)
-		if item.Requests > 0 || s.IsInvalid {
-			list.Check(item)
-		}
-	}
-}
-
-// ListForeignSamples puts the samples of other projects on the checklist, as one gap. Its key has
-// their API groups, so that a baseline does not accept a misspelled one.
-func (w *Webhook) ListForeignSamples(list *reports.Checklist) {
-	foreign := slices.DeleteFunc(slices.Clone(w.Samples().Written), func(s samples.Written) bool {
-		return s.Role != samples.Foreign
-	})
-	groups, kinds := sets.New[string](), sets.New[string]()
-	for _, s := range foreign {
-		kind := format.Object(s.Object).Unstructured().GroupVersionKind().GroupKind()
-		groups.Insert(kind.Group)
-		kinds.Insert(kind.String())
-	}
-	gap := reports.Gap{
-		Key:    "foreign-samples " + strings.Join(sets.List(groups), " "),
-		Reason: "the manifests do not define the API groups of these kinds, so Gatehouse left their samples out",
-		Detail: strings.Join(sets.List(kinds), ", "),
-		Fix:    "If the webhook reads such objects, add their CRDs to the manifests. Otherwise, remove the samples.",
-	}
-	for _, s := range foreign {
-		list.Add(s.Item(), gap)
-	}
-}
-
-// SampleTests returns a JUnit test for each of the author's samples.
-func (w *Webhook) SampleTests() (tests []reports.Test) {
-	for _, s := range w.Samples().Written {
-		t := reports.Test{Item: s.Item()}
-		if s.Role != samples.Usable {
-			t.State = reports.TestNotApplicable
-		} else if w.Counts.RequestsFor(s.Sample) == 0 {
-			t.State = reports.TestNotChecked
-		}
-		tests = append(tests, t)
-	}
-	return tests
-}
-
 // Omission is a webhook, or a resource in its webhook rules, that was not checked but is reported
 // as a note instead of a gap.
 type Omission struct {
@@ -139,7 +73,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (om
 		item := check.WebhookItem(h)
 		list.Add(item, w.whyUnreached(h))
 		// An earlier webhook may have failed all requests before they reached this one.
-		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" {
+		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" && !skipReason.IsNote {
 			skipReason.Key = item.String()
 			list.Add(item, skipReason)
 		}
@@ -188,7 +122,7 @@ func (w *Webhook) whyUnreached(h *installation.Webhook) reports.Gap {
 	}
 	switch {
 	case slices.ContainsFunc(w.Manifests.Webhooks, stopsRequests):
-		return check.AfterFinding("", "an earlier webhook gives no valid response")
+		return check.AfterFinding(check.AnswersRule, "", "an earlier webhook gives no valid response")
 	case len(h.AllRules()) == 0 && !h.IsConversion:
 		return reports.Gap{
 			Reason: "the webhook has no rules",

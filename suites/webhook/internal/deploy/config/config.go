@@ -77,8 +77,8 @@ type Run struct {
 	Command []string `json:"command,omitempty"`
 	// Args replace all arguments of the container, also if the list is empty.
 	Args []string `json:"args,omitempty"`
-	// Env are further environment variables. A local program also gets KUBECONFIG and the environment of
-	// Gatehouse.
+	// Env are further environment variables. A local program also gets the environment of Gatehouse,
+	// without the variables that lead to a cluster. KUBECONFIG cannot name another file than ${kubeconfig}.
 	Env map[string]string `json:"env,omitempty"`
 	// Dir is the working directory, which the webhook should not change. The default is the directory of
 	// gatehouse.yaml.

@@ -1,0 +1,100 @@
+package webhook
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file has the notes that say how a run differs from a cluster.
+
+// noteProcessDifferences adds a note for each way in which the webhook did not run as in its pod.
+func (j *job) noteProcessDifferences(result *reports.Result) {
+	info := j.webhook.Program.Info()
+	if info.HasExitedOnce {
+		result.Add(podRule(), reports.Finding{
+			Key:     "restart",
+			Message: "the program exited with status 0 before it was ready, so Gatehouse started it again",
+			Fix:     "Nothing, if it exits after it has written its certificate: a kubelet starts it again too.",
+		})
+	}
+	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
+	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
+		result.Add(podRule(), reports.Finding{
+			Key: "handler", Message: "the rules about the webhook's process do not apply to Options.Handler",
+			Fix: "Nothing. To check the process too, run the program with gatehouse webhook.",
+		})
+	}
+	if info.CommandLine == nil || j.webhook.Manifests.ServerWorkload() == nil {
+		return
+	}
+	item := objectItem(&j.webhook.Manifests.ServerWorkload().Object)
+	for _, omitted := range info.Container.Omitted {
+		result.Add(podRule(), reports.Finding{
+			Key: omitted, Item: item, Position: item.Position, Message: omitted,
+			Fix: "Nothing, unless the webhook depends on this difference from a cluster. If it does, provide " +
+				"what it needs with flags or run.env in gatehouse.yaml, or with objects in the manifests.",
+		})
+	}
+}
+
+// noteRequestDifferences adds a note for each way in which the webhook was not called as in a cluster.
+func (j *job) noteRequestDifferences(result *reports.Result) {
+	const maxNames = 2
+	for _, o := range j.webhook.Manifests.Placeholders {
+		result.Add(podRule(), reports.Finding{
+			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
+			Message: "Gatehouse replaced a placeholder in caBundle; in a cluster, another program must replace it",
+			Fix:     "Nothing, if a script or a program replaces it in a cluster.",
+		})
+	}
+	if added := j.webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
+		result.Add(podRule(), reports.Finding{
+			Key: "token-mount",
+			Message: "unlike in a cluster, the containers that a webhook added got no service account token mount: " +
+				j.webhook.Redactor().Text(reports.Some(added, maxNames)),
+			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
+		})
+	}
+	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
+		result.Add(podRule(), reports.Finding{
+			Key: "setup",
+			Message: "Gatehouse checked the properties without these setup objects of your cases, because the " +
+				"API server does not serve their kinds: " + reports.Some(unserved, maxNames),
+			Fix: "Add their CRDs to the manifests, or, if the program creates a CRD for another object, put " +
+				"that object first.",
+		})
+	}
+	if unvaried := j.webhook.Samples().Unvaried; len(unvaried) > 0 && j.Inputs != NoInputs {
+		result.Add(check.InputsRule(), reports.Finding{
+			Key: "patches",
+			Message: "Gatehouse did not vary the patched objects of these cases, because only the API server knows " +
+				"them: " + reports.Some(unvaried, maxNames),
+			Fix: "To get variations of such an object, also write it with create or update.",
+		})
+	}
+}
+
+// noteSideEffects says what a webhook with side effects at a URL did not get, and what it may have kept.
+func (j *job) noteSideEffects(result *reports.Result) {
+	const maxNames = 5
+	if !j.webhook.HasRemoteSideEffects() || j.webhook.Counts.Requests() == 0 {
+		return
+	}
+	if steps := j.webhook.Forwarder.RealRequests(); len(steps) > 0 {
+		count := reports.Count(len(steps), "step")
+		result.Add(remoteRule(), reports.Finding{
+			Key: "real", Message: "the side effects of " + count + " may remain: " + reports.Some(steps, maxNames),
+			Fix:      "Remove them yourself, or end each case with a step that deletes its objects.",
+			Evidence: []reports.Evidence{{Title: "the real requests", Text: strings.Join(steps, "\n")}},
+		})
+	}
+	result.Add(remoteRule(), reports.Finding{
+		Key: "dry-runs",
+		Message: "except in the steps of cases, the webhook got only dry runs, so no rule has compared them " +
+			"with real requests",
+		Fix: "To check real requests too, name the program after -- in place of the URL.",
+	})
+}

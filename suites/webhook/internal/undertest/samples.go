@@ -1,0 +1,104 @@
+package undertest
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+)
+
+// This file says what happened to each of the author's samples.
+
+// ListSamples puts the author's samples on the checklist, and marks those that reached a webhook as
+// checked.
+func (w *Webhook) ListSamples(list *reports.Checklist) {
+	for _, s := range w.Samples().Written {
+		if gap := w.whyUnmatched(s); gap.Reason != "" {
+			list.Add(s.Item(), gap)
+		}
+		if s.Role != samples.Usable {
+			continue
+		}
+		item := s.Item()
+		gap := reports.Gap{
+			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
+			Fix: "Check the webhook rules, selectors and match conditions, and the namespace and labels of the " +
+				"sample. If its namespace needs labels, add the Namespace to the samples.",
+		}
+		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" && !skipReason.IsNote {
+			skipReason.Key = gap.Key
+			gap = skipReason
+		}
+		list.Add(item, gap)
+		item.Requests = w.Counts.RequestsFor(s.Sample)
+		if item.Requests > 0 || s.IsInvalid {
+			list.Check(item)
+		}
+	}
+}
+
+// whyUnmatched returns a gap for a sample that no webhook gets, unless another sample needs it, or a
+// case expects that. Such a sample is the only sign that the manifests have lost a webhook.
+func (w *Webhook) whyUnmatched(s samples.Written) reports.Gap {
+	if s.Role != samples.Unmatched {
+		return reports.Gap{}
+	}
+	if other := w.OtherWebhookFor(w.ResourceOf(s.Object)); other != nil {
+		gap := w.NotServed(other)
+		gap.Key = check.WebhookItem(other).String()
+		return gap
+	}
+	if w.Samples().IsExpectedToSkip(s.Object, w.Tables.Cases) {
+		return reports.Gap{}
+	}
+	kind := format.Object(s.Object).Unstructured().GroupVersionKind().GroupKind().String()
+	return reports.Gap{
+		Key:    "unmatched " + kind,
+		Reason: "no webhook rule matches the kind " + kind + ", and no other sample needs the object",
+		Fix: "If a webhook should get this kind, add it to the manifests. If not, remove the sample, or add " +
+			"a case that says so: {create: FILE, expect: skipped}.",
+	}
+}
+
+// ListForeignSamples puts the samples of other projects on the checklist, as one gap. Its key has
+// their API groups, so that a baseline does not accept a misspelled one.
+func (w *Webhook) ListForeignSamples(list *reports.Checklist) {
+	foreign := slices.DeleteFunc(slices.Clone(w.Samples().Written), func(s samples.Written) bool {
+		return s.Role != samples.Foreign
+	})
+	groups, kinds := sets.New[string](), sets.New[string]()
+	for _, s := range foreign {
+		kind := format.Object(s.Object).Unstructured().GroupVersionKind().GroupKind()
+		groups.Insert(kind.Group)
+		kinds.Insert(kind.String())
+	}
+	gap := reports.Gap{
+		Key:    "foreign-samples " + strings.Join(sets.List(groups), " "),
+		Reason: "the manifests do not define the API groups of these kinds, so Gatehouse left their samples out",
+		Detail: strings.Join(sets.List(kinds), ", "),
+		Fix:    "If the webhook reads such objects, add their CRDs to the manifests. Otherwise, remove the samples.",
+	}
+	for _, s := range foreign {
+		list.Add(s.Item(), gap)
+	}
+}
+
+// SampleTests returns a JUnit test for each of the author's samples.
+func (w *Webhook) SampleTests() (tests []reports.Test) {
+	for _, s := range w.Samples().Written {
+		t := reports.Test{Item: s.Item()}
+		if s.Role != samples.Usable {
+			t.State = reports.TestNotApplicable
+		} else if w.Counts.RequestsFor(s.Sample) == 0 {
+			t.State = reports.TestNotChecked
+		}
+		tests = append(tests, t)
+	}
+	return tests
+}

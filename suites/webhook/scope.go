@@ -1,0 +1,62 @@
+package webhook
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
+)
+
+// This file says which entries of a baseline a run has tested; see driver.Scope.
+
+func (j *job) scope() driver.Scope {
+	scope := driver.Scope{WouldFind: j.wouldFind, Items: j.tested()}
+	for _, c := range checks() {
+		if c.Needs == check.NeedManifests {
+			scope.StaticRules = append(scope.StaticRules, c.ID)
+		}
+	}
+	return scope
+}
+
+// wouldFind reports whether this run was complete enough to find the problem with a baseline key.
+// Only then can the report say that the baseline entry no longer occurs.
+func (j *job) wouldFind(r reports.Result, key string) bool {
+	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
+		return r.Cases[i].Outcome == reports.Pass
+	}
+	id, _, _ := strings.Cut(key, " ")
+	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
+	if i < 0 {
+		return !j.isSelection() && j.Inputs != NoInputs
+	}
+	c := checks()[i]
+	// A check with Observe evaluates the requests of other checks, which --focus may leave out.
+	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
+	return hasAllInputs && j.finished.Has(id)
+}
+
+// tested returns the webhooks and the samples that the run has used. The result does not list them in a
+// selection, or if they have a gap.
+func (j *job) tested() (items []reports.Item) {
+	if j.load() != nil {
+		return nil
+	}
+	isStarted := j.cancel != nil // otherwise, only the manifests were checked
+	for _, h := range j.webhook.Manifests.AllWebhooks() {
+		if j.webhook.Reached(h) || !isStarted {
+			asInKeys := reports.Item{Kind: reports.KindWebhook, Name: h.String()}
+			items = append(items, check.WebhookItem(h), asInKeys)
+		}
+	}
+	for _, s := range j.webhook.Samples().Written {
+		isSetup := s.Role == samples.OnlySetup || s.Role == samples.Unmatched
+		if isSetup || j.webhook.Counts.RequestsFor(s.Sample) > 0 {
+			items = append(items, s.Item())
+		}
+	}
+	return items
+}
