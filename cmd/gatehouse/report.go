@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/redact"
 )
 
 // reportFlags are the flags of gatehouse report.
@@ -29,7 +30,7 @@ func reportCommand() *cobra.Command {
 of the shards of a run are merged into one report; a missing shard is an error. Reports of several targets or
 versions are shown side by side; only --html and --markdown can contain several runs.
 
-Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means an invalid flag or report.`,
+Exit status: that of the run, or the worst of several runs: 0, 1, 3 or 4. 2 means an invalid flag or report.`,
 		Example: `  gatehouse report --from out/report.json --junit junit.xml --junit-flavor testgrid
   gatehouse report --from shard-*/report.json --json report.json --junit junit.xml
   gatehouse report --from out/report.json --sarif results.sarif
@@ -100,6 +101,7 @@ func readReports(names []string) ([]reports.NamedReport, error) {
 		if err != nil {
 			return nil, err
 		}
+		redact.Report(&part.Report)
 		parts = append(parts, part)
 	}
 	return parts, nil

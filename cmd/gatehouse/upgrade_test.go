@@ -1,0 +1,83 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// These tests open files that v0.1.0 has written. Never write them again with a later version.
+
+const exitPartial = 4
+
+func oldFile(t *testing.T, name string) string {
+	return readFile(t, path.Join("testdata/v0.1.0", name))
+}
+
+func TestOldReportsOpenWhole(t *testing.T) {
+	t.Parallel()
+	for verdict, status := range map[string]int{"passed": 0, "partial": exitPartial, "failed": exitNotConformant} {
+		old := oldFile(t, verdict+".json")
+		c := newCheckout(t, map[string]string{"old.json": old})
+		c.expect(t, "report --from old.json --json new.json --junit junit.xml --html report.html", status, verdict+": ")
+		var want, got map[string]any
+		check(t, json.Unmarshal([]byte(old), &want))
+		check(t, json.Unmarshal([]byte(readFile(t, path.Join(c.dir, "new.json"))), &got))
+		want["exitStatus"] = float64(status)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-old +new):\n%s", verdict, diff)
+		}
+	}
+}
+
+func TestConvertedReportHasNoCredential(t *testing.T) {
+	t.Parallel()
+	old := strings.Replace(oldFile(t, "failed.json"), `"gatehouse",`, `"gatehouse", "--api-token=madeUp7Rt",`, 1)
+	c := newCheckout(t, map[string]string{"old.json": old})
+	c.expect(t, "report --from old.json --json new.json", exitNotConformant, "failed: ")
+	if converted := readFile(t, path.Join(c.dir, "new.json")); !strings.Contains(converted, "--api-token=[redacted]") {
+		t.Errorf("got\n%.1000s", converted)
+	}
+}
+
+func TestWorstStatusWins(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{}
+	for _, verdict := range []string{"passed", "partial", "failed"} {
+		files[verdict] = oldFile(t, verdict+".json")
+	}
+	files["error"] = strings.NewReplacer(`"verdict": "partial"`, `"error": "lost", "verdict": "error"`,
+		`"exitStatus": 0`, `"exitStatus": 3`).Replace(files["partial"])
+	c := newCheckout(t, files)
+	for _, test := range []struct {
+		better, worse string
+		want          int
+	}{
+		{"passed", "partial", exitPartial}, {"partial", "error", exitEnvironment},
+		{"partial", "failed", exitNotConformant}, {"error", "failed", exitNotConformant},
+	} {
+		c.expect(t, "report --from "+test.better+" --from "+test.worse, test.want)
+		c.expect(t, "report --from "+test.worse+" --from "+test.better, test.want)
+	}
+}
+
+func TestOldBaselineOfAWebhook(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
+	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
+	}
+	old := oldFile(t, "webhook.baseline.yaml")
+	c := newCheckout(t, map[string]string{"baseline.yaml": old})
+	check(t, os.CopyFS(path.Join(c.dir, "shop"), os.DirFS("../../suites/webhook/example")))
+	c.expect(t, "webhook --config shop --samples shop/large.yaml --focus contract.answers --baseline baseline.yaml "+
+		"--write-baseline", 0, "passed: 1 accepted by the baseline")
+	if got := readFile(t, path.Join(c.dir, "baseline.yaml")); got != old {
+		t.Errorf("the baseline has changed:\n%s", got)
+	}
+}
