@@ -43,13 +43,16 @@ func TestBaseline(t *testing.T) {
 	if !hasNote || !strings.Contains(got, "failed: 1 failure;") {
 		t.Errorf("for another Job:\n%s", got)
 	}
-	if run(nil, jobs, true); !hasEntry() {
+	run(nil, jobs, true)
+	if !hasEntry() {
 		t.Error("a run for another cluster has removed the entry")
 	}
-	if run(production, write("staging", small), true); !hasEntry() {
+	run(production, write("staging", small), true)
+	if !hasEntry() {
 		t.Error("a run for another file has removed the entry")
 	}
-	if run(production, write("jobs", small), true); hasEntry() {
+	run(production, write("jobs", small), true)
+	if hasEntry() {
 		t.Error("the entry stays although the Job is fixed")
 	}
 }

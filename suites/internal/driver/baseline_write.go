@@ -27,7 +27,8 @@ func (b *Baseline) Outlook(r reports.Result) (line string, isWritten bool) {
 	if b == nil || !b.isWritten {
 		return "", false
 	}
-	if r = withAllAccepted(r); r.Problem() != "" {
+	r = withAllAccepted(r)
+	if r.Problem() != "" {
 		return "did not write " + b.path + ": " + whyIncomplete(r), false
 	}
 	line = fmt.Sprintf("wrote %s to %s", reports.Count(len(b.entries), "entry"), b.path)

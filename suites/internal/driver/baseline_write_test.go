@@ -40,6 +40,10 @@ func TestOnlyWhatWasTestedAgainIsRemoved(t *testing.T) {
 		"it is sporadic":  {isSporadic: true, change: func(*reports.Result) {}, isKept: true},
 		"another command": {change: func(r *reports.Result) { r.Name = "policy test" }, isKept: true},
 		"another target":  {change: func(r *reports.Result) { r.Target.Name = "envtest" }, isKept: true},
+		"another version": {
+			change: func(r *reports.Result) { r.Target = reports.TargetInfo{Name: "fakeapi", Version: "v1.34.0+a"} },
+			isKept: true,
+		},
 		"another webhook": {
 			change: func(r *reports.Result) { r.Checked[0].Name = "c" },
 			isKept: true, note: "not tested without webhook a: rule crash",

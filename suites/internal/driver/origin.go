@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
+	baseversion "k8s.io/component-base/version"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -18,7 +20,7 @@ import (
 type Scope struct {
 	// WouldFind reports whether the options of the run let it find what a baseline key is about. If
 	// not, for example because --focus left it out, the entry stays and gets no note. If WouldFind is
-	// nil, that holds for each key of a selection, and for none of a whole run.
+	// nil, a whole run would find each key, and a selection would find no key.
 	WouldFind func(r reports.Result, key string) bool
 	// Arguments are those of the command on which all its findings depend, such as the file with the
 	// objects of a cluster. With other arguments, it counts as another command.
@@ -43,7 +45,19 @@ func (s Scope) command(r reports.Result) string {
 	if r.Target.Name != "" && r.Target.Name != target.FakeAPI {
 		words = append(words, "--target", r.Target.Name)
 	}
+	if emulated := emulatedBy(r.Target); emulated != "" {
+		words = append(words, "--kubernetes-version", emulated)
+	}
 	return strings.Join(append(words, s.Arguments...), " ")
+}
+
+// emulatedBy returns the older version that a server emulates, or "". fakeapi reports it as its own.
+func emulatedBy(t reports.TargetInfo) string {
+	own, err := version.ParseMajorMinor(t.Version)
+	if err == nil && t.Name == target.FakeAPI && own.String() != baseversion.DefaultKubeBinaryVersion {
+		return own.String()
+	}
+	return t.EmulatedVersion
 }
 
 // originOf returns the origin of an entry that a command adds for some items.
