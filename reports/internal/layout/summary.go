@@ -168,8 +168,14 @@ func MechanismLines(r reports.Report) (lines []MechanismLine) {
 }
 
 // AboutGaps says what to do after a partial run.
-const AboutGaps = "Close each gap with its fix, or accept it: give the check --baseline FILE, and once " +
-	"--write-baseline, before any \"--\"."
+func AboutGaps(r reports.Report) string {
+	place := ""
+	if slices.Contains(r.Command, "--") { // flags after it would go to the user's program
+		place = ` (before "--")`
+	}
+	return "Close each gap with its fix, or accept it: run the check with --baseline FILE" + place +
+		", and add --write-baseline once."
+}
 
 // Meaning says what the verdict of a report means for the reader.
 func Meaning(r reports.Report) string {
@@ -186,7 +192,7 @@ func Meaning(r reports.Report) string {
 	case reports.VerdictPassed:
 		return "Nothing failed, and nothing is left to check" + except + "."
 	case reports.VerdictPartial:
-		return "Nothing failed, but not everything was checked. " + AboutGaps
+		return "Nothing failed, but not everything was checked. " + AboutGaps(r)
 	case reports.VerdictFailed:
 		return "The run found problems that must be fixed."
 	}

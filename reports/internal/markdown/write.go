@@ -42,7 +42,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 		}
 		head.WriteString("\n")
 		if r.Verdict == reports.VerdictPartial {
-			head.WriteString(layout.AboutGaps + "\n\n")
+			head.WriteString(layout.AboutGaps(r) + "\n\n")
 		}
 		for _, group := range layout.ByRule(layout.ByCause(layout.Entries(r))) {
 			switch group[0].Label {

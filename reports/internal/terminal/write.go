@@ -458,7 +458,7 @@ func (p *writer) verdict(r reports.Report) {
 	color := layout.SGRGreen
 	if r.Verdict == reports.VerdictPartial {
 		color = layout.SGRYellow
-		p.Lines(0, layout.NewText(layout.Plain, layout.AboutGaps))
+		p.Lines(0, layout.NewText(layout.Plain, layout.AboutGaps(r)))
 	} else if r.ExitStatus != 0 {
 		color = layout.SGRRed
 	}
