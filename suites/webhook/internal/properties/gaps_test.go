@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
@@ -22,8 +23,6 @@ func TestNoRuleGivesUpSilently(t *testing.T) {
 		{Rule: "idempotent", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
 		{Rule: "preserves", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
 		{Rule: "own-requests", Setup: red, Mutate: denyRed, Want: "Widget red: the rule needs an allowed object"},
-		{Rule: "order", Setup: red, Want: "Widget red: the request fails after a simulated webhook adds metadata",
-			Validate: func(r *Review) { r.DenyIf(isRed(r) && r.Get("metadata", "labels") != nil, "no labels") }},
 		{Rule: "no-bypass", Denied: red, Want: "does not get the expected result"},
 		{Rule: "harmless-update", Cases: "{name: red, create: " + red + "}", Mutate: denyRed,
 			Want: "red: when a rule sends the object of a case"},
@@ -34,5 +33,22 @@ func TestNoRuleGivesUpSilently(t *testing.T) {
 				t.Errorf("got the gap %q, want one with %q", got, f.Want)
 			}
 		})
+	}
+}
+
+// TestLimitOfAProbeIsANote has a webhook that denies the labels of the simulated one, but only for one object.
+func TestLimitOfAProbeIsANote(t *testing.T) {
+	t.Parallel()
+	summary := Bug{
+		Rule: "order", Setup: strings.NewReplacer("green", "red", "small", "red").Replace(Widget),
+		Validate: func(r *Review) {
+			r.DenyIf(r.Get("spec", "color") == "red" && r.Get("metadata", "labels") != nil, "no labels")
+		},
+	}.Run(t, Options{})
+	var result reports.Result
+	summary.List(&reports.Checklist{}, &result)
+	const want = "the request fails after a simulated webhook adds metadata"
+	if summary.Gap().Reason != "" || len(result.Findings) == 0 || !strings.Contains(result.Findings[0].Message, want) {
+		t.Errorf("got the gap %q and the notes %+v", summary.Gap().Reason, result.Findings)
 	}
 }
