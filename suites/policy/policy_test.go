@@ -295,7 +295,8 @@ func TestEnvtest(t *testing.T) {
 		{Paths: []string{"crd-example"}, CRDs: true},
 	} {
 		options.Target.Name = target.Envtest
-		if report := run(t, options); report.Verdict != reports.VerdictPartial || report.Gaps[0].Key != "gap decisions" {
+		report := run(t, options)
+		if report.Verdict != reports.VerdictPassed || !strings.Contains(text(report), "NOTE input.left-out") {
 			t.Error(text(report))
 		}
 	}
