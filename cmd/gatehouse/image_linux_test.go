@@ -127,9 +127,9 @@ func imageRuns(t *testing.T) []imageRun {
 				"volumes:", "hostNetwork: true\n      volumes:\n      - {name: host, hostPath: {path: "+host+"}}")},
 		{name: "another address", flags: onlyCases, files: []string{"manifests.yaml", "second.yaml"},
 			replace: []string{"service: {name: second, namespace: guard, path: /token}", "url: 'https://" + outside + "'"},
-			want:    []string{"partial:", "does not point to the pod"}},
+			status:  exitPartial, want: []string{"partial:", "does not point to the pod"}},
 		{name: "two workloads", flags: onlyCases + " --workload second", files: []string{"manifests.yaml", "second.yaml"},
-			want: []string{"partial:", "--workload guard/server", "does not start the Deployment guard"}},
+			want: []string{"passed:", "serves the webhook: guard/server", "does not start the Deployment guard"}},
 		{name: "init containers", flags: onlyCases, files: []string{"init.yaml"}, replace: []string{"65532", "1234"},
 			want: []string{"passed:", "mesh-init", "mesh-proxy"}},
 		{name: "failed init container", files: []string{"init.yaml"}, replace: []string{"copy, /given", "copy, /lost"},
@@ -182,7 +182,7 @@ func TestImage(t *testing.T) {
 		first.Args = strings.Fields("gatehouse webhook init --manifests - --image --workload guard --inputs 1")
 		imageRun{want: []string{"wrote gatehouse.yaml"}}.expect(t, first)
 		second.Args, second.Dir = strings.Fields("gatehouse webhook --inputs 0"), first.Dir
-		imageRun{want: []string{image.name}}.expect(t, second)
+		imageRun{status: exitPartial, want: []string{image.name}}.expect(t, second)
 	})
 	t.Run("a container that stands still", func(t *testing.T) {
 		g, cmd := gomega.NewWithT(t), image.command(t, imageRun{flags: "--inputs 0", replace: withHang()})
