@@ -44,8 +44,8 @@ func (j *job) save(result *reports.Result) (err error) {
 	return err
 }
 
-// reviewOf returns the body of the review that reproduces a finding, or "" if there is none. call
-// may be nil.
+// reviewOf returns the body of the review that reproduces a finding. It returns "" for a finding
+// without a review. call may be nil.
 func (j *job) reviewOf(finding reports.Finding, call *check.Call) string {
 	deciding := cmp.Or(call, j.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
 	if deciding == nil {

@@ -188,7 +188,7 @@ func (h *localHost) writeFiles(ctx context.Context) (err error) {
 // writeHomes writes the home directories. If run.env sets HOME, that directory counts as the user's.
 func (h *localHost) writeHomes() error {
 	run := h.command.Run
-	userDir, _ := os.UserHomeDir() // "" if there is none
+	userDir, _ := os.UserHomeDir() // "" for a user without a home directory
 	if dir := run.Env["HOME"]; dir != "" {
 		userDir = config.Expand(dir, h.values)
 	}

@@ -60,7 +60,7 @@ func (s *Server) Pause() (resume func()) {
 // IsPaused reports whether Pause delays the reviews for the program's requests.
 func (s *Server) IsPaused() bool { return s.pauses.end() != nil }
 
-// end returns a channel that is closed when the current pause ends, or nil if there is none.
+// end returns a channel that is closed when the current pause ends. Without a pause, it returns nil.
 func (p *pauses) end() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
