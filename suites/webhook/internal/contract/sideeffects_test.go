@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -236,7 +237,9 @@ func TestUnconfirmedWriteIsAboutTheRun(t *testing.T) {
 	t.Parallel()
 	all := sideEffectBugs()
 	bug := all[slices.IndexFunc(all, func(b Bug) bool { return strings.HasSuffix(b.Key, " unconfirmed") })]
-	if found := bug.Run(t, Options{}).Findings; len(found) != 1 || !found[0].IsAboutRun {
-		t.Errorf("got\n%swant one note about the run", Describe(found))
+	found := bug.Run(t, Options{}).Findings // a write of the controller can fall into a dry run too
+	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Key == bug.Key })
+	if i < 0 || !found[i].IsAboutRun {
+		t.Errorf("got\n%swant %s as a note about the run", Describe(found), bug.Key)
 	}
 }
