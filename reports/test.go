@@ -1,5 +1,7 @@
 package reports
 
+import "time"
+
 // Test is a sample, an object or a rule that becomes a test case in junit.xml. Runs with the same
 // input have the same tests whatever they find, so that a dashboard can show the history of each
 // test. The cases of tables become JUnit test cases without a Test.
@@ -12,6 +14,8 @@ type Test struct {
 	Item Item `json:"item,omitzero"`
 	// State says why the test was not evaluated. It is empty if the test was evaluated.
 	State TestState `json:"state,omitempty"`
+	// Duration is how long the test took, in nanoseconds. The tests of one rule share its time equally.
+	Duration time.Duration `json:"duration,omitempty"`
 }
 
 // TestState says why a test was not evaluated.

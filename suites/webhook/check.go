@@ -153,6 +153,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.noteRequestDifferences(result)
 	j.noteSideEffects(result)
 	j.describe(result)
+	result.Waits = waitsLine(j.webhook.Waits.Spent.ByPurpose(), time.Since(result.Start), j.webhook.Program.Slowness())
 	if j.webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
 		markNotesAboutRun(result.Findings)
 	}

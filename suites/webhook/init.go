@@ -137,7 +137,11 @@ func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text
 	i.Tests = []string{draft}
 	runCases := func(j *job) (results []cases.Result) {
 		for _, c := range j.cases {
-			results = append(results, j.webhook.Cases.Run(ctx, c))
+			j.webhook.Cases.Run(ctx, c)
+		}
+		j.webhook.Cases.RerunHurried(ctx)
+		for _, c := range j.cases {
+			results = append(results, j.webhook.Cases.ResultOf(c.ID))
 		}
 		return results
 	}

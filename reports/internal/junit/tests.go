@@ -3,6 +3,7 @@ package junit
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -19,6 +20,18 @@ type test struct {
 	entries []layout.Entry // the worst one first
 	gaps    []reports.Gap
 	notes   layout.Text
+}
+
+// durationOf returns the sum of the times of some tests, as the file shows them.
+func durationOf(tests ...*test) (sum time.Duration) {
+	for _, t := range tests {
+		d := t.Duration
+		if t.result != nil {
+			d = t.result.Duration
+		}
+		sum += max(d, 0).Round(time.Millisecond)
+	}
+	return sum
 }
 
 // plan holds the tests of a report, with indexes to look up the tests of a finding or a gap.

@@ -98,7 +98,9 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 	}
 	entries := layout.Entries(r)
 	out := suitesElement{Name: classPrefix, Time: seconds(r.End.Sub(r.Start))}
-	out.Suites = append([]suiteElement{j.runSuite(entries)}, j.suites(testsOf(r, entries))...)
+	tests := testsOf(r, entries)
+	rest := r.End.Sub(r.Start).Round(time.Millisecond) - durationOf(tests...)
+	out.Suites = append([]suiteElement{j.runSuite(entries, rest)}, j.suites(tests)...)
 	for _, s := range out.Suites {
 		out.Tests += s.Tests
 		out.Failures += s.Failures
@@ -144,10 +146,11 @@ func newProblem(kind, message string, details layout.Text) *problemElement {
 }
 
 // runSuite returns the suite with the single test case "run", which stands for the whole run. Its
-// output contains the notes and the verdict.
-func (j *writer) runSuite(entries []layout.Entry) suiteElement {
+// output contains the notes and the verdict. rest is the time of the run that no other test has.
+func (j *writer) runSuite(entries []layout.Entry, rest time.Duration) suiteElement {
 	r := j.report
 	c := j.newTest(runName, runName)
+	c.Time = seconds(rest)
 	var text layout.Text
 	for _, e := range entries {
 		if e.Label == layout.Note {
@@ -161,7 +164,7 @@ func (j *writer) runSuite(entries []layout.Entry) suiteElement {
 		c.Error = newProblem("environment", problem, nil)
 	}
 	j.addFlavorToRun(&c)
-	return j.newSuite(runName, r.Start, []caseElement{c}, 0, append([]propertyElement{
+	return j.newSuite(runName, r.Start, []caseElement{c}, rest, append([]propertyElement{
 		{"verdict", string(r.Verdict)},
 		{"exit-status", strconv.Itoa(r.ExitStatus)},
 		{"gatehouse-version", r.Suite},
@@ -179,7 +182,7 @@ func (j *writer) newElement(t *test) (c caseElement) {
 	} else {
 		kind := cmp.Or(t.Rule, string(t.Item.Kind))
 		c = j.newTest(kind, kind+" "+t.Item.Name)
-		c.SystemOut = systemOut(t.notes)
+		c.Time, c.SystemOut = seconds(t.Duration), systemOut(t.notes)
 		j.addPlace(&c, t.Item.Position, reports.Saved{})
 	}
 	isOpen := func(gap reports.Gap) bool { return gap.Accepted == "" }
@@ -301,34 +304,31 @@ func properties(all ...propertyElement) *propertiesElement {
 // suites groups tests into testsuite elements, in the order in which each suite first occurs.
 func (j *writer) suites(all []*test) (suites []suiteElement) {
 	var names []string
-	elements, results := map[string][]caseElement{}, map[string][]reports.Case{}
+	bySuite := map[string][]*test{}
+	elements := map[string][]caseElement{}
 	for _, t := range all {
 		name := t.suite()
 		if elements[name] == nil {
 			names = append(names, name)
 		}
 		elements[name] = append(elements[name], j.newElement(t))
-		if t.result != nil {
-			results[name] = append(results[name], *t.result)
-		}
+		bySuite[name] = append(bySuite[name], t)
 	}
 	for _, name := range names {
-		suites = append(suites, j.suite(name, elements[name], results[name]))
+		suites = append(suites, j.suite(name, elements[name], bySuite[name]))
 	}
 	return suites
 }
 
 // suite returns the testsuite element with the given id. Its start time and duration come from
-// results. If id is an area of the conformance suite, the area's counts are added as properties.
-func (j *writer) suite(id string, tests []caseElement, results []reports.Case) suiteElement {
+// tests. If id is an area of the conformance suite, the area's counts are added as properties.
+func (j *writer) suite(id string, elements []caseElement, tests []*test) suiteElement {
 	r := j.report
-	var sum time.Duration
 	var start time.Time
-	for _, result := range results {
-		if start.IsZero() || (!result.Start.IsZero() && result.Start.Before(start)) {
-			start = result.Start
+	for _, t := range tests {
+		if t.result != nil && !t.result.Start.IsZero() && (start.IsZero() || t.result.Start.Before(start)) {
+			start = t.result.Start
 		}
-		sum += max(result.Duration, 0).Round(time.Millisecond)
 	}
 	var own []propertyElement
 	for _, area := range layout.ConformanceOf(r).Areas {
@@ -345,7 +345,7 @@ func (j *writer) suite(id string, tests []caseElement, results []reports.Case) s
 			}
 		}
 	}
-	return j.newSuite(id, cmp.Or(start, r.Start), tests, sum, own...)
+	return j.newSuite(id, cmp.Or(start, r.Start), elements, durationOf(tests...), own...)
 }
 
 // newSuite returns a testsuite element for the cases. Its properties are the target's name and

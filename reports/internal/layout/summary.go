@@ -101,7 +101,7 @@ func Effort(r reports.Report) []string {
 }
 
 // Statistics returns lines with the numbers of a run: how often each webhook allowed, changed and
-// denied requests, the texts in r.Statistics, and the expression coverage.
+// denied requests, the texts in r.Statistics, the expression coverage, and the waits.
 func Statistics(r reports.Report) (lines []string) {
 	for _, d := range r.Decisions {
 		lines = append(lines, DecisionLine(d))
@@ -112,6 +112,9 @@ func Statistics(r reports.Report) (lines []string) {
 	}
 	if len(statistics) > 0 {
 		lines = append(lines, Line(strings.Join(statistics, "; ")))
+	}
+	if r.Waits != "" {
+		lines = append(lines, Line(r.Waits))
 	}
 	return lines
 }

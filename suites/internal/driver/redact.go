@@ -60,6 +60,7 @@ func redactResult(redactor secrets.Redactor, r *reports.Result) {
 		}
 	}
 	t.redactLines(r.Statistics)
+	t.redact(&r.Waits)
 	t.redactEvidence(r.Explanations)
 	if r.Section != nil {
 		t.redactSection(r.Section)

@@ -349,3 +349,7 @@ func (f *fixture) namesOpenPort(message string) bool {
 	}
 	return false
 }
+
+func (f *fixture) storeRaw(_ context.Context, _ client.Resource, _ format.Object, store func() error) error {
+	return store()
+}

@@ -84,6 +84,8 @@ type dialect interface {
 	// exchange sends a request. It returns the API server's response and, if a user's webhooks are
 	// under test, their responses.
 	exchange(context.Context, *action) (*client.Response, Responses, error)
+	// storeRaw calls store, which writes an object directly to the store of the API server.
+	storeRaw(_ context.Context, _ client.Resource, _ format.Object, store func() error) error
 	// afterCreate runs for each object that a request has created.
 	afterCreate(_ context.Context, path string, got *client.Response) error
 	// checkEnvironment returns an error if a request failed because of the environment, such as an

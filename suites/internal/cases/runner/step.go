@@ -239,7 +239,8 @@ func (r *run) storeRaw(ctx context.Context, step format.Step) error {
 	path := a.objectPath(nil)
 	r.journal.addAction("(store) "+path, string(body))
 	forget := r.left.addExpected(path)
-	if err := r.runner.target.StoreRaw(ctx, body); err != nil {
+	store := func() error { return r.runner.target.StoreRaw(ctx, body) }
+	if err := r.dialect.storeRaw(ctx, a.resource, object.Object, store); err != nil {
 		return fmt.Errorf("write the object directly to storage: %w", err)
 	}
 	forget()

@@ -142,7 +142,7 @@ func (u *userCase) prepare(ctx context.Context, step format.Step) (*action, erro
 		if step.Create != nil && step.Subresource == "" {
 			u.tables.Tested.AwaitKind(ctx, step.Create)
 		}
-		u.tables.Tested.WaitForCaches(ctx)
+		u.tables.Tested.WaitForCaches(ctx, u.changedBy(ctx, step), step.Expect)
 	}
 	if err := adaptLikeKubectl(ctx, u.tables.client, &step, u.run.vars.Namespace); err != nil {
 		return nil, err
@@ -152,6 +152,22 @@ func (u *userCase) prepare(ctx context.Context, step format.Step) (*action, erro
 		u.run.journal.leaveOut("the field namespace, because %s are cluster-scoped", a.resource.Resource)
 	}
 	return a, err
+}
+
+// changedBy returns the API path of the existing object that a step is about, or "".
+func (u *userCase) changedBy(ctx context.Context, step format.Step) string {
+	a, err := prepare(ctx, u.tables.client, step, u.run.vars.Namespace)
+	if err != nil || (step.Create != nil && step.Subresource == "") { // prepare reports the error later
+		return ""
+	}
+	return a.objectPath(nil)
+}
+
+func (u *userCase) storeRaw(ctx context.Context, r client.Resource, object format.Object, store func() error) error {
+	if u.tables.Tested == nil {
+		return store()
+	}
+	return u.tables.Tested.StoreRaw(ctx, r, object, store)
 }
 
 // adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without

@@ -139,6 +139,12 @@ func DeleteNow() Object {
 
 // Remove deletes an object in spite of its finalizers, and waits until it is gone.
 func (c *Client) Remove(ctx context.Context, object Object) error {
+	return c.RemoveAfter(ctx, object, func() {})
+}
+
+// RemoveAfter is like Remove. If finalizers keep the deleted object, it calls finalize before it
+// removes them.
+func (c *Client) RemoveAfter(ctx context.Context, object Object, finalize func()) error {
 	r := inStorageVersion(c.ResourceOf(object))
 	last := &client.Response{}
 	var rejection error
@@ -146,6 +152,9 @@ func (c *Client) Remove(ctx context.Context, object Object) error {
 		last = c.Do(ctx, http.MethodDelete, r.ObjectPath(object), DeleteNow())
 		if last.Code == 0 || last.Code == http.StatusNotFound || last.Fields()["kind"] == "Status" {
 			return true, nil
+		}
+		if len(check.FinalizersOf(last.Fields())) > 0 {
+			finalize()
 		}
 		release := Object{"metadata": Object{"finalizers": nil}}
 		patched := c.Do(ctx, http.MethodPatch, r.ObjectPath(object), release)

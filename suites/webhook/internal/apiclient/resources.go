@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -65,6 +66,16 @@ func (c *Client) Resources() []*check.Resource {
 // ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
 func (c *Client) ResourceOf(object Object) *check.Resource {
 	return c.resources[kindOf(object)]
+}
+
+// ResourceOfOwner returns a version of the resource that an owner reference names, or nil if the API
+// server does not serve it.
+func (c *Client) ResourceOfOwner(owner metav1.OwnerReference) *check.Resource {
+	r := c.resources[schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)]
+	if r == nil {
+		return nil
+	}
+	return inStorageVersion(r)
 }
 
 // SchemaOf returns the schema of an object. It is empty if the API server publishes none.

@@ -3,6 +3,7 @@ package apiclient
 import (
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -17,6 +18,27 @@ import (
 type writeTimes struct {
 	clock clock.PassiveClock
 	times sync.Map // has a time.Time for each schema.GroupResource
+	// proxy is that of the program, or nil before the program starts.
+	proxy atomic.Pointer[apiproxy.Proxy]
+}
+
+// AnnounceWritesTo makes the client announce its writes to the proxy of the program.
+func (c *Client) AnnounceWritesTo(proxy *apiproxy.Proxy) { c.writes.proxy.Store(proxy) }
+
+// BeginWrite records a write that does not go through the client. Call hasSucceeded if it succeeds.
+func (c *Client) BeginWrite(path string) (hasSucceeded func()) {
+	return c.writes.begin(apiproxy.Request{Method: http.MethodPut, Path: path})
+}
+
+func (w *writeTimes) begin(write apiproxy.Request) (hasSucceeded func()) {
+	announce := func() {}
+	if proxy := w.proxy.Load(); proxy != nil {
+		announce = proxy.Announce(write)
+	}
+	return func() {
+		announce()
+		w.times.Store(write.GroupResource(), w.clock.Now())
+	}
 }
 
 // LastWrite returns when Gatehouse last wrote a resource for which matches is true, or the zero
@@ -45,9 +67,13 @@ type recordingTransport struct {
 func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = new(*r)
 	request := apiproxy.NewRequest(r)
+	if r.Method == http.MethodGet || request.DryRun {
+		return t.next.RoundTrip(r)
+	}
+	hasSucceeded := t.writes.begin(*request)
 	response, err := t.next.RoundTrip(r)
-	if err == nil && response.StatusCode/100 == 2 && r.Method != http.MethodGet && !request.DryRun {
-		t.writes.times.Store(request.GroupResource(), t.writes.clock.Now())
+	if err == nil && response.StatusCode/100 == 2 {
+		hasSucceeded()
 	}
 	return response, err
 }

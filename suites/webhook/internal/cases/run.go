@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -24,7 +25,9 @@ import (
 // caseRun is one run of a case. It implements runner.Tested.
 type caseRun struct {
 	runner *Runner
+	pace   pace
 	result Result
+	own    ownWrites
 	// created are the objects that the case created. originals are copies of existing objects from
 	// before the case changed them. Undo needs both.
 	created, originals []Object
@@ -42,6 +45,7 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 	c.result.ID = loaded.ID
 	c.result.Case = c.runner.tables.Run(ctx, loaded)
 	c.resume()
+	c.noteCleanup()
 	for i := range c.result.Failures {
 		if f := &c.result.Failures[i]; f.Path == "expect" {
 			f.Actual = "" // the message already says why the request failed
@@ -52,11 +56,18 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 
 func (c *caseRun) Redactor() secrets.Redactor { return c.runner.project.Redactor() }
 
-// WaitForCaches gives the program time to see the setup of the case. Then it reads the webhook
-// configurations again, because the program may have changed them for the setup.
-func (c *caseRun) WaitForCaches(ctx context.Context) {
-	c.runner.program.WaitForCaches(ctx)
-	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
+// StoreRaw implements runner.Tested.
+func (c *caseRun) StoreRaw(ctx context.Context, r client.Resource, object format.Object, store func() error) error {
+	path := r.Path(edit.NamespaceOf(object), edit.NameOf(object), "")
+	c.remember(ctx, path)
+	hasSucceeded := c.runner.api.BeginWrite(path)
+	if err := store(); err != nil {
+		return err
+	}
+	hasSucceeded()
+	c.noteWrite(path)
+	c.created = append(c.created, object)
+	return nil
 }
 
 func (c *caseRun) AwaitKind(ctx context.Context, object format.Object) {
@@ -73,7 +84,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks
 		if c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
-			c.runner.program.WaitForCaches(ctx)
+			c.waitForOthers(ctx, objectID{})
 		}
 	}
 	cleanUp := func(*client.Response) {}
@@ -97,12 +108,15 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	got := c.runner.sender.SendForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
 		left := c.runner.api.Do(ctx, http.MethodGet, request.Object, nil)
-		if left.Succeeded() && c.runner.api.Remove(ctx, left.Fields()) == nil {
+		if left.Succeeded() && c.runner.program.Remove(ctx, left.Fields()) == nil {
 			r = &check.Result{Step: r.Step}
 			got = c.runner.sender.SendForCase(ctx, r, &request.Request)
 		}
 	}
 	cleanUp(got)
+	if request.Stores && got.Succeeded() {
+		c.noteWrite(cmp.Or(request.Object, request.Path))
+	}
 	if request.Stores && got.Code == http.StatusCreated && edit.Get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
 		if request.Resource.Group == admissionregistrationv1.GroupName {
@@ -153,7 +167,7 @@ func (c *caseRun) Undo(ctx context.Context) (err error) {
 		if hasSideEffects { // let the webhook see the deletion, so that it can undo its side effects
 			c.runner.sender.DeleteAsUser(ctx, object)
 		}
-		err = errors.Join(err, c.runner.api.Remove(ctx, object))
+		err = errors.Join(err, c.runner.program.Remove(ctx, object))
 		if !slices.ContainsFunc(c.originals, edit.IsSameAs(object)) {
 			c.runner.cleanedUp = append(c.runner.cleanedUp, c.runner.api.PathOf(object))
 		}

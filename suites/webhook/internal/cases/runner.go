@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -54,17 +55,21 @@ type Runner struct {
 	log caseLog
 	// cleanedUp has the paths of the objects that earlier cases have created and removed.
 	cleanedUp []string
+	// undone has the cleanups that later cases must wait for; see ownWrites.isEntangled.
+	undone program.Writes
+	// endedAt is when the last case ended.
+	endedAt time.Time
 }
 
 // NewRunner returns a runner for the cases of a project. tables runs a case on the API server of
 // api.
 func NewRunner(
-	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
+	p *project.Project, api *apiclient.Client, tested *program.Program, forwarder *forwarder.Server,
 	registration *registration.Manager, sender *sender.Sender, counts *reach.Counts, tables *runner.UserTables,
 ) *Runner {
 	return &Runner{
-		project: p, api: api, program: program, forwarder: forwarder, registration: registration, sender: sender,
-		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases),
+		project: p, api: api, program: tested, forwarder: forwarder, registration: registration, sender: sender,
+		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases), undone: program.Writes{},
 	}
 }
 
@@ -90,13 +95,13 @@ func (l caseLog) writes() (all []expectedWrite) {
 	return all
 }
 
-// Run runs a case, or returns its result if it already ran. A case gets no second attempt: if the
-// response depends on timing, two cases with opposite expectations could then both pass. Only
-// RerunOutdated replaces a result.
+// Run runs a case, or returns its result if it already ran. A case gets no second attempt under the
+// same conditions: if the response depends on timing, two cases with opposite expectations could then
+// both pass. Only RerunOutdated and RerunHurried replace a result.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
 		generation := r.registration.AwaitLasting(ctx)
-		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCaseOnce(ctx, c), generation: generation})
+		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCase(ctx, c), generation: generation})
 	}
 	r.notify(c.ID)
 	return r.ResultOf(c.ID)
@@ -106,7 +111,7 @@ func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 func (r *Runner) RepeatCrash(ctx context.Context, id string) {
 	for _, c := range r.log {
 		if c.loaded.ID == id && c.result.Outcome == reports.Fail && c.result.Last().HasCrashed() {
-			c.result.IsSporadic = r.runCaseOnce(ctx, c.loaded).Outcome == reports.Pass
+			c.result.IsSporadic = r.runCase(ctx, c.loaded).Outcome == reports.Pass
 		}
 	}
 }
@@ -143,7 +148,7 @@ func (r *Runner) MayWithdraw(ctx context.Context, c Result) bool {
 func (r *Runner) RerunOutdated(ctx context.Context) error {
 	return r.forOutdatedCases(ctx, func(c *loggedCase) {
 		c.generation = r.registration.AwaitLasting(ctx)
-		c.result = afterRerun(c.result, r.runCaseOnce(ctx, c.loaded))
+		c.result = afterRerun(c.result, r.runCase(ctx, c.loaded))
 		r.notify(c.loaded.ID)
 	})
 }
@@ -232,6 +237,8 @@ type Result struct {
 	// IsSporadic means that the case has failed, but has passed in RepeatCrash.
 	IsSporadic bool
 
+	// isHurried means that a step was sent before the full wait for the caches had passed.
+	isHurried bool
 	// writes are the allowed create and update requests of the case. They are set only if it
 	// passed.
 	writes []expectedWrite
@@ -245,7 +252,7 @@ func (c Result) Last() *check.Result {
 	return c.Requests[len(c.Requests)-1]
 }
 
-func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
+func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) Result {
 	notRun := func(reason string) Result {
 		result := runner.Describe(c)
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
@@ -255,8 +262,12 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase) Result {
 		return notRun(gap.Reason)
 	}
 	r.sender.Clear(ctx)
-	run := &caseRun{runner: r, resume: func() {}}
+	if r.program.LastCachedWrite().After(r.endedAt) { // the installation or the checks have written objects
+		r.program.WaitForCaches(ctx)
+	}
+	run := &caseRun{runner: r, pace: p, own: ownWrites{times: map[objectID]time.Time{}}, resume: func() {}}
 	result := run.run(ctx, c)
+	r.endedAt = r.project.Waits.Clock.Now()
 	for _, lost := range []error{container.ErrLost, deploy.ErrKilled} {
 		if errors.Is(r.api.Err(), lost) {
 			return notRun(lost.Error())

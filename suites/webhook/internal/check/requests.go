@@ -24,6 +24,29 @@ func (p *Pass) use(r *Result) *Result {
 	return r
 }
 
+// replaceStaleDenials finds the denials of the check that only came from a slow cache, and puts the
+// later results in their place. It reports whether there were any.
+func (p *Pass) replaceStaleDenials() (hasReplaced bool) {
+	for _, stale := range p.used {
+		if !stale.IsEarly {
+			continue
+		}
+		later := p.Recheck(p.ctx, stale)
+		if later == stale {
+			continue
+		}
+		later.Input, stale.IsEarly, hasReplaced = stale.Input, false, true
+		for _, cache := range []map[string]*Result{p.results, p.ofSample} {
+			for key, r := range cache {
+				if r == stale {
+					cache[key] = later
+				}
+			}
+		}
+	}
+	return hasReplaced
+}
+
 // send sends a step, by default with the user and the setup of the sample.
 func (p *Pass) send(step Step) *Result {
 	if p.Sample != nil {

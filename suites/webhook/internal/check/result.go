@@ -61,6 +61,9 @@ type Result struct {
 
 	// IsWrittenByUser means that the request is a step of one of the user's own cases.
 	IsWrittenByUser bool
+	// IsEarly means that the request was sent so soon after a write that a slow cache of the webhook
+	// may have lacked that write.
+	IsEarly bool
 	// IsConflict means that the object exists already, which the API server finds after admission.
 	IsConflict bool
 	// Gap says why the request could not be sent. It is empty if there is nothing to report to the

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -209,10 +211,12 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 		r.summaries[c].SkipReason = gap
 		return
 	}
-	a.findings = nil
-	clear(a.states)
-	p := r.newPass(c, in, a)
-	p.run()
+	start := time.Now()
+	defer func() { r.summaries[c].Duration += time.Since(start) }()
+	p := r.runOnce(c, in, a)
+	if r.needsCurrentCaches(a) && p.replaceStaleDenials() {
+		p = r.runOnce(c, in, a)
+	}
 	for rule, part := range a.states {
 		if kind := r.unusableKind(p, part); kind != nil {
 			r.summaries[rule.check].addUnusable(part.tested, kind)
@@ -223,6 +227,22 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	}
 	r.keepFindings(in, a)
 	r.readRecordedCalls()
+}
+
+func (r *run) runOnce(c *Check, in Input, a *attempt) *Pass {
+	a.findings = nil
+	clear(a.states)
+	p := r.newPass(c, in, a)
+	p.run()
+	return p
+}
+
+// needsCurrentCaches reports whether an attempt has led to a new finding, or has left a rule unchecked.
+func (r *run) needsCurrentCaches(a *attempt) bool {
+	isNew := func(f Finding) bool { return !r.isSeen(f) }
+	isUnchecked := func(outcome part) bool { return outcome.state == notChecked }
+	return slices.ContainsFunc(a.findings, isNew) ||
+		slices.ContainsFunc(slices.Collect(maps.Values(a.states)), isUnchecked)
 }
 
 // coverage counts what the variations have tried.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
@@ -24,6 +25,8 @@ type Summary struct {
 	// SkipReason says why the check was skipped or could not finish. Its Reason is empty if the
 	// check ran completely.
 	SkipReason reports.Gap
+	// Duration is the time for which the check ran.
+	Duration time.Duration
 
 	tallies map[string]tally // by the names of the webhooks or samples
 	whole   tally            // for outcomes that name no webhook or sample
@@ -173,13 +176,16 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 // same tests.
 func (s Summary) Tests(all []*installation.Webhook) (tests []reports.Test) {
 	if s.Check.Only == Process {
-		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule()}}
+		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule(), Duration: s.Duration}}
 	}
 	for _, h := range all {
 		if s.Check.Only == 0 || s.Check.Only&kindOf(h) != 0 {
 			item := WebhookItem(h)
 			tests = append(tests, reports.Test{Rule: s.Check.ID, Item: item, State: s.stateFor(item.Name)})
 		}
+	}
+	for i := range tests {
+		tests[i].Duration = s.Duration / time.Duration(len(tests))
 	}
 	return tests
 }

@@ -27,6 +27,9 @@ type UnderTest interface {
 	// Send sends the request of a step and returns its result. It does nothing once Err returns an
 	// error.
 	Send(context.Context, Step) *Result
+	// Recheck sends a denied request again after the full wait for the webhook's caches, if a slow
+	// cache could explain the denial. It returns the same result unless that is so.
+	Recheck(context.Context, *Result) *Result
 	// TakeRecordedCalls returns the results that were recorded since it was last called and for
 	// which [Result.MayBeWrong] is true. It omits the requests that made a case fail, because the
 	// case already reports them.

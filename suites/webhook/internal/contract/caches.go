@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
@@ -89,7 +90,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	if len(steps) == 0 {
 		return check.NotApplicable("no allowed sample needs a new object")
 	}
-	waits, release := p.webhook.Waits, p.webhook.Program.Proxy().HoldEvents()
+	waits, release := p.webhook.Waits.For(project.ForCaches), p.webhook.Program.Proxy().HoldEvents()
 	defer waits.Clock.AfterFunc(waits.Caches, release).Stop() // some webhooks wait for their informers
 	var early []*check.Result
 	for _, step := range steps {
@@ -130,7 +131,7 @@ func lastingChanges(p *pass, early, later *check.Result) []edit.Change {
 	if len(changes) == 0 {
 		return nil
 	}
-	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
+	p.webhook.Waits.For(project.ForCaches).Sleep(p.Context(), p.webhook.Waits.Caches)
 	varying, _ := properties.Varying(changes, func() ([]edit.Change, bool) {
 		repeated := p.DoUnobserved(later.Step)
 		return p.Diff(later.SortedMutated(), repeated.SortedMutated()), repeated.Allowed()

@@ -46,7 +46,7 @@ func answersOwnRequests(p *pass) check.Outcome {
 	step.Mode = check.Real
 	output := p.webhook.Program.Follow()
 	var created *check.Result
-	failed := p.webhook.Reconcile(p.Context(), func() *check.Result {
+	failed := p.webhook.Reconcile(p.Context(), p.Sample, func() *check.Result {
 		created = p.Repeat(step)
 		return created
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
@@ -236,7 +237,7 @@ func reloadsCertificate(p *pass) check.Outcome {
 		}
 		return !served.Equal(client.Certificate)
 	}
-	waits := w.Waits
+	waits := w.Waits.For(project.ForCertificate)
 	waits.Interval *= 10 // each attempt is a TLS handshake
 	isInTime := waits.Until(p.Context(), waits.Rotation, hasReacted)
 	if exit != nil {

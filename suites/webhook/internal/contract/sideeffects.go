@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
@@ -129,11 +130,11 @@ const repetitions = 5
 func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	ctx, program, writes := s.Context(), s.webhook.Program, writesDuring(r)
 	maps.DeleteFunc(writes, func(kind string, _ *apiproxy.Request) bool { return s.isExplained(r, kind) })
-	waits := s.webhook.Waits
+	waits := s.webhook.Waits.For(project.ForSideEffects)
 	pause := waits.Interval
 	kinds := check.Confirm(slices.Sorted(maps.Keys(writes)), repetitions, func() func(string) bool {
 		program.Effects().Undo(ctx)
-		program.WaitUntilIdle(ctx)
+		program.CatchUp(ctx)
 		between := s.writesAfter(func() {}, pause)
 		release := program.Proxy().HoldEvents() // so that controllers do not react to the stored object
 		defer release()
@@ -161,7 +162,7 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 // writesInBackground reports whether a webhook answers the review of c while the proxy holds its
 // write back. Such a write comes before the response on one machine, and after it on another.
 func (s writeSearch) writesInBackground(c *check.Call, write apiproxy.Request) bool {
-	ctx, waits, proxy := s.Context(), s.webhook.Waits, s.webhook.Program.Proxy()
+	ctx, waits, proxy := s.Context(), s.webhook.Waits.For(project.ForSideEffects), s.webhook.Program.Proxy()
 	s.webhook.Program.Effects().Undo(ctx)
 	var call sync.WaitGroup
 	defer call.Wait()
@@ -203,7 +204,7 @@ func (s writeSearch) isExplained(r *check.Result, kind string) bool {
 // requests returns the API requests that the process has made since the first of the steps was
 // sent.
 func (s writeSearch) afterResponses(steps []check.Step, requests func() []apiproxy.Request) check.Outcome {
-	s.webhook.Waits.Sleep(s.Context(), s.webhook.Waits.Idle)
+	s.webhook.Waits.For(project.ForSideEffects).Sleep(s.Context(), s.webhook.Waits.Idle)
 	if len(writesIn(requests())) == 0 {
 		return check.Join()
 	}
@@ -249,7 +250,7 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]*apiproxy.Request {
 	requests := s.webhook.Program.Proxy().Follow()
 	do()
-	s.webhook.Waits.Sleep(s.Context(), d)
+	s.webhook.Waits.For(project.ForSideEffects).Sleep(s.Context(), d)
 	return writesIn(requests())
 }
 

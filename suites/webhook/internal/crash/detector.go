@@ -48,7 +48,7 @@ type Detector struct {
 
 // NewDetector returns a detector for the program of a project.
 func NewDetector(p *project.Project, f Functions) *Detector {
-	t := &stackFinder{waits: p.Waits, follow: f.Follow, resend: f.Resend, pause: f.Pause}
+	t := &stackFinder{waits: p.Waits.For(project.ForStackTraces), follow: f.Follow, resend: f.Resend, pause: f.Pause}
 	return &Detector{
 		isProcess: p.StartsProcess(), expected: newExpectedDenials(p.Tables.Cases),
 		stackFinder: t, late: &lateStackTraces{stackFinder: t},

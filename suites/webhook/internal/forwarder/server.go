@@ -219,7 +219,9 @@ func (s *Server) call(ctx context.Context, h *installation.Webhook, body []byte)
 	c.Err = check.ErrNotReady
 	if to := s.routeTo(h); to.client != nil {
 		c.Path = to.path
+		endWait := s.own.waits.For(project.ForResponses).Begin()
 		c.HTTPResponse = to.client.Do(ctx, to.path+to.query, body, to.limit)
+		endWait()
 	}
 	if c.Err != nil && c.HasConnected() {
 		s.dropped.Add(1)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -16,29 +15,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
-
-// WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API
-// server.
-func (p *Program) WaitUntilIdle(ctx context.Context) {
-	p.project.Waits.Until(ctx, p.project.Waits.Idle, func() bool {
-		requests := p.proxy.Follow()
-		p.project.Waits.Sleep(ctx, p.project.Waits.Interval)
-		return len(requests()) == 0
-	})
-}
-
-// WaitForCaches gives the program's informers time to see Gatehouse's last write. It waits for a
-// fixed time after that write, because programs do not signal when their caches are current, and a
-// controller may have to process an object first.
-func (p *Program) WaitForCaches(ctx context.Context) {
-	if left := p.project.Waits.Caches - p.project.Waits.Clock.Since(p.LastCachedWrite()); left > 0 {
-		p.project.Waits.Sleep(ctx, left)
-		p.WaitUntilIdle(ctx)
-	}
-}
-
-// LastCachedWrite returns when Gatehouse last wrote a resource that the program lists or watches.
-func (p *Program) LastCachedWrite() time.Time { return p.api.LastWrite(p.proxy.HasListed) }
 
 // AwaitKind gives the program time to create the CRD for an object, as Gatekeeper does for a
 // ConstraintTemplate. The time counts from Gatehouse's last write. AwaitKind does not wait if the

@@ -39,7 +39,9 @@ type Program struct {
 	project   *project.Project
 	api       *apiclient.Client
 	authority *certs.Authority
+	reviews   Reviews
 
+	pace     pace
 	endpoint *deploy.Endpoint
 	proxy    *apiproxy.Proxy
 	effects  *Effects
@@ -72,11 +74,18 @@ type Info struct {
 	HasExitedOnce bool
 }
 
-// New returns the program of a project. authority issues its certificates, and isReviewing
-// reports whether one of its admission webhooks is working on a review.
-func New(p *project.Project, api *apiclient.Client, authority *certs.Authority, isReviewing func() bool) *Program {
-	program := &Program{project: p, api: api, authority: authority}
-	program.effects = newEffects(program, isReviewing)
+// Reviews describes the reviews that go to a program.
+type Reviews interface {
+	// IsCalling reports whether an admission webhook is working on a review.
+	IsCalling() bool
+	// IsPaused reports whether the reviews for the program's own requests are held back.
+	IsPaused() bool
+}
+
+// New returns the program of a project. authority issues its certificates.
+func New(p *project.Project, api *apiclient.Client, authority *certs.Authority, reviews Reviews) *Program {
+	program := &Program{project: p, api: api, authority: authority, reviews: reviews}
+	program.effects = newEffects(program, reviews.IsCalling)
 	return program
 }
 
@@ -163,11 +172,13 @@ func (p *Program) startProxy(ctx context.Context) error {
 		return err
 	}
 	p.proxy.OnCreated = p.effects.afterCreation
+	p.api.AnnounceWritesTo(p.proxy)
 	return nil
 }
 
 // startServer starts the webhook's server, or connects to it if it is already running.
 func (p *Program) startServer(ctx context.Context) (err error) {
+	defer p.project.Waits.For(project.ForStart).Begin()()
 	p.endpoint, err = p.newServer(ctx)
 	if failed, hasRun := errors.AsType[*deploy.StartError](p.redactOutput(err)); hasRun {
 		p.info.StartError = p.explainStart(failed)
@@ -229,6 +240,7 @@ func (p *Program) Restart(ctx context.Context) error {
 		p.api.Fail(err)
 		return err
 	}
+	defer p.project.Waits.For(project.ForStart).Begin()()
 	requests := p.proxy.Follow()
 	endpoint, err := p.endpoint.Restart(ctx)
 	if p.requestsAfterRestart == nil && (p.recoveries > 0 || err != nil) {

@@ -13,8 +13,14 @@ import (
 // depends on one is at most a warning.
 type Waits struct {
 	Clock clock.WithDelayedExecution
+	// Spent adds up the waits by their purposes; see For.
+	Spent   *Spent
+	purpose Purpose
+
 	// Interval is the polling interval.
 	Interval time.Duration
+	// Silence is how long the process must send no request to count as quiet.
+	Silence time.Duration
 	// Reaction is the time that the process gets to see a change.
 	Reaction time.Duration
 	// StackTrace is the time that the process gets to print the stack trace of a call after its response.
@@ -54,6 +60,9 @@ type Waits struct {
 func DefaultWaits() Waits {
 	return Waits{
 		Clock:      clock.RealClock{},
+		Spent:      &Spent{byPurpose: map[Purpose]time.Duration{}},
+		purpose:    ForReactions,
+		Silence:    3 * time.Millisecond,
 		Interval:   20 * time.Millisecond,
 		Reaction:   50 * time.Millisecond,
 		StackTrace: 500 * time.Millisecond,
@@ -75,6 +84,7 @@ const DefaultRotation = 15 * time.Second
 
 // Sleep waits for some time, or until ctx is done.
 func (w Waits) Sleep(ctx context.Context, d time.Duration) {
+	defer w.Begin()()
 	select {
 	case <-w.Clock.After(d):
 	case <-ctx.Done():

@@ -8,6 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // Connect creates an HTTPS client for each webhook, and passes the clients to the forwarder. A
@@ -18,7 +19,7 @@ func (m *Manager) Connect(ctx context.Context) (err error) {
 	if m.program.Endpoint().HasExitedOnce { // it may have to wait for the lease of the first process
 		limit = max(limit, m.project.Config.Run.ReadyTimeout())
 	}
-	m.project.Waits.Until(ctx, limit, func() (isTrusted bool) {
+	m.project.Waits.For(project.ForWebhooks).Until(ctx, limit, func() (isTrusted bool) {
 		var caBundles map[*installation.Webhook][]byte
 		if caBundles, err = m.stored.caBundles(ctx); err != nil {
 			return true

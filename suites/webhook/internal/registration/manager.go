@@ -158,7 +158,7 @@ func accepted(h *installation.Webhook) entry {
 
 // Activate registers the webhooks of the running program.
 func (m *Manager) Activate(ctx context.Context) error {
-	m.program.WaitUntilIdle(ctx)
+	m.program.CatchUp(ctx)
 	if _, err := m.stored.waitUntilComplete(ctx); err != nil {
 		return err
 	}

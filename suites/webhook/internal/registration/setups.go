@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // This file is for programs that change their webhooks while some objects exist. For example, a
@@ -65,7 +66,7 @@ func (m *Manager) ObserveSetup(ctx context.Context, setup []Object, store func([
 	if m.Generation() == before {
 		return nil
 	}
-	m.project.Waits.Sleep(ctx, m.project.Waits.Quiet) // the program may write several configurations
+	m.project.Waits.For(project.ForWebhooks).Sleep(ctx, m.project.Waits.Quiet) // the program may write several configurations
 	m.api.Fail(m.Refresh(ctx))
 	webhooks := m.stored.current
 	store(nil)

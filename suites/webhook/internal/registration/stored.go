@@ -156,7 +156,7 @@ func (s *storedWebhooks) adopt(stored snapshot) (hasChanged bool) {
 // await polls the stored webhooks until they equal wanted or the limit expires, and returns the
 // last state. It does not update the project's Manifests.
 func (s *storedWebhooks) await(ctx context.Context, wanted snapshot, limit time.Duration) (stored snapshot, err error) {
-	s.project.Waits.Until(ctx, limit, func() bool {
+	s.project.Waits.For(project.ForWebhooks).Until(ctx, limit, func() bool {
 		stored, err = s.read(ctx)
 		return err != nil || stored.generation() == wanted.generation()
 	})
@@ -206,7 +206,7 @@ func isIncomplete(h *installation.Webhook) bool {
 // is incomplete. It does not wait if all webhooks are complete and unchanged. Like refresh, it
 // updates the project's Manifests.
 func (s *storedWebhooks) waitUntilComplete(ctx context.Context) (hasChanged bool, err error) {
-	waits, limit := s.project.Waits, s.project.Waits.Quiet
+	waits, limit := s.project.Waits.For(project.ForWebhooks), s.project.Waits.Quiet
 	if s.project.Config.Run != nil {
 		limit = s.project.Config.Run.ReadyTimeout()
 	}

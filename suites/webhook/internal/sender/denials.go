@@ -2,8 +2,6 @@ package sender
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -15,72 +13,21 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
-// This file repeats a CREATE that a webhook may have denied as the duplicate of a deleted object,
-// because its cache still had that object.
+// This file repeats a request that a webhook may have denied because of a slow cache: it lacks the
+// setup, or still has an object that Gatehouse has deleted.
 
-// repeatWhileCachesAreStale repeats a denied CREATE that follows a write, until it is allowed or the
-// denial has stayed long enough.
-func (s *Sender) repeatWhileCachesAreStale(ctx context.Context, first *check.Result) *check.Result {
-	if first.Verb != check.Create || first.Timing != check.UntilAllowed {
-		return first
-	}
-	waits, lastWrite := s.project.Waits, s.program.LastCachedWrite()
-	r, left := first, time.Duration(0)
-	if waits.Clock.Since(lastWrite) < waits.Caches {
-		left = s.denials.patienceFor(first, lastWrite, waits)
-	}
-	for pause := waits.Reaction; left > 0 && ctx.Err() == nil; pause *= 2 {
-		waits.Sleep(ctx, min(pause, left))
-		r = s.sendOnce(ctx, r.Step)
-		left = min(left-pause, s.denials.patienceFor(r, lastWrite, waits))
-	}
-	switch {
-	case r == first:
-	case r.Denied():
-		s.denials.addStayed(r)
-	case !r.Allowed(), s.denials.ended.Has(reasonOf(first)):
-	case s.isDeniedAgain(ctx, first.Step):
-		s.denials.flaky.Insert(reasonOf(first))
-		return first
-	default:
-		s.denials.ended.Insert(reasonOf(first))
-	}
-	if r.Allowed() {
-		s.denials.allowedAfter[digestOf(r.Step)] = lastWrite
-	}
-	return r
-}
-
-// isDeniedAgain reports whether a step is denied in one of some more requests, each with current
-// caches. A stale cache then does not explain the first denial.
-func (s *Sender) isDeniedAgain(ctx context.Context, step check.Step) bool {
-	const requests = 5
-	step.Timing = check.AfterCaches
-	for range requests {
-		if s.sendOnce(ctx, step).Denied() {
-			return true
-		}
-	}
-	return false
-}
-
-// denials remembers the results of the repeated requests. Most variations follow a deletion, so
-// waiting for each denied one would make a run much slower.
+// denials is what a Sender knows about denials that follow a write. The sets have results of reasonOf.
 type denials struct {
-	// ended, stayed and flaky have results of reasonOf. A reason can both end and stay, for different
-	// objects. A flaky one has ended and come back.
-	ended, stayed, flaky sets.Set[string]
-	// futileWaits counts the waits after which the request was still denied.
-	futileWaits int
-	// allowedAfter has the time of the write after which a request was last allowed.
-	allowedAfter map[digest]time.Time
+	// compared are the reasons that isInDoubt has looked at.
+	compared sets.Set[string]
+	// genuine are those that no cache explains, and stale those that have ended during a wait.
+	genuine, stale sets.Set[string]
+	// lastAllowed is the last CREATE that a webhook has allowed, or nil.
+	lastAllowed *check.Step
 }
 
 func newDenials() denials {
-	return denials{
-		ended: sets.New[string](), stayed: sets.New[string](), flaky: sets.New[string](),
-		allowedAfter: map[digest]time.Time{},
-	}
+	return denials{compared: sets.New[string](), genuine: sets.New[string](), stale: sets.New[string]()}
 }
 
 // reasonOf identifies a denial, apart from the values in its message.
@@ -88,40 +35,120 @@ func reasonOf(denied *check.Result) string {
 	return fmt.Sprint(denied.Denial.Webhook, " ", denied.Denial.DenialKey())
 }
 
-// digest is equal for steps that differ only in their names, or in being a dry run.
-type digest [sha256.Size]byte
-
-func digestOf(step check.Step) digest {
-	data, _ := json.Marshal(step.Named("", "").InMode(check.Auto)) // no error for plain data
-	return sha256.Sum256(data)
+// repeatWhileCachesFill retries a denied step for as long as the webhook's informers may not have
+// seen the step's setup objects.
+func (s *Sender) repeatWhileCachesFill(ctx context.Context, first *check.Result) *check.Result {
+	r := s.repeatWhileDenied(ctx, first, func() bool { return s.mayLackSetup(first.Step) })
+	if first.Denied() && r.Allowed() {
+		s.program.NoteSlowness("a request")
+	}
+	if r.Allowed() && r.HasReached() && r.Without == 0 {
+		s.storage.setUpAt = time.Time{} // the webhook has what it needs
+	}
+	return r
 }
 
-// patienceFor returns how long to wait for the end of a denial after a write. It is 0 if r is not a
-// denial, or if a stale cache cannot explain it.
-func (d *denials) patienceFor(r *check.Result, write time.Time, waits project.Waits) time.Duration {
-	if !r.Denied() || r.Denial.Status().Code >= http.StatusInternalServerError { // a stack trace may follow
-		return 0
-	}
-	reason := reasonOf(r)
-	hasEnded, hasStayed := d.ended.Has(reason), d.stayed.Has(reason)
-	switch allowedAfter, wasAllowed := d.allowedAfter[digestOf(r.Step)]; {
-	case d.flaky.Has(reason), wasAllowed && allowedAfter.Equal(write):
-		return 0
-	case wasAllowed, hasEnded && !hasStayed:
-		return waits.Caches
-	case hasStayed && !hasEnded:
-		return 0
-	}
-	// A check for duplicates usually shows in the first requests, so later denials get less time.
-	return max(waits.Caches/time.Duration(1+d.futileWaits), 2*waits.Reaction)
+// mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may
+// lack it.
+func (s *Sender) mayLackSetup(step check.Step) bool {
+	return step.Timing == check.UntilAllowed && len(step.Setup)+len(step.Namespaces) > 0 && s.program.Proxy().IsUsed() &&
+		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
 }
 
-// addStayed records that a request was still denied after a wait.
-func (d *denials) addStayed(r *check.Result) {
-	d.futileWaits++
-	// A real duplicate of a setup object may get the same denial as a duplicate of a deleted one.
-	hasSameKind := func(object Object) bool { return object["kind"] == r.Body["kind"] }
-	if !slices.ContainsFunc(r.Setup, hasSameKind) {
-		d.stayed.Insert(reasonOf(r))
+// repeatWhileDenied sends a step again, after longer and longer pauses, while it is denied and
+// mayChange is true. The pauses add up to at most Waits.Caches.
+func (s *Sender) repeatWhileDenied(ctx context.Context, r *check.Result, mayChange func() bool) *check.Result {
+	waits := s.project.Waits.For(project.ForCaches)
+	for pause, left := waits.Reaction, waits.Caches; left > 0 && r.Denied() && mayChange(); pause *= 2 {
+		waits.Sleep(ctx, min(pause, left))
+		r, left = s.sendOnce(ctx, r.Step), left-pause
 	}
+	return r
+}
+
+// repeatIfCachesLag calls Recheck for a denied CREATE if there is a sign of a slow cache. Most
+// variations follow a deletion, so waiting for each denied one would make a run much slower.
+func (s *Sender) repeatIfCachesLag(ctx context.Context, r *check.Result) *check.Result {
+	if r.Verb != check.Create {
+		return r
+	}
+	if s.mayBeStale(r) && (s.program.Slowness() != "" || s.isInDoubt(ctx, r)) {
+		r = s.Recheck(ctx, r)
+	}
+	if r.Allowed() && r.HasReached() && r.Without == 0 {
+		s.denials.lastAllowed = new(r.InMode(check.DryRun))
+	}
+	return r
+}
+
+// mayBeStale reports whether a slow cache could explain a result.
+func (s *Sender) mayBeStale(r *check.Result) bool {
+	isDeliberate := r.Denied() && r.Denial.Status().Code < http.StatusInternalServerError // or a stack trace may follow
+	return r.IsEarly && isDeliberate && !s.denials.genuine.Has(reasonOf(r))
+}
+
+// isInDoubt tests the first denial for each reason without a wait. It is in doubt if the webhook now
+// also denies what it has allowed before, or does not repeat the denial.
+func (s *Sender) isInDoubt(ctx context.Context, r *check.Result) bool {
+	if s.denials.compared.Has(reasonOf(r)) {
+		return false
+	}
+	s.denials.compared.Insert(reasonOf(r))
+	control := s.denials.lastAllowed
+	if control != nil && s.storage.hasSetup(*control) && s.sendOnce(ctx, *control).Denied() {
+		return true
+	}
+	return !s.sendOnce(ctx, r.Step).Denied()
+}
+
+// Recheck implements check.UnderTest.
+func (s *Sender) Recheck(ctx context.Context, first *check.Result) *check.Result {
+	if !s.mayBeStale(first) {
+		return first
+	}
+	reason, r := reasonOf(first), first
+	if s.denials.stale.Has(reason) { // it will probably end before the full wait does
+		r = s.repeatWhileDenied(ctx, r, s.program.MayLag)
+	}
+	if r.Denied() {
+		r = s.sendAfterCaches(ctx, first.Step)
+	}
+	hasSameKind := func(object Object) bool { return object["kind"] == objectOf(first.Step)["kind"] }
+	switch {
+	case r.Denied() && reasonOf(r) == reason:
+		// A real duplicate of a setup object may get the same denial as a duplicate of a deleted one.
+		if !s.denials.stale.Has(reason) && !slices.ContainsFunc(first.Setup, hasSameKind) {
+			s.denials.genuine.Insert(reason)
+		}
+		first.IsEarly = false
+		return first
+	case !r.Allowed(), s.denials.stale.Has(reason):
+	case s.isDeniedAgain(ctx, first.Step):
+		s.denials.genuine.Insert(reason)
+		return first
+	default:
+		s.denials.stale.Insert(reason)
+		s.program.NoteSlowness("a request")
+	}
+	return r
+}
+
+func (s *Sender) sendAfterCaches(ctx context.Context, step check.Step) *check.Result {
+	later := step
+	later.Timing = check.AfterCaches
+	r := s.sendOnce(ctx, later)
+	r.Step = step
+	return r
+}
+
+// isDeniedAgain reports whether a step is denied in one of some more requests, each with current
+// caches. A stale cache then does not explain the first denial.
+func (s *Sender) isDeniedAgain(ctx context.Context, step check.Step) bool {
+	const requests = 5
+	for range requests {
+		if s.sendAfterCaches(ctx, step).Denied() {
+			return true
+		}
+	}
+	return false
 }

@@ -17,7 +17,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -26,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -67,17 +67,17 @@ type Sender struct {
 
 // New returns a sender that has stored nothing, and makes dry runs by default.
 func New(
-	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
+	p *project.Project, api *apiclient.Client, tested *program.Program, forwarder *forwarder.Server,
 	registration *registration.Manager, counts *reach.Counts,
 ) *Sender {
 	s := &Sender{
-		project: p, api: api, program: program, forwarder: forwarder, detector: forwarder.Detector(),
+		project: p, api: api, program: tested, forwarder: forwarder, detector: forwarder.Detector(),
 		registration: registration, counts: counts, exits: newExits(), denials: newDenials(),
 		finalizers: map[*check.Sample][]string{},
 	}
 	s.storage = &storage{
-		api: api, clock: p.Waits.Clock, program: program, registration: registration, deleteAsUser: s.DeleteAsUser,
-		uids: map[string]string{},
+		api: api, clock: p.Waits.Clock, program: tested, registration: registration, deleteAsUser: s.DeleteAsUser,
+		uids: map[string]string{}, setupWrites: program.Writes{},
 	}
 	return s
 }
@@ -91,8 +91,9 @@ func (s *Sender) Send(ctx context.Context, step check.Step) *check.Result {
 	r := s.sendOnce(ctx, step)
 	r = s.repeatAfterFatalStatus(ctx, r)
 	r = s.repeatWithNewIssuer(ctx, r)
+	r = s.repeatIfObjectIsLost(ctx, r)
 	r = s.repeatWhileCachesFill(ctx, r)
-	r = s.repeatWhileCachesAreStale(ctx, r)
+	r = s.repeatIfCachesLag(ctx, r)
 	s.exits.add(r)
 	return r
 }
@@ -113,24 +114,33 @@ func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 	return second
 }
 
-// repeatWhileCachesFill retries a denied step for as long as the webhook's informers may not have
-// seen the step's setup objects.
-func (s *Sender) repeatWhileCachesFill(ctx context.Context, r *check.Result) *check.Result {
-	for pause := s.project.Waits.Reaction; r.Denied() && s.mayLackSetup(r.Step) && ctx.Err() == nil; pause *= 2 {
-		s.project.Waits.Sleep(ctx, pause)
+// repeatIfObjectIsLost stores the object of a step again and repeats the step, if the object was gone
+// before the request. An API server deletes by name when an update removes the last finalizer, so a
+// slow update of the previous object can remove the next one. A controller may delete it too.
+func (s *Sender) repeatIfObjectIsLost(ctx context.Context, r *check.Result) *check.Result {
+	const maxRepetitions = 3
+	for range maxRepetitions {
+		if !s.hasLostObject(ctx, r) {
+			return r
+		}
+		s.storage.state.isChanged = true
 		r = s.sendOnce(ctx, r.Step)
 	}
-	if r.Allowed() && r.HasReached() && r.Without == 0 {
-		s.storage.setUpAt = time.Time{} // the webhook has what it needs
+	if s.hasLostObject(ctx, r) {
+		return &check.Result{Step: r.Step, Calls: r.Calls, Gap: reports.Gap{
+			Key:    "lost " + groupKindOf(r.Old),
+			Reason: "an object that Gatehouse has stored is gone before it can be updated or deleted",
+			Fix:    "If a controller deletes such objects on purpose, accept the gap in a baseline.",
+		}}
 	}
 	return r
 }
 
-// mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may
-// lack it.
-func (s *Sender) mayLackSetup(step check.Step) bool {
-	return step.Timing == check.UntilAllowed && len(step.Setup)+len(step.Namespaces) > 0 && s.program.Proxy().IsUsed() &&
-		s.project.Waits.Clock.Since(s.storage.setUpAt) < s.project.Waits.Caches
+func (s *Sender) hasLostObject(ctx context.Context, r *check.Result) bool {
+	if r.Code != http.StatusNotFound || r.Old == nil || r.Verb == check.Get || r.Denied() || r.Broken != nil {
+		return false
+	}
+	return s.api.Do(ctx, http.MethodGet, s.api.PathOf(r.Old), nil).Code == http.StatusNotFound
 }
 
 func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
@@ -141,8 +151,11 @@ func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 		}
 		s.statuses.remember(stored)
 	}
+	limitHold := func() {}
 	if step.IsDeleting && s.canSend(step) {
-		defer s.holdControllers(ctx, step)()
+		var release func()
+		limitHold, release = s.holdControllers(ctx, step)
+		defer release()
 	}
 	r := &check.Result{Step: step}
 	switch {
@@ -154,6 +167,8 @@ func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	case step.Verb == check.Get:
 		return s.convert(ctx, step)
 	case s.arrangeFor(ctx, step):
+		limitHold()
+		r.IsEarly = step.Timing == check.UntilAllowed && s.program.MayLag()
 		s.makeRequest(ctx, r)
 	default:
 		r.Gap = s.storage.state.gap
@@ -162,15 +177,16 @@ func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 }
 
 // holdControllers keeps the program from writing the object of a step, until release is called. A
-// controller would remove its finalizer before the step does. The hold also ends after a while,
-// because a webhook may wait for such a write.
-func (s *Sender) holdControllers(ctx context.Context, step check.Step) (release func()) {
+// controller would remove its finalizer before the step does. Call limit before the request: the hold
+// then also ends after a while, because a webhook may wait for such a write.
+func (s *Sender) holdControllers(ctx context.Context, step check.Step) (limit, release func()) {
 	// The setup may need the program.
 	s.arrangeFor(ctx, check.Step{Body: step.Old, Setup: step.Setup, Namespaces: step.Namespaces})
 	resume := sync.OnceFunc(s.program.Proxy().HoldWrites(s.api.ResourceOf(step.Old).Resource))
-	timer := s.project.Waits.Clock.AfterFunc(s.project.Waits.HeldWrite, resume)
-	return func() {
-		timer.Stop()
+	stopTimer := func() bool { return false }
+	limit = func() { stopTimer = s.project.Waits.Clock.AfterFunc(s.project.Waits.HeldWrite, resume).Stop }
+	return limit, func() {
+		stopTimer()
 		resume()
 	}
 }
@@ -185,13 +201,18 @@ func (s *Sender) arrange(ctx context.Context, step check.Step) bool {
 
 // arrangeFor is like arrange, but also gives the webhook's informers time to see the changes.
 func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
-	waits := !s.storage.hasSetup(step) || (step.AwaitsInformers && !s.storage.isArranged(step))
+	hasNewSetup := !s.storage.hasSetup(step)
 	isArranged := s.arrange(ctx, step)
-	if waits && s.program.Proxy().IsUsed() {
-		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
+	if hasNewSetup && s.program.Proxy().IsUsed() {
+		s.project.Waits.For(project.ForCaches).Sleep(ctx, s.project.Waits.Reaction)
 	}
-	if step.Timing == check.AfterCaches {
+	switch {
+	case step.Timing == check.AfterCaches:
 		s.program.WaitForCaches(ctx)
+	case step.AwaitsInformers && step.Timing == check.UntilAllowed:
+		s.program.WaitAfter(ctx, s.storage.setupWrites)
+	case step.AwaitsInformers, step.Old == nil: // otherwise, the webhook should get the object as it was stored
+		s.program.CatchUp(ctx)
 	}
 	return isArranged
 }
@@ -199,7 +220,7 @@ func (s *Sender) arrangeFor(ctx context.Context, step check.Step) bool {
 // Prepare stores the objects that a step needs, and gives the webhook's caches time to see them.
 func (s *Sender) Prepare(ctx context.Context, step check.Step) {
 	s.arrange(ctx, step)
-	s.program.WaitForCaches(ctx)
+	s.program.WaitForCachesOf(ctx, s.storage.setupWrites)
 }
 
 // Clear removes the objects of earlier steps from the API server.
@@ -262,7 +283,7 @@ func (s *Sender) roundTrip(
 	s.findDropped(r)
 	hasNoResponse := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
-		s.project.Waits.Sleep(ctx, s.project.Waits.Reaction)
+		s.project.Waits.For(project.ForStackTraces).Sleep(ctx, s.project.Waits.Reaction)
 	}
 	if hasNoResponse {
 		ending, last := s.restartIfEnded(ctx, r)
@@ -467,7 +488,8 @@ func (s *Sender) awaitFinalizers(ctx context.Context, sample *check.Sample) []st
 	if !isWatched || !s.arrange(ctx, sample.Complete(check.Step{Old: object})) {
 		return finalizers
 	}
-	s.project.Waits.Until(ctx, s.project.Waits.Caches, func() bool {
+	s.program.CatchUp(ctx)
+	s.project.Waits.For(project.ForControllers).Until(ctx, s.project.Waits.Caches, func() bool {
 		if stored, err := s.api.Read(ctx, object); err == nil {
 			finalizers = check.FinalizersOf(stored)
 		}

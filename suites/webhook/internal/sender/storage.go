@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
 
@@ -31,6 +32,8 @@ type storage struct {
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when a setup object was last created, or a namespace labeled
+	// setupWrites are the writes that have created or removed a setup, or labeled a namespace.
+	setupWrites program.Writes
 	// namespaces is the field Namespaces of the last step. undoPatches revert it, by their URL paths.
 	namespaces  []Object
 	undoPatches map[string]Object
@@ -105,6 +108,7 @@ func (s *storage) labelNamespaces(ctx context.Context, namespaces []Object) {
 	}
 	s.api.Fail(s.api.WaitUntilInEffect(ctx))
 	s.setUpAt = s.clock.Now()
+	s.setupWrites[corev1.Resource("namespaces")] = s.setUpAt
 }
 
 // objectOf returns the object that a step is about, or nil.
@@ -150,8 +154,13 @@ func (s *storage) removeObject(ctx context.Context) {
 
 // discardObject is like removeObject, but no webhook sees it.
 func (s *storage) discardObject(ctx context.Context) {
-	if s.state.object != nil {
+	switch {
+	case s.state.object == nil:
+	case s.state.isDeleting: // the program has had its moment for finalizers
 		s.api.Fail(s.api.Remove(ctx, s.state.object))
+		s.program.CatchUp(ctx)
+	default:
+		s.api.Fail(s.program.Remove(ctx, s.state.object))
 	}
 	s.state = state{setup: s.state.setup}
 }
@@ -162,7 +171,8 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	for _, object := range slices.Backward(s.state.setup) {
 		if !contains(kept, object) {
 			delete(s.uids, edit.UIDOf(object))
-			s.api.Fail(s.api.Remove(ctx, object))
+			s.api.Fail(s.program.Remove(ctx, object))
+			s.noteSetupWrite(object)
 			hasLateKind = hasLateKind || s.api.IsLateKind(object)
 		}
 	}
@@ -175,6 +185,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 			s.registration.AddCandidate(check.Step{Old: object, Setup: installed})
 			err = s.install(ctx, object)
 			s.setUpAt = s.clock.Now()
+			s.noteSetupWrite(object)
 			hasLateKind = hasLateKind || s.api.IsLateKind(object)
 		}
 		if err == nil {
@@ -187,6 +198,12 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 		s.program.WaitForCaches(ctx)
 	}
 	return errors.Join(errs...)
+}
+
+func (s *storage) noteSetupWrite(object Object) {
+	if r := s.api.ResourceOf(object); r != nil {
+		s.setupWrites[r.GroupResource()] = s.clock.Now()
+	}
 }
 
 // keptFor returns the objects of the current setup that can stay for the next setup. An object

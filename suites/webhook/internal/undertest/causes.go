@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/registration"
 )
 
@@ -63,7 +64,7 @@ func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appeara
 func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, step check.Step) bool {
 	w := s.webhook
 	w.Sender.Store(ctx, step)
-	return w.Waits.Until(ctx, w.Waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
+	return w.Waits.For(project.ForWebhooks).Until(ctx, w.Waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
 }
 
 // goesWithout stores only the setup of a step, and reports whether the webhook or resource a then
@@ -71,7 +72,7 @@ func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, 
 func (s *causeSearch) goesWithout(ctx context.Context, a registration.Appearance, step check.Step) bool {
 	w, onlySetup := s.webhook, check.Step{Setup: step.Setup}
 	w.Sender.Store(ctx, onlySetup)
-	isGone := w.Waits.Until(ctx, w.Waits.Rules, func() bool { return !w.Registration.Stored(ctx).Has(a) })
+	isGone := w.Waits.For(project.ForWebhooks).Until(ctx, w.Waits.Rules, func() bool { return !w.Registration.Stored(ctx).Has(a) })
 	return isGone && !s.comesWith(ctx, a, onlySetup)
 }
 
@@ -85,7 +86,7 @@ func (s *causeSearch) broughtByUser(ctx context.Context, group string) sets.Set[
 	w, brought := s.webhook, sets.New[registration.Appearance]()
 	for _, step := range s.usersObjectsIn(group) {
 		w.Sender.Store(ctx, step)
-		w.Waits.Sleep(ctx, max(w.Waits.Rules, w.Waits.Caches))
+		w.Waits.For(project.ForWebhooks).Sleep(ctx, max(w.Waits.Rules, w.Waits.Caches))
 		brought = brought.Union(w.Registration.Stored(ctx))
 	}
 	s.ofUser[group] = brought

@@ -8,13 +8,11 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
@@ -80,10 +78,12 @@ func (w *Webhook) checkAsStored(
 		if err := w.Cases.RerunOutdated(ctx); err != nil {
 			return summaries, statistics, err
 		}
+		w.Cases.RerunHurried(ctx)
 		first := summaries
 		summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
 		summaries = withLastingFailures(summaries, first)
 		if err == nil {
+			w.Cases.RerunHurried(ctx)
 			w.removeObjects(ctx)
 			isRewritten, err = w.Registration.AwaitComplete(ctx)
 		}
@@ -246,6 +246,11 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	return w.Sender.Send(ctx, step)
 }
 
+// Recheck implements check.UnderTest.
+func (w *Webhook) Recheck(ctx context.Context, r *check.Result) *check.Result {
+	return w.Sender.Recheck(ctx, r)
+}
+
 // TakeRecordedCalls implements check.UnderTest.
 func (w *Webhook) TakeRecordedCalls() []*check.Result {
 	if w.Forwarder == nil { // only the manifests are checked
@@ -264,34 +269,6 @@ func (w *Webhook) LateStackTraces(ctx context.Context) []*check.Result {
 
 // Err implements check.UnderTest.
 func (w *Webhook) Err() error { return cmp.Or(w.API.Err(), w.Program.Lost()) }
-
-// Reconcile lets the controllers of the program work on the object that create has stored, and then
-// on its deletion. It returns their requests for this object that crashed a webhook, or were denied
-// before the deletion.
-func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []*check.Result {
-	take, stop := w.Forwarder.CollectOwn()
-	defer stop()
-	object := create().Object
-	if object == nil {
-		take(ctx)
-		return nil
-	}
-	w.Waits.Sleep(ctx, w.Waits.Caches)
-	w.Program.WaitUntilIdle(ctx)
-	before := take(ctx)
-	w.API.Do(ctx, http.MethodDelete, w.API.PathOf(object), apiclient.DeleteNow())
-	w.Waits.Until(ctx, w.Waits.Idle, func() bool {
-		_, err := w.API.Read(ctx, object)
-		return err != nil
-	})
-	after := take(ctx)
-	failed := slices.Concat(before, slices.DeleteFunc(after, (*check.Result).Denied))
-	return slices.DeleteFunc(failed, func(r *check.Result) bool {
-		var old Object
-		_ = utiljson.Unmarshal(r.Calls[0].Request.OldObject.Raw, &old) // a creation has none
-		return old == nil || edit.UIDOf(old) != edit.UIDOf(object)
-	})
-}
 
 // Lint returns the findings of package lint. If the program changes its webhooks while certain
 // objects exist, each of these states is linted too.

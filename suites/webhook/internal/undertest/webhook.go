@@ -85,6 +85,9 @@ type Webhook struct {
 	samples *samples.Set
 	// unusable has the kinds for which the last Check found no allowed sample.
 	unusable map[schema.GroupVersionResource]*check.UnusableKind
+	// hasPromptControllers says for some resources whether the program has always written their objects
+	// before it first became quiet; see awaitControllers.
+	hasPromptControllers map[schema.GroupResource]bool
 	// hasVaried means that Check has run with variations.
 	hasVaried bool
 	// keepsChanging means that the program has changed its webhooks during both passes of the
@@ -96,7 +99,7 @@ type Webhook struct {
 func NewWebhook(p *project.Project) *Webhook {
 	return &Webhook{
 		Project: p, API: &apiclient.Client{}, Program: &program.Program{}, Counts: reach.NewCounts(),
-		Cases: &cases.Runner{},
+		Cases: &cases.Runner{}, hasPromptControllers: map[schema.GroupResource]bool{},
 	}
 }
 
@@ -172,7 +175,7 @@ func (w *Webhook) assemble(
 	}
 	tables := &runner.UserTables{Runner: caseRunner, User: user}
 	w.API = api
-	w.Program = program.New(w.Project, api, authority, w.Forwarder.IsCalling)
+	w.Program = program.New(w.Project, api, authority, w.Forwarder)
 	w.Registration = registration.NewManager(w.Project, api, w.Program, w.Forwarder)
 	w.Sender = sender.New(w.Project, api, w.Program, w.Forwarder, w.Registration, w.Counts)
 	w.sampler = samples.NewSampler(w.Project, api, w.Program, w.Sender)

@@ -163,6 +163,9 @@ type Proxy struct {
 	writes sync.Map // has a *sync.RWMutex for each resource; see HoldWrites
 	listed sync.Map // has the schema.GroupResource of each list and watch
 
+	traffic    traffic
+	dependents *dependents
+
 	mu       sync.Mutex
 	requests []*Request
 	size     int           // of requests, in bytes
@@ -189,6 +192,7 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 	p := &Proxy{
 		address: l.Addr().String(), caBundle: caBundle, token: token, stopped: make(chan struct{}),
 		transport: &http.Transport{TLSClientConfig: tlsConfig, MaxIdleConnsPerHost: 64},
+		traffic:   traffic{watches: sets.New[*watch]()}, dependents: newDependents(),
 	}
 	quiet := log.New(io.Discard, "", 0)
 	forward := &httputil.ReverseProxy{
@@ -198,7 +202,7 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 		},
 		Transport: p.transport,
 		ModifyResponse: func(r *http.Response) error {
-			return errors.Join(markVersion(r), p.reportCreated(r), p.reportProtected(r))
+			return errors.Join(markVersion(r), p.reportStored(r), p.reportProtected(r))
 		},
 		FlushInterval: -1, // send the events of watches at once
 		ErrorLog:      quiet,
@@ -237,19 +241,29 @@ func replaceBody(response *http.Response, value any) error {
 	return err
 }
 
-// reportCreated calls OnCreated if a response says that an object was created. It takes the name
-// from the response, because a request with generateName does not contain it.
-func (p *Proxy) reportCreated(response *http.Response) error {
-	if p.OnCreated == nil || response.StatusCode != http.StatusCreated {
+// reportStored records the owners of an object that the webhook has created, now or earlier, and
+// calls OnCreated for a new one. It takes the name from the response, because a request with
+// generateName does not contain it.
+func (p *Proxy) reportStored(response *http.Response) error {
+	sent := NewRequest(response.Request)
+	if !sent.IsWrite() || sent.Method == http.MethodDelete || sent.Info().Subresource != "" {
 		return nil
 	}
-	sent := NewRequest(response.Request)
-	if !sent.IsWrite() || sent.Info().Name != "" {
+	isUpdate := response.StatusCode == http.StatusOK && p.dependents.isCreated(sent.Path)
+	if response.StatusCode != http.StatusCreated && !isUpdate {
 		return nil
 	}
 	body, err := peek(response)
-	if name := nameIn(body); name != "" {
-		p.OnCreated(sent.Path + "/" + name)
+	switch stored := metadataIn(body); {
+	case stored.GetName() == "":
+	case sent.Info().Name != "":
+		p.dependents.store(sent.Path, stored.GetOwnerReferences())
+	default:
+		path := sent.Path + "/" + stored.GetName()
+		p.dependents.store(path, stored.GetOwnerReferences())
+		if p.OnCreated != nil {
+			p.OnCreated(path)
+		}
 	}
 	return err
 }
@@ -281,17 +295,17 @@ func peek(response *http.Response) ([]byte, error) {
 	return body, err
 }
 
-// nameIn returns the name of an object in JSON or protobuf, or "".
-func nameIn(body []byte) string {
+// metadataIn returns the metadata of an object in JSON or protobuf. It is empty for another body.
+func metadataIn(body []byte) metav1.Object {
 	var partial metav1.PartialObjectMetadata
 	if json.Unmarshal(body, &partial) == nil {
-		return partial.Name
+		return &partial
 	}
 	decoded, _, _ := scheme.Codecs.UniversalDeserializer().Decode(body, nil, nil) // nil after an error
 	if object, isKnown := decoded.(metav1.Object); isKnown {
-		return object.GetName()
+		return object
 	}
-	return ""
+	return &metav1.ObjectMeta{}
 }
 
 // authenticate returns a handler that rejects requests without the token, because all users of this
@@ -342,17 +356,21 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 			if p.OnWrite != nil {
 				p.OnWrite(*received)
 			}
+			p.dependents.noteDeletion(*received)
+			r.Header.Del("Accept-Encoding") // reportStored reads the response
 		}
-		isWatch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
+		deliver, end := p.traffic.begin(r, *received)
+		defer end()
 		next.ServeHTTP(&responseWriter{ResponseWriter: w, record: setCode, write: func(part []byte) {
 			p.mu.Lock()
 			if received.Code == http.StatusForbidden && bytes.Contains(bytes.ToLower(part), []byte("forbidden: user ")) {
 				received.LacksPermission = true
 			}
 			p.mu.Unlock()
-			if isWatch {
+			if isWatch(r) {
 				p.waitForRelease(r.Context(), received)
 			}
+			deliver()
 		}}, r)
 	})
 }

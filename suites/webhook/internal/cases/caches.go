@@ -1,0 +1,142 @@
+package cases
+
+import (
+	"context"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
+)
+
+// This file decides how long a case waits for the program's caches. A step gets the full wait only if a
+// slow cache could make it pass wrongly. A case that fails without it runs again with it.
+
+// pace says how the steps of a run of a case wait.
+type pace int
+
+const (
+	// quick uses the full wait only where a slow cache could cause a false pass.
+	quick pace = iota
+	// patient uses it after each write.
+	patient
+)
+
+// objectID identifies an object in all versions of its resource. The name is "" for a generated one.
+type objectID struct {
+	resource        schema.GroupResource
+	namespace, name string
+}
+
+func idOf(path string) objectID {
+	r := apiproxy.Request{Path: path}
+	return objectID{r.GroupResource(), r.Info().Namespace, r.Info().Name}
+}
+
+// ownWrites is what a run of a case knows about its writes.
+type ownWrites struct {
+	// times has the time of the last write of each object.
+	times map[objectID]time.Time
+	// isEntangled means that a step has followed the write of another object, or that the case has
+	// changed an object that outlives it. Later cases must not see these writes.
+	isEntangled bool
+}
+
+// except returns the writes of all objects but one.
+func (w *ownWrites) except(excluded objectID) program.Writes {
+	writes := program.Writes{}
+	for id, at := range w.times {
+		if id != excluded && at.After(writes[id.resource]) {
+			writes[id.resource] = at
+		}
+	}
+	return writes
+}
+
+func (c *caseRun) noteWrite(path string) {
+	c.own.times[idOf(path)] = c.runner.project.Waits.Clock.Now()
+}
+
+// WaitForCaches gives the program time to see the earlier writes. Then it reads the webhook
+// configurations again, because the program may have changed them for the setup.
+func (c *caseRun) WaitForCaches(ctx context.Context, changed string, expect format.Expect) {
+	// Any denial would meet such an expectation, also one for a duplicate of a deleted object.
+	acceptsAnyDenial := (expect.Denied != nil && *expect.Denied == "") || expect.Error != nil
+	if acceptsAnyDenial {
+		c.runner.program.WaitForCaches(ctx)
+	}
+	c.waitForOthers(ctx, idOf(changed))
+	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
+}
+
+// waitForOthers waits until the program has seen the objects that a request may depend on: all but
+// the one that it changes.
+func (c *caseRun) waitForOthers(ctx context.Context, changed objectID) {
+	r, others := c.runner, c.own.except(changed)
+	c.own.isEntangled = c.own.isEntangled || len(others) > 0
+	if c.pace == patient {
+		r.program.WaitForCaches(ctx)
+		return
+	}
+	namespaces := corev1.Resource("namespaces") // each case has a new one
+	others[namespaces] = r.api.LastWrite(func(resource schema.GroupResource) bool { return resource == namespaces })
+	for resource, at := range r.undone {
+		if at.After(others[resource]) {
+			others[resource] = at
+		}
+	}
+	r.program.WaitForCachesOf(ctx, others)
+	c.result.isHurried = c.result.isHurried || r.program.MayLag()
+}
+
+// noteCleanup makes later cases wait for the cleanup of this one, if they could depend on it.
+func (c *caseRun) noteCleanup() {
+	if !c.own.isEntangled && len(c.originals) == 0 {
+		return
+	}
+	for id := range c.own.times {
+		c.runner.undone[id.resource] = c.runner.project.Waits.Clock.Now()
+	}
+}
+
+// runCase runs a case. If it fails without the full wait, the result with that wait counts.
+func (r *Runner) runCase(ctx context.Context, c *format.LoadedCase) Result {
+	const passes = 3 // so that a flaky failure rarely looks like a slow cache
+	result := r.runCaseOnce(ctx, c, quick)
+	if result.Outcome != reports.Fail || !result.isHurried || result.Last().HasLastingFailure() {
+		return result
+	}
+	first := result
+	for range passes {
+		result = r.runCaseOnce(ctx, c, patient)
+		switch result.Outcome {
+		case reports.Pass:
+		case reports.Fail:
+			return result
+		default:
+			return first
+		}
+	}
+	r.program.NoteSlowness("the case " + c.ID)
+	return result
+}
+
+// RerunHurried repeats the cases that passed without the full wait, if the program has turned out to be
+// slow.
+func (r *Runner) RerunHurried(ctx context.Context) {
+	if r.program.Slowness() == "" || r.program.LacksServer().Reason != "" {
+		return
+	}
+	for _, c := range r.log {
+		if c.result.isHurried && c.result.Outcome == reports.Pass && ctx.Err() == nil {
+			r.sender.Clear(ctx)
+			c.generation = r.registration.AwaitLasting(ctx)
+			c.result = r.runCaseOnce(ctx, c.loaded, patient)
+			r.notify(c.loaded.ID)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package program
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+)
+
+// This file removes objects with what the program's controllers have made for them. It stands in for
+// the garbage collector of a cluster, which envtest lacks, and for which no request could wait.
+
+// Remove deletes an object, and waits until it and its dependents are gone. The program gets a moment
+// to run its finalizers; those that remain are removed.
+func (p *Program) Remove(ctx context.Context, object Object) error {
+	defer p.CatchUp(ctx)
+	return p.finalize(ctx, object)
+}
+
+func (p *Program) finalize(ctx context.Context, object Object) error {
+	return p.api.RemoveAfter(ctx, object, func() { p.waitUntilQuiet(ctx) })
+}
+
+// collectGarbage deletes the objects of the program whose owners are all gone. It reports whether there
+// were any.
+func (p *Program) collectGarbage(ctx context.Context) (hasDeleted bool) {
+	uids := map[string]string{} // of the owners, by their paths
+	for _, dependent := range p.proxy.Dependents() {
+		exists := func(owner metav1.OwnerReference) bool { return p.ownerExists(ctx, dependent, owner, uids) }
+		if slices.ContainsFunc(dependent.Owners, exists) {
+			continue
+		}
+		p.proxy.ForgetDependent(dependent.Path)
+		stored := p.api.Do(ctx, http.MethodGet, dependent.Path, nil).Fields()
+		if p.api.ResourceOf(stored) != nil && hasOwner(stored, dependent.Owners[0]) {
+			p.api.Fail(p.finalize(ctx, stored))
+			hasDeleted = true
+		}
+	}
+	return hasDeleted
+}
+
+// ownerExists reports whether a cluster would have the owner of a dependent. That includes an owner
+// that this API server has never had, such as the program's pod. uids caches the stored owners.
+func (p *Program) ownerExists(
+	ctx context.Context, dependent apiproxy.Dependent, owner metav1.OwnerReference, uids map[string]string,
+) bool {
+	resource := p.api.ResourceOfOwner(owner)
+	if resource == nil {
+		return true
+	}
+	namespace := apiproxy.Request{Path: dependent.Path}.Info().Namespace
+	path := resource.ObjectPath(Object{"metadata": Object{"namespace": namespace, "name": owner.Name}})
+	if !p.proxy.HasSeenDeletion(path) {
+		return true
+	}
+	if _, isKnown := uids[path]; !isKnown {
+		response := p.api.Do(ctx, http.MethodGet, path, nil)
+		if !response.Succeeded() && response.Code != http.StatusNotFound {
+			return true
+		}
+		uids[path] = edit.UIDOf(response.Fields())
+	}
+	return uids[path] == string(owner.UID)
+}
+
+// hasOwner reports whether an object refers to an owner. Another object may have taken its name.
+func hasOwner(object Object, owner metav1.OwnerReference) bool {
+	references, _ := edit.Get(object, "metadata", "ownerReferences").([]any)
+	return slices.ContainsFunc(references, func(reference any) bool {
+		return edit.Path{"uid"}.Get(reference) == string(owner.UID)
+	})
+}

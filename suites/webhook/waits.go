@@ -1,0 +1,39 @@
+package webhook
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// waitsLine says what a run has waited for, if that was more than half of its time and a few
+// seconds. Otherwise it returns "". slowness says why each wait for caches was a full one, or is "".
+func waitsLine(spent map[project.Purpose]time.Duration, total time.Duration, slowness string) string {
+	const maxPurposes, minTime = 3, 3 * time.Second
+	var waited time.Duration
+	for _, d := range spent {
+		waited += d
+	}
+	if waited <= total/2 || waited < minTime {
+		return ""
+	}
+	purposes := slices.SortedFunc(maps.Keys(spent), func(a, b project.Purpose) int {
+		return cmp.Or(cmp.Compare(spent[b], spent[a]), cmp.Compare(a, b))
+	})
+	var parts []string
+	for _, purpose := range purposes[:min(len(purposes), maxPurposes)] {
+		part := fmt.Sprintf("%.1fs for %s", spent[purpose].Seconds(), purpose)
+		if purpose == project.ForCaches && slowness != "" {
+			part += " (" + slowness + ")"
+		}
+		if spent[purpose] >= waited/10 {
+			parts = append(parts, part)
+		}
+	}
+	return "waited " + strings.Join(parts, ", ")
+}
