@@ -47,7 +47,7 @@ func addShortForms(document *jsonschema.Schema) {
 	}
 	expect, _ := step.Properties.Get("expect")
 	expect.AnyOf = append(slices.Clone(expect.AnyOf),
-		&jsonschema.Schema{Type: "string", Enum: []any{"allowed", "denied", "invalid", "skipped"}})
+		&jsonschema.Schema{Type: "string", Enum: []any{"allowed", "denied", "invalid", "skipped", "answered"}})
 	for pair := step.Properties.Oldest(); pair != nil; pair = pair.Next() {
 		if _, ok := entry.Properties.Get(pair.Key); !ok {
 			entry.Properties.Set(pair.Key, pair.Value)

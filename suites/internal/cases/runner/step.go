@@ -142,6 +142,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
+	step.Expect = step.Expect.For(got.Succeeded())
 	got, failures, err := r.dialect.check(ctx, step, got)
 	r.last.got, r.last.calls = got, calls
 	var found compare.Results

@@ -252,7 +252,7 @@ func (l *loader) identityOf(n *tree.Node) *tree.Node {
 	return object
 }
 
-// fullExpect expands the short forms of expect: a single word (allowed, denied, invalid or skipped)
+// fullExpect expands the short forms of expect: a single word, such as allowed or denied,
 // becomes a mapping, and a file name in expect.object or expect.stored becomes the file's object.
 func (l *loader) fullExpect(n *tree.Node) *tree.Node {
 	if !isLiteral(n) {
@@ -266,11 +266,13 @@ func (l *loader) fullExpect(n *tree.Node) *tree.Node {
 	full := map[string]any{}
 	switch n.Text {
 	case "allowed":
+	case "answered":
+		full[n.Text] = true
 	case "denied", "invalid", "skipped":
 		full[n.Text] = ""
 	default:
-		l.problems.Addf(n, "expect: got %s, want allowed, denied, invalid, skipped, or a mapping such as "+
-			"{denied: TEXT}", n.Describe())
+		l.problems.Addf(n, "expect: got %s, want allowed, denied, invalid, skipped, answered, or a mapping "+
+			"such as {denied: TEXT}", n.Describe())
 	}
 	return tree.Place(tree.FromAny(full), n)
 }

@@ -112,7 +112,7 @@ func TestShortFormErrors(t *testing.T) {
 		{"unknown object", "cases:\n- {create: several.yaml#godo}\n",
 			"p/t.yaml:2:12: several.yaml#godo: the file has no object with this name"},
 		{"unknown word", "cases:\n- {create: good.yaml, expect: deny}\n",
-			`p/t.yaml:2:31: expect: got the string "deny", want allowed, denied, invalid, skipped, or a mapping such as {denied: TEXT}`},
+			`p/t.yaml:2:31: expect: got the string "deny", want allowed, denied, invalid, skipped, answered, or a mapping such as {denied: TEXT}`},
 		{"misspelled verb", "cases:\n- {name: a, creat: good.yaml}\n",
 			`p/t.yaml:2:13: unknown field "creat"; did you mean "create"?`},
 		{"steps and a field of a step", "cases:\n- {name: a, steps: [{create: good.yaml}], expect: denied}\n",
