@@ -53,6 +53,27 @@ func TestNoteIsOutputOfItsTest(t *testing.T) {
 	t.Errorf("no passed test has the note:\n%s", data)
 }
 
+func TestTimesAddUp(t *testing.T) {
+	run := samples.WebhookRun()
+	run.Tests = append(run.Tests, reports.Test{Rule: "slow", Duration: 1500 * time.Millisecond})
+	root, data := write(t, reports.New(run))
+	timeOf := func(nodes ...*node) (sum time.Duration) {
+		for _, n := range nodes {
+			d, _ := time.ParseDuration(n.attrs["time"] + "s") // an error spoils the sum
+			sum += d
+		}
+		return sum
+	}
+	for _, suite := range root.all("testsuite") {
+		if timeOf(suite.all("testcase")...) != timeOf(suite) {
+			t.Errorf("the tests of %s do not add up:\n%s", suite.attrs["name"], data)
+		}
+	}
+	if timeOf(root.all("testsuite")...) != run.End.Sub(run.Start) || !bytes.Contains(data, []byte(`"slow" time="1.500"`)) {
+		t.Errorf("want a slow test, and %s in all:\n%s", run.End.Sub(run.Start), data)
+	}
+}
+
 func TestGolden(t *testing.T) {
 	_, data := write(t, reports.New(samples.BadRun()))
 	samples.Golden(t, "junit.xml", data)

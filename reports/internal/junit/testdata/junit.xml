@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="gatehouse" tests="7" failures="2" errors="1" time="83.000">
-  <testsuite name="envtest/run" tests="1" failures="0" errors="0" skipped="0" time="0.000" timestamp="2026-03-01T12:00:00">
+  <testsuite name="envtest/run" tests="1" failures="0" errors="0" skipped="0" time="82.960" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
@@ -9,7 +9,7 @@
       <property name="gatehouse-version" value="v0.1.0"></property>
       <property name="server-flags" value="--audit-log-path=audit.log"></property>
     </properties>
-    <testcase classname="gatehouse.envtest.run" name="run" time="0.000">
+    <testcase classname="gatehouse.envtest.run" name="run" time="82.960">
       <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
 NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
 checked 3 behaviors in 83.0s on envtest v1.37.3
