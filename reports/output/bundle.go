@@ -16,18 +16,27 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// A bundle is a directory with the evidence of one finding, such as out/failures/CASE. It contains
-// a README and these files.
+// The files of a bundle, besides its README. The last two are optional.
 const (
 	transcriptFile = "transcript.txt"
-	reviewFile     = "review.json" // optional
+	// ReviewFile has Bundle.Review.
+	ReviewFile = "review.json"
+	caseFile   = "case.yaml"
 )
 
-// Save writes the bundle of a finding, a README and its requests and responses, to the directory
-// f.Saved. review is the review that the webhook under test received, or "". Symbolic links at or
-// below f.Saved.Root are replaced, not followed. Save continues after an error and returns all
-// errors.
-func Save(r reports.Result, f reports.Finding, review string) error {
+// Bundle is a directory with the evidence of one finding, such as out/failures/CASE. Its fields are
+// the optional files.
+type Bundle struct {
+	// Review is the review that the webhook under test received, or "".
+	Review string
+	// Case is a table with a case that fails until the bug is fixed, or "".
+	Case string
+}
+
+// Save writes the bundle of a finding, with a README and its requests and responses, to the directory
+// f.Saved. Symbolic links at or below f.Saved.Root are replaced, not followed. Save continues after an
+// error and returns all errors.
+func (b Bundle) Save(r reports.Result, f reports.Finding) error {
 	root := filepath.Clean(f.Saved.Root)
 	put := func(name, content string) error {
 		name = path.Join(filepath.Base(root), f.Saved.Name, name)
@@ -39,11 +48,16 @@ func Save(r reports.Result, f reports.Finding, review string) error {
 	saved := only(r, f)
 	saved.Conformance = r.Conformance // for the statements of behaviors
 	entry := layout.Entries(saved)[0]
-	err := errors.Join(put(layout.BundleReadme, readme(saved, entry)), put(transcriptFile, transcript(saved, entry)))
-	if review != "" {
-		err = errors.Join(err, put(reviewFile, review))
+	text := readme(saved, entry)
+	err := put(transcriptFile, transcript(saved, entry))
+	if b.Review != "" {
+		err = errors.Join(err, put(ReviewFile, b.Review))
 	}
-	return err
+	if b.Case != "" {
+		text += "\n`" + caseFile + "` has a case for your tables. It fails until the bug is fixed.\n"
+		err = errors.Join(err, put(caseFile, b.Case))
+	}
+	return errors.Join(put(layout.BundleReadme, text), err)
 }
 
 // BundleName returns the relative path of the directory in which the requests of the case with this
@@ -123,7 +137,7 @@ func RemoveBundles(dir string) error {
 	}
 	errs := []error{err}
 	for _, bundle := range found {
-		for _, name := range []string{reviewFile, transcriptFile, layout.BundleReadme} {
+		for _, name := range []string{ReviewFile, caseFile, transcriptFile, layout.BundleReadme} {
 			errs = append(errs, os.RemoveAll(filepath.Join(bundle, name)))
 		}
 		for parent := bundle; ; parent = filepath.Dir(parent) {

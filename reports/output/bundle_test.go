@@ -23,14 +23,14 @@ func saveAll(t *testing.T, root string) {
 	for i, c := range cases.Cases {
 		if c.Line == 24 || c.Outcome == reports.Error {
 			cases.Cases[i].Saved = reports.Saved{Root: root, Name: BundleName(c.ID)}
-			if err := Save(cases, cases.Cases[i].Finding(), ""); err != nil {
+			if err := (Bundle{}).Save(cases, cases.Cases[i].Finding()); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	f := webhook.Findings[0]
 	f.Saved.Root = root
-	if err := Save(webhook, f, "{}"); err != nil {
+	if err := (Bundle{Review: "{}"}).Save(webhook, f); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -91,7 +91,7 @@ func TestSaveReturnsErrors(t *testing.T) {
 	if err := os.WriteFile(f.Saved.Root, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := Save(run, f, ""); err == nil || !strings.Contains(err.Error(), "writing "+f.Saved.Root) {
+	if err := (Bundle{}).Save(run, f); err == nil || !strings.Contains(err.Error(), "writing "+f.Saved.Root) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -167,7 +167,7 @@ func (j *job) save(result *reports.Result) error {
 			result.Findings[at].Saved = c.Saved
 		}
 		result.Cases[i] = c
-		errs = append(errs, output.Save(*result, c.Finding(), ""))
+		errs = append(errs, output.Bundle{}.Save(*result, c.Finding()))
 	}
 	return errors.Join(errs...)
 }

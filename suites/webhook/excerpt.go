@@ -54,6 +54,9 @@ func (j *job) excerptOf(f check.Finding, isRepeated bool) []reports.Evidence {
 	if f.ShowsCase {
 		add("if that is deliberate, add the case that --all shows", "")
 	}
+	if f.ShowsRegression {
+		add(regressionTitle, j.webhook.RegressionCase(f))
+	}
 	if f.IsCrash() && isBypassed(f) {
 		add("with failurePolicy Ignore, a cluster admits the request without the webhook", "")
 	}

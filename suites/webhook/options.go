@@ -23,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -133,13 +134,19 @@ type job struct {
 	// cancel ends the context of the servers. It is nil before they start.
 	cancel   context.CancelFunc
 	startErr error
-	// calls has the indexes of the findings in the result whose requests can be saved. Each value is
-	// the webhook call that shows the finding, or nil.
-	calls map[int]*check.Call
+	// withRequests has the findings whose requests can be saved, by their indexes in the result.
+	withRequests map[int]check.Finding
+	// savedReviews has the path of the first saved review of each webhook.
+	savedReviews map[*installation.Webhook]string
+	// leftOut has the ids of the selected rules that Debug does not check.
+	leftOut []string
 }
 
 func newJob(o Options) *job {
-	j := &job{Options: o, webhook: undertest.NewWebhook(project.New()), calls: map[int]*check.Call{}}
+	j := &job{
+		Options: o, webhook: undertest.NewWebhook(project.New()), withRequests: map[int]check.Finding{},
+		savedReviews: map[*installation.Webhook]string{},
+	}
 	j.load = sync.OnceValue(j.read)
 	return j
 }
@@ -233,13 +240,18 @@ func (j *job) selectInFocus() error {
 	}
 	for _, c := range contract.Checks(j.webhook) {
 		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
-		if focus.MatchString(c.ID) && (j.Inputs != NoInputs || createsSamples) {
+		switch {
+		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples:
+		default:
 			j.run.Checks = append(j.run.Checks, c)
 		}
 	}
 	switch {
 	case len(j.cases)+len(j.run.Checks) > 0:
 		return nil
+	case len(j.leftOut) > 0:
+		return fmt.Errorf("--debug leaves out %s, which stops the program or measures time: remove --debug, or "+
+			"select another rule", j.leftOut[0])
 	case j.Inputs == NoInputs:
 		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests, " +
 			"and do not use --focus to select a rule")

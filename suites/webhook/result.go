@@ -9,18 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
@@ -56,7 +52,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 // addWithRequest adds the finding that was made of f, and keeps its request for save.
 func (j *job) addWithRequest(result *reports.Result, rule reports.Rule, finding reports.Finding, f check.Finding) {
 	if f.Check.Needs != check.NeedManifests { // otherwise, there is no request
-		j.calls[len(result.Findings)] = decidingCall(f)
+		j.withRequests[len(result.Findings)] = f
 	}
 	result.Add(rule, finding)
 }
@@ -218,7 +214,10 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		}}
 	}
 	if f.ShowsCase {
-		add("if that is deliberate, add this case", j.caseFor(f))
+		add("if that is deliberate, add this case", j.webhook.AcceptingCase(f))
+	}
+	if f.ShowsRegression {
+		add(regressionTitle, j.webhook.RegressionCase(f))
 	}
 	add("output of the webhook", stacktrace.WithOwnFrames(cmp.Or(f.StackTraces.String(), r.LastOutput, r.Output)))
 	if step.Request != "" {
@@ -227,7 +226,10 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	return evidence
 }
 
-const otherObject = "the other object, which the webhook reads"
+const (
+	otherObject     = "the other object, which the webhook reads"
+	regressionTitle = "this case fails until the bug is fixed"
+)
 
 // titleOf describes the request of a finding, and its input.
 func titleOf(f check.Finding) string {
@@ -243,31 +245,6 @@ func operationText(o check.Operation) string {
 		return operations[o.Index]
 	}
 	return ""
-}
-
-// caseFor returns the YAML of a case that repeats the request of a finding and expects its current
-// outcome. Authors can add the case to a table to declare that the behavior is deliberate.
-func (j *job) caseFor(f check.Finding) string {
-	step, object := f.Result.Step, f.Result.Old
-	if step.Verb == check.Create {
-		object = step.Body
-	}
-	name := format.Object(object).Unstructured().GetNamespace()
-	namespace := j.webhook.Samples().NamespaceFor(f.Input.Sample, name)
-	namespace = edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)
-	context := casetext.Context{Namespace: namespace, Resource: j.webhook.ResourceOf(object).Resource}
-	for _, object := range step.Setup {
-		context.Setup = append(context.Setup, j.webhook.Redactor().Object(object, nil))
-	}
-	step.Body = j.webhook.Redactor().Object(workloads.WithoutToken(step.Body), step.Old)
-	step.Old, step.User = j.webhook.Redactor().Object(workloads.WithoutToken(step.Old), nil), f.Input.Sample.User
-	expect := "allowed"
-	if f.Result.Denied() {
-		expect = "denied"
-	} else if !f.Result.HasReached() {
-		expect = "skipped"
-	}
-	return context.Case(new(casetext.List).NewName(step.ID+" "+f.Field+" is "+expect), step, expect)
 }
 
 // readable splits the body of a webhook's response for display: it returns the response field of

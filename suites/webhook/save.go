@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -21,8 +22,8 @@ const maxSaved = 20
 func (j *job) save(result *reports.Result) (err error) {
 	root, counts, causes := j.Failures, map[string]int{}, sets.New[string]()
 	for i, finding := range result.Findings {
-		call, hasCall := j.calls[i]
-		hasRequests := hasCall || finding.Case != ""
+		found, isOfCheck := j.withRequests[i]
+		hasRequests := isOfCheck || finding.Case != ""
 		isRead := finding.Accepted == "" && (finding.Level != reports.LevelNote || finding.Rule == raceRule().ID) &&
 			(finding.Cause == "" || !causes.Has(finding.Rule+finding.Cause))
 		if !j.SaveFindings || !hasRequests || !isRead || counts[finding.Rule] == maxSaved {
@@ -39,7 +40,11 @@ func (j *job) save(result *reports.Result) (err error) {
 		if c := result.Case(finding.Case); c != nil {
 			c.Saved = result.Findings[i].Saved
 		}
-		err = errors.Join(err, output.Save(*result, result.Findings[i], j.reviewOf(finding, call)))
+		bundle := output.Bundle{Review: j.reviewOf(result.Findings[i], decidingCall(found))}
+		if isOfCheck {
+			bundle.Case = tableOf(j.webhook.RegressionCase(found))
+		}
+		err = errors.Join(err, bundle.Save(*result, result.Findings[i]))
 	}
 	return err
 }
@@ -51,5 +56,16 @@ func (j *job) reviewOf(finding reports.Finding, call *check.Call) string {
 	if deciding == nil {
 		return ""
 	}
+	if j.savedReviews[deciding.Webhook] == "" {
+		j.savedReviews[deciding.Webhook] = filepath.Join(finding.Saved.Dir(), output.ReviewFile)
+	}
 	return deciding.Evidence().Review
+}
+
+// tableOf returns a table with one case, or "" if the case is "".
+func tableOf(regression string) string {
+	if regression == "" {
+		return ""
+	}
+	return "# This case fails until the bug is fixed. Paste it into one of your tables.\ncases:\n" + regression
 }

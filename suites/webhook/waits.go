@@ -35,5 +35,5 @@ func waitsLine(spent map[project.Purpose]time.Duration, total time.Duration, slo
 			parts = append(parts, part)
 		}
 	}
-	return "waited " + strings.Join(parts, ", ")
+	return fmt.Sprintf("waited %.1fs: %s", waited.Seconds(), strings.Join(parts, ", "))
 }

@@ -77,6 +77,9 @@ func (p *Process) Output() string { return p.output.Kept() }
 // long output, only the end is kept.
 func (p *Process) Follow() func() string { return p.output.Follow() }
 
+// CopyOutputTo writes the output of the process to w, the earlier and the later one.
+func (p *Process) CopyOutputTo(w io.Writer) { p.output.CopyTo(w) }
+
 // Done returns a channel that is closed when the process has ended. Descendants may still run.
 func (p *Process) Done() <-chan struct{} { return p.done }
 

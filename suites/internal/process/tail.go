@@ -2,6 +2,7 @@ package process
 
 import (
 	"cmp"
+	"io"
 	"regexp"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ type Tail struct {
 	mu   sync.Mutex
 	kept []byte
 	size int // of all that was written
+	copy io.Writer
 }
 
 // Write implements io.Writer. It never fails.
@@ -24,10 +26,21 @@ func (t *Tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.kept, t.size = append(t.kept, p...), t.size+len(p)
+	if t.copy != nil {
+		_, _ = t.copy.Write(p) // the process must not fail for it
+	}
 	if extra := len(t.kept) - keptSize; extra > keptSize { // copy only now and then, so that Write stays fast
 		t.kept = append(t.kept[:0], t.kept[extra:]...)
 	}
 	return len(p), nil
+}
+
+// CopyTo writes the kept text to w, and from then on all that the Tail gets.
+func (t *Tail) CopyTo(w io.Writer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.copy = w
+	_, _ = w.Write(t.kept) // as in Write
 }
 
 // Follow returns a function that returns the kept text that was written after this call.
@@ -47,8 +60,11 @@ func (t *Tail) String() string { return End(t.Kept()) }
 func (t *Tail) since(offset int) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return string(colorCode.ReplaceAll(t.kept[max(0, len(t.kept)-(t.size-offset)):], nil))
+	return WithoutColors(t.kept[max(0, len(t.kept)-(t.size-offset)):])
 }
+
+// WithoutColors returns a log without the escape sequences for colors and fonts.
+func WithoutColors(log []byte) string { return string(colorCode.ReplaceAll(log, nil)) }
 
 // colorCode matches the escape sequences that set colors and fonts in a terminal.
 var colorCode = regexp.MustCompile(`\x1b\[[0-9;:]*m`)

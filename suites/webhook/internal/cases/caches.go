@@ -64,8 +64,9 @@ func (c *caseRun) noteWrite(path string) {
 // WaitForCaches gives the program time to see the earlier writes. Then it reads the webhook
 // configurations again, because the program may have changed them for the setup.
 func (c *caseRun) WaitForCaches(ctx context.Context, changed string, expect format.Expect) {
+	c.isAnswerEnough = expect.Answered
 	// Any denial would meet such an expectation, also one for a duplicate of a deleted object.
-	acceptsAnyDenial := (expect.Denied != nil && *expect.Denied == "") || expect.Error != nil
+	acceptsAnyDenial := (expect.Denied != nil && *expect.Denied == "") || expect.Error != nil || expect.Answered
 	if acceptsAnyDenial {
 		c.runner.program.WaitForCaches(ctx)
 	}

@@ -32,6 +32,8 @@ type caseRun struct {
 	// before the case changed them. Undo needs both.
 	created, originals []Object
 	writes             []expectedWrite
+	// isAnswerEnough means that the current step would also accept a denial.
+	isAnswerEnough bool
 	// otherWebhook is a webhook in the manifests that matches the resource of the last step, but
 	// that the program does not serve. It may explain a failure, and is nil if there is none.
 	otherWebhook *installation.Webhook

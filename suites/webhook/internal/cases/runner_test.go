@@ -47,6 +47,19 @@ func TestCaseRunsOnceAndLeavesNothing(t *testing.T) {
 	}
 }
 
+func TestAnsweredAcceptsOnlyADecision(t *testing.T) {
+	for name, want := range map[string]reports.Outcome{"allow": reports.Pass, "deny": reports.Pass, "crash": reports.Fail} {
+		for _, policy := range []string{"Fail", "Ignore"} {
+			t.Run(name+" "+policy, func(t *testing.T) {
+				w := start(t, checktest.ConfigMaps+"  failurePolicy: "+policy, creation(name, "answered"))
+				if got := w.Cases.Run(t.Context(), w.Tables.Cases[0]); got.Outcome != want {
+					t.Errorf("got the outcome %s, want %s: %v", got.Outcome, want, got.Failures)
+				}
+			})
+		}
+	}
+}
+
 func TestOutdatedCaseRunsAgain(t *testing.T) {
 	for name, test := range map[string]struct {
 		caseText, before, after string

@@ -33,7 +33,7 @@ type expectedWrite struct {
 // addWrite records the result of a step in c.writes if it is an allowed create or update request.
 // old is the object before an update, or nil.
 func (c *caseRun) addWrite(ctx context.Context, request runner.Request, r check.Result, old Object) {
-	if !r.Allowed() || request.Method == http.MethodGet || request.Method == http.MethodDelete {
+	if !r.Allowed() || c.isAnswerEnough || request.Method == http.MethodGet || request.Method == http.MethodDelete {
 		return
 	}
 	r.Step = check.Step{Verb: check.Create, Subresource: subresourceOf(request), Old: old, User: new(*request.User)}

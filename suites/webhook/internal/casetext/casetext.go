@@ -3,6 +3,7 @@
 package casetext
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -37,6 +38,9 @@ type Context struct {
 	Base object
 	// Resource is the resource of a request whose body has another kind, such as pods for an Eviction.
 	Resource string
+	// StoresRaw means that the old object of a request must not pass the mutating webhooks, as a setup
+	// does.
+	StoresRaw bool
 }
 
 // Fields returns the "namespace" and "setup" fields of a case, and omits those that would be empty.
@@ -91,7 +95,7 @@ func (c Context) name() string {
 // that request. It omits the "expect" field if expect is nil.
 func (c Context) Case(name string, step check.Step, expect any) string {
 	request := c.request(step)
-	if request == nil {
+	if request == nil || step.IsDeleting {
 		return ""
 	}
 	if expect != nil {
@@ -116,8 +120,22 @@ func (c Context) request(step check.Step) (fields []Field) {
 		fields = c.creation(step.Body)
 	case step.Verb == check.Delete:
 		fields = []Field{{"delete", c.identity(step.Old)}}
-	case step.Verb == check.Patch && !step.IsDeleting:
+	case step.Verb == check.DeleteCollection:
+		all := format.Collection{APIVersion: fmt.Sprint(step.Old["apiVersion"]), Kind: fmt.Sprint(step.Old["kind"])}
+		all.FieldSelector = "metadata.name=" + edit.NameOf(step.Old)
+		fields = []Field{{"deletecollection", all}}
+		if namespace := edit.Get(c.local(step.Old), "metadata", "namespace"); namespace != nil {
+			fields = append(fields, Field{"namespace", namespace})
+		}
+	case step.Verb == check.Get:
+		fields = []Field{{"get", edit.With(c.identity(step.Old), step.Version, "apiVersion")}}
+	case step.Verb == check.Patch:
 		fields = []Field{{"patch", c.identity(step.Old)}, {"merge", step.Body}}
+	case step.Verb == check.Apply:
+		fields = []Field{
+			{"patch", c.identity(step.Old)}, {"apply", c.local(step.Body)}, {"fieldManager", "kubectl"},
+			{"options", object{"force": true}},
+		}
 	case step.Verb == check.Post && step.Body != nil:
 		fields = []Field{{"create", step.Body}, {"resource", c.Resource}}
 	case step.Verb == check.Put:
@@ -167,19 +185,30 @@ func (c Context) Format(fields ...Field) string {
 // node returns a YAML mapping with the fields. It replaces the name of the namespace with
 // ${namespace}, and escapes each literal "${".
 func (c Context) node(fields []Field) *tree.Node {
-	references := []string{"${", "$${"}
-	if c.name() != "" {
-		references = append(references, c.name(), "${namespace}")
-	}
 	mapping := &tree.Node{Kind: tree.Map}
 	for _, field := range fields {
 		value, _ := tree.FromValue(field.Value) // no error for plain data
-		if field.Name != "name" {               // the name of a case cannot contain ${...}
-			replaceIn(value, strings.NewReplacer(references...))
+		if steps, isSteps := field.Value.([][]Field); isSteps {
+			for i, step := range steps {
+				value.Items[i] = c.node(step)
+			}
+		} else if field.Name != "name" { // the name of a case cannot contain ${...}
+			replaceIn(value, c.replacer())
 		}
 		mapping = mapping.With(field.Name, value)
 	}
 	return mapping
+}
+
+// Text returns a text as a case must write it.
+func (c Context) Text(text string) string { return c.replacer().Replace(text) }
+
+func (c Context) replacer() *strings.Replacer {
+	references := []string{"${", "$${"}
+	if c.name() != "" {
+		references = append(references, c.name(), "${namespace}")
+	}
+	return strings.NewReplacer(references...)
 }
 
 // replaceIn changes all strings and keys in a node.

@@ -19,7 +19,7 @@ import (
 // stay unchanged if it finds no such operation.
 func (f Finding) Blame(change edit.Change) Finding {
 	field := change.Path
-	f.blamedField = field.Field().Pointer()
+	f.Change, f.blamedField = change, field.Field().Pointer()
 	isInList := func(o Operation) bool { return strings.HasPrefix(o.Pointer, field[:len(field)-1].Pointer()+"/") }
 	for _, isToBlame := range []func(Operation) bool{ // the best evidence first
 		func(o Operation) bool { return isInList(o) && o.writesNewItem(change) },

@@ -59,6 +59,9 @@ type Check struct {
 	// Generalize, if not nil, returns the final KeyPart and Field of a finding, after the check has
 	// seen all inputs. Findings that get the same key become one.
 	Generalize func(Finding) (keyPart, field string)
+	// Expect, if not nil, returns the field expect of a case that sends the request of a finding, and
+	// fails until the bug is fixed. It returns nil if no case can show the bug.
+	Expect func(Finding) any
 	// Run makes the requests of the check and evaluates them. If a webhook gives no valid response
 	// to one of the requests, the input counts as not checked for that webhook.
 	Run Func

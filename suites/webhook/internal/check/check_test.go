@@ -30,6 +30,8 @@ type fake struct {
 	gap      reports.Gap // of each result
 	err      error
 	requests int
+	isStale  bool // until Recheck, each object is denied
+	code     int  // if not 0, the API server fails with it
 	schema   edit.Schema
 	old      func() string // returns the old object of a review
 }
@@ -44,6 +46,12 @@ func (f *fake) Environment() check.Environment {
 		GetsOnlyPodsOf: func(*check.Resource) bool { return false },
 	}
 }
+
+func (f *fake) Recheck(ctx context.Context, r *check.Result) *check.Result {
+	f.isStale = false
+	return f.Send(ctx, r.Step)
+}
+
 func (f *fake) TakeRecordedCalls() []*check.Result              { return nil }
 func (f *fake) LateStackTraces(context.Context) []*check.Result { return nil }
 func (f *fake) Err() error                                      { return f.err }
@@ -59,8 +67,11 @@ func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
 	if f.old != nil {
 		r.Calls[0].Request.OldObject.Raw = []byte(f.old())
 	}
-	if f.denies != nil && f.denies(step.Body) {
-		r.Code, r.Denial = http.StatusForbidden, r.Calls[0]
+	if f.isStale || (f.denies != nil && f.denies(step.Body)) {
+		r.Code, r.Denial, r.IsEarly = http.StatusForbidden, r.Calls[0], f.isStale
+	}
+	if f.code != 0 {
+		r.Code, r.Calls = f.code, nil
 	}
 	return r
 }
@@ -115,6 +126,25 @@ func TestFindingMustOccurAgain(t *testing.T) {
 	got := run(t, tested, check.Options{Checks: []*check.Check{allows()}})
 	if len(got.Findings) > 0 || len(got.Unconfirmed) != 1 {
 		t.Errorf("got %+v, want only an unconfirmed finding", got)
+	}
+}
+
+func TestDenialOfASlowCacheIsNoFinding(t *testing.T) {
+	got := run(t, &fake{isStale: true}, check.Options{Checks: []*check.Check{allows()}})
+	if len(got.Findings)+len(got.Unconfirmed) > 0 || !got.IsComplete() {
+		t.Errorf("got %+v, want a pass", got)
+	}
+}
+
+func TestFailureOfTheAPIServerIsAGap(t *testing.T) {
+	updates := &check.Check{Scope: check.Samples, Run: func(p *check.Pass) check.Outcome {
+		return check.Passed(p.Do(check.Annotating(p.Sample.Object)))
+	}}
+	for code, isGap := range map[int]bool{http.StatusOK: false, http.StatusInternalServerError: true} {
+		got := run(t, &fake{code: code}, check.Options{Checks: []*check.Check{updates}})
+		if gap := got.Gap(); (gap.Reason != "") != isGap {
+			t.Errorf("code %d: got the gap %q", code, gap.Reason)
+		}
 	}
 }
 

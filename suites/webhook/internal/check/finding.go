@@ -34,6 +34,8 @@ type Finding struct {
 	Field, Version string
 	// Operation is the JSON patch operation that causes the finding, or nil; see [Finding.Blame].
 	Operation *Operation
+	// Change is the wrong change of the object, if the finding is about one.
+	Change edit.Change
 	// Effect, Fix and Level, if set, override the values in the check's rule.
 	Effect, Fix string
 	Level       reports.Level
@@ -54,6 +56,8 @@ type Finding struct {
 	// ShowsCase means that the webhook may behave this way on purpose. The report then suggests a
 	// case that expects Result, which the user can add to resolve the finding.
 	ShowsCase bool
+	// ShowsRegression means that the fix prints the case for Check.Expect.
+	ShowsRegression bool
 	// IsAboutRun marks a note that says more about the run than about the webhook.
 	IsAboutRun bool
 	// isFlaky means that only some repetitions have shown the finding.

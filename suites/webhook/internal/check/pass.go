@@ -3,10 +3,12 @@ package check
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
@@ -64,7 +66,20 @@ func (p *Pass) run() {
 		return
 	}
 	outcome := p.check.Run(p)
-	p.conclude(Join(Each(p.used, Unanswered), outcome))
+	p.conclude(Join(Each(p.used, Unanswered), Each(p.used, p.unexpected), outcome))
+}
+
+// unexpected returns a NotChecked outcome if the API server itself has failed to update or delete a
+// stored sample. No webhook gets such a request, but that does not show that the rule does not apply.
+func (p *Pass) unexpected(r *Result) Outcome {
+	hasFailed := r.Code >= http.StatusInternalServerError || r.Code == http.StatusTooManyRequests
+	if !hasFailed || r.Old == nil || r.Verb == Post || r.HasReached() || p.IsEdited() {
+		return Join()
+	}
+	return NotChecked(reports.Gap{
+		Reason: "the API server fails before a webhook gets the request: " + r.ReasonWithoutName(),
+		Fix:    "Correct what the message names, or use another sample.",
+	})
 }
 
 // Context returns the context of the run.

@@ -25,6 +25,8 @@ type Step struct {
 	// needs a finalizer to keep existing.
 	Old        Object
 	IsDeleting bool
+	// IsOlder means that Old lacks what the mutating webhooks would give it now.
+	IsOlder bool
 	// Setup lists the other objects that exist during the request. If it is nil, the sample's setup
 	// is used.
 	Setup []Object
@@ -130,6 +132,14 @@ func Annotating(old Object) Step {
 		Body: edit.With(Object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
 }
 
+// Subject returns the object that the step is about, or nil.
+func (s Step) Subject() Object {
+	if s.Old != nil {
+		return s.Old
+	}
+	return s.Body
+}
+
 // Named returns the step with another id and title.
 func (s Step) Named(id, title string) Step {
 	s.ID, s.Title = id, title
@@ -161,6 +171,9 @@ func AsWritten(object Object) Object {
 	}
 	return edits.Apply(object)
 }
+
+// MadeUpFinalizer is a finalizer that no controller removes.
+const MadeUpFinalizer = "example.com/first"
 
 // FinalizersOf returns metadata.finalizers.
 func FinalizersOf(object Object) []string {

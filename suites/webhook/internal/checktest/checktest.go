@@ -19,9 +19,11 @@ import (
 	"time"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -74,6 +76,9 @@ type Bug struct {
 	// does not test it with generated variations, because TestProjectWithoutABug in package
 	// contract covers all such webhooks.
 	IsIdleIfFixed bool
+	// HasNoCase means that no case can show the bug, although its rule has cases for other bugs.
+	// FailsCaseIfFixed means that the fixed webhook is correct in another way than the case expects.
+	HasNoCase, FailsCaseIfFixed bool
 	// Bare, if not "", runs the webhook without the other webhooks and the controller of
 	// project.go. The value says why that is necessary.
 	Bare string
@@ -170,6 +175,9 @@ type Options struct {
 	Checks func(id string) bool
 	// Waits, if not nil, changes the waits of the check.
 	Waits func(*project.Waits)
+
+	// afterChecks, if not nil, is called while the webhook still runs.
+	afterChecks func(*undertest.Webhook, []check.Summary)
 }
 
 // AllChecks is the value of Options.Checks that selects every check.
@@ -257,6 +265,9 @@ func (f Bug) RunChecks(t testing.TB, o Options) []check.Summary {
 			return found.Key == "default.example.com Widget spec.tier"
 		})
 	}
+	if o.afterChecks != nil {
+		o.afterChecks(env, summaries)
+	}
 	return summaries
 }
 
@@ -298,7 +309,8 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 	// The forwarder keeps this first clock. It also waits during the controller's requests, so it
 	// cannot wait for the controller.
 	env.Waits.Clock = waitingClock{timers.clock, program.Sleep}
-	if err := env.Start(ctx, target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
+	options := target.Options{Name: target.FakeAPI, NoHistory: true, Needs: sets.New(format.NeedRawStore)}
+	if err := env.Start(ctx, options); err != nil {
 		stop()
 		t.Fatal(err)
 	}

@@ -38,6 +38,11 @@ webhooks:
   admissionReviewVersions: [v1]
 `
 
+// Administrator is a manifest that gives the program all permissions.
+const Administrator = `---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: test},
+  roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}`
+
 // NewProject returns a project with the given manifests and a fake clock, so that waits take no
 // time. Its Handler denies objects named "deny" and panics for objects named "crash".
 func NewProject(t *testing.T, manifestText string) *project.Project {
@@ -80,8 +85,13 @@ func Object(t *testing.T, text string) check.Object { return parse(t, text)[0].O
 // commas.
 func Tables(t testing.TB, cases string) *tables.Loaded {
 	t.Helper()
+	return loadTable(t, "cases: ["+cases+"]")
+}
+
+func loadTable(t testing.TB, text string) *tables.Loaded {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "test.yaml")
-	NoError(t, os.WriteFile(path, []byte("cases: ["+cases+"]"), 0o600))
+	NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	loaded, err := tables.Load(tables.Options{}, path)
 	NoError(t, err)
 	return loaded

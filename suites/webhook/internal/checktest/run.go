@@ -9,7 +9,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Run checks for each bug that its rule finds it and passes the fixed webhook.
+// Run checks for each bug that its rule finds it and passes the fixed webhook, and that the case
+// which is saved with the finding does the same.
 //
 // The first bug of each rule must be found with generated variations, and the others with their
 // Edit. The fixed webhook gets generated variations unless IsIdleIfFixed is set, because any input
@@ -23,9 +24,10 @@ func Run(t *testing.T, bugs []Bug) {
 				SkipIfShort(t, "the quick tests have one bug for each property")
 			}
 			t.Parallel()
-			f.ExpectFound(t, Options{IsWhole: isFirst && !testing.Short()})
+			saved := &regression{t: t, bug: f}
+			f.ExpectFound(t, Options{IsWhole: isFirst && !testing.Short(), afterChecks: saved.expectFailure})
 			if !testing.Short() {
-				f.ExpectFixed(t, Options{IsWhole: !f.IsIdleIfFixed})
+				f.ExpectFixed(t, Options{IsWhole: !f.IsIdleIfFixed, afterChecks: saved.expectPass})
 			}
 		})
 	}

@@ -22,7 +22,8 @@ func ownRequestsCheck(w *undertest.Webhook) *check.Check {
 				"may lack these fields.",
 			Source: properties.GoodPractices,
 		},
-		Only: check.Mutating | check.Validating, Needs: check.NeedProxy, Scope: check.Samples,
+		Expect: properties.Succeeds,
+		Only:   check.Mutating | check.Validating, Needs: check.NeedProxy, Scope: check.Samples,
 		Run: on(w, answersOwnRequests),
 	}
 }

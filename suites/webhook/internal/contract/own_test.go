@@ -36,7 +36,7 @@ func ownRequestBugs() []Bug {
 					r.DenyWith(http.StatusInternalServerError, "KeyError")
 				}
 			}},
-		{Rule: "own-requests", Name: "has a controller that ends the process",
+		{Rule: "own-requests", Name: "has a controller that ends the process", HasNoCase: true,
 			Key: "stored example.com/v1 Widget", Want: "the webhook's process ends", Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if isReconciling(r) && !r.IsFixed {

@@ -45,7 +45,7 @@ func (s *Endpoint) NewClient(ctx context.Context, serverName string, caBundle []
 	}
 	c.transport = &http.Transport{
 		DialContext: s.connect, TLSClientConfig: c.TLS.Clone(), MaxIdleConnsPerHost: 128,
-		TLSHandshakeTimeout: time.Minute, MaxResponseHeaderBytes: http.DefaultMaxHeaderBytes,
+		MaxResponseHeaderBytes: http.DefaultMaxHeaderBytes,
 	}
 	return c
 }

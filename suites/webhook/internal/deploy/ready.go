@@ -82,11 +82,17 @@ func describe(probe *corev1.Probe) string {
 // readyTimeout returns how long the process may take to become ready.
 func (c Command) readyTimeout() time.Duration {
 	const maxStartupTime = 5 * time.Minute // the manifests may be a stranger's
-	if c.Run.Ready.Timeout != "" {
+	switch {
+	case c.Debugging != nil:
+		return Unlimited
+	case c.Run.Ready.Timeout != "":
 		return c.Run.ReadyTimeout()
 	}
 	return max(config.DefaultReadyTimeout, min(c.Container.StartupTime, maxStartupTime))
 }
+
+// Unlimited is a timeout that never ends.
+const Unlimited = 100 * 365 * 24 * time.Hour
 
 // waitUntilReady waits until the probes have succeeded and the webhook's port is open.
 func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
@@ -121,8 +127,11 @@ func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
 				"gatehouse.yaml", timeout, err)
 			return &StartError{Err: err, Output: p.Output()}
 		case <-slowStart:
-			awaited := describe(&probes[0])
-			c.Progress(fmt.Sprintf("the webhook is not ready yet: waiting up to %s until %s", timeout, awaited))
+			limit := ""
+			if timeout != Unlimited {
+				limit = " up to " + timeout.String()
+			}
+			c.Progress(fmt.Sprintf("the webhook is not ready yet: waiting%s until %s", limit, describe(&probes[0])))
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(pause):

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -38,6 +39,8 @@ type Command struct {
 	OnStart func(words []string)
 	// Progress, if not nil, gets a line if the start takes long, and warnings.
 	Progress func(line string)
+	// Debugging, if not nil, gets the output of the process, which then has unlimited time to start.
+	Debugging io.Writer
 
 	// ports maps ports in the manifests to the ports that the program uses instead. A restart keeps
 	// them.
@@ -69,6 +72,7 @@ type program interface {
 	Exit() error
 	Output() string
 	Follow() func() string
+	CopyOutputTo(io.Writer)
 	Terminate() error
 }
 
@@ -121,6 +125,9 @@ func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint
 func (s *Endpoint) launch(ctx context.Context, h host, command Command) (err error) {
 	if s.program, s.IsGo, err = h.start(ctx); err != nil {
 		return err
+	}
+	if command.Debugging != nil {
+		s.program.CopyOutputTo(command.Debugging)
 	}
 	return s.waitUntilReady(ctx, command)
 }

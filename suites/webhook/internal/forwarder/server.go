@@ -50,7 +50,8 @@ type Server struct {
 	calls    atomic.Int64 // of admission webhooks, in progress
 	dropped  atomic.Int64 // see DroppedCalls
 	pauses   pauses
-	remote   *remote // nil unless the webhooks run elsewhere
+	remote   *remote    // nil unless the webhooks run elsewhere
+	late     *lateCalls // nil unless the program is debugged
 	recorded recordedCalls
 	own      *ownRequests
 	detector *crash.Detector
@@ -82,6 +83,9 @@ func Start(p *project.Project, authority *certs.Authority) (*Server, error) {
 	s := &Server{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: p.Redactor}
 	if p.Config.URL != "" {
 		s.remote = &remote{}
+	}
+	if p.Debugging != nil {
+		s.late = &lateCalls{byWebhook: map[*installation.Webhook]*lateCall{}}
 	}
 	s.detector = crash.NewDetector(p, crash.Functions{Follow: s.follow, Resend: s.resend, Pause: s.Pause})
 	serviceAccount := p.Manifests.WebhookServiceAccount()
@@ -182,21 +186,9 @@ func (s *Server) Forward(h *installation.Webhook) clientConfig {
 			allow(w, review, nil)
 			return
 		}
-		call := func() *check.Call {
-			c := s.call(r.Context(), h, s.remote.review(h, body, step))
-			c.Request = review.Request
-			return c
-		}
-		var c *check.Call
-		if step == nil {
-			result := s.own.observe(r.Context(), s.follow(), call)
-			c = result.Calls[0]
-			s.recorded.add(result)
-		} else {
-			c = call().Without(step.WithoutOperations)
-			s.update(step, func() { step.Calls = append(step.Calls, c) })
-		}
+		c := s.callFor(r.Context(), step, h, s.remote.review(h, body, step), review.Request)
 		switch {
+		case c == nil: // the API server is gone
 		case c.Problem() != "" && step == nil && s.routeTo(h).failsOpen:
 			allow(w, review, nil)
 		case c.Err != nil:
@@ -207,6 +199,35 @@ func (s *Server) Forward(h *installation.Webhook) clientConfig {
 			_, _ = w.Write(c.Body) // the API server may be gone
 		}
 	})
+}
+
+// callFor sends a review to a webhook, and records the call for a step, which may be nil. It returns nil
+// for a late call; see lateCalls.
+func (s *Server) callFor(
+	ctx context.Context, step *check.Result, h *installation.Webhook, body []byte, request *admissionv1.AdmissionRequest,
+) (c *check.Call) {
+	call := func(ctx context.Context) *check.Call {
+		c := s.call(ctx, h, body)
+		c.Request = request
+		return c
+	}
+	switch {
+	case step == nil:
+		result := s.own.observe(ctx, s.follow(), func() *check.Call { return call(ctx) })
+		s.recorded.add(result)
+		return result.Calls[0]
+	case s.late == nil:
+		c = call(ctx)
+	default:
+		c = s.late.do(ctx, h, request.UID, call)
+		if c == nil {
+			return nil
+		}
+		c.Request, c.Took = request, 0 // the time at a breakpoint says nothing about the webhook
+	}
+	c = c.Without(step.WithoutOperations)
+	s.update(step, func() { step.Calls = append(step.Calls, c) })
+	return c
 }
 
 // call sends a body to a webhook under test.
@@ -287,9 +308,13 @@ func (s *Server) HasOnlyNotFound() bool { return s.hasNotFound.Load() && !s.hasO
 func (s *Server) Connect(endpoint *deploy.Endpoint, clients map[*installation.Webhook]*deploy.Client) {
 	routes := map[*installation.Webhook]route{}
 	for h, client := range clients {
+		limit := check.ResponseLimit(h)
+		if s.late != nil {
+			limit = deploy.Unlimited
+		}
 		routes[h] = route{
 			client: client, path: h.Path(), query: "?timeout=" + h.Timeout().String(),
-			limit: check.ResponseLimit(h), failsOpen: !h.FailsClosed(),
+			limit: limit, failsOpen: !h.FailsClosed(),
 		}
 	}
 	s.Disconnect()

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
@@ -26,7 +27,7 @@ import (
 // volumes of the webhook's container in the manifests.
 func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 	namespace := p.namespace()
-	kubeconfig, err := p.proxy.Kubeconfig(namespace)
+	kubeconfig, err := client.Kubeconfig(p.proxy.RESTConfig(), namespace) // as the in-cluster configuration
 	if err != nil {
 		return nil, err
 	}
@@ -34,6 +35,9 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig,
 		APIServer: p.proxy.Address(), Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
 		CA: p.project.CA, OnStart: func(words []string) { p.info.CommandLine = words }, Progress: p.project.Progress,
+	}
+	if p.project.Debugging != nil {
+		command.Debugging = &lineWriter{project: p.project}
 	}
 	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
 	source.Data = func(ctx context.Context, kind, name string) (map[string][]byte, bool) {

@@ -41,12 +41,18 @@ func TestRecoveriesAreLimited(t *testing.T) {
 	}
 }
 
+// reviews implements program.Reviews.
+type reviews struct{ atomic.Bool }
+
+func (r *reviews) IsCalling() bool { return r.Load() }
+func (r *reviews) IsPaused() bool  { return false }
+
 func TestUndoRevertsOnlyWritesDuringReviews(t *testing.T) {
 	w := start(t)
-	var isReviewing atomic.Bool
+	var isReviewing reviews
 	authority, err := certs.NewAuthority("test")
 	checktest.NoError(t, err)
-	p := program.New(w.Project, w.API, authority, isReviewing.Load)
+	p := program.New(w.Project, w.API, authority, &isReviewing)
 	t.Cleanup(func() { checktest.NoError(t, p.Stop()) })
 	checktest.NoError(t, p.Start(t.Context(), program.Protection{}))
 	secrets := kubernetes.NewForConfigOrDie(p.Proxy().RESTConfig()).CoreV1().Secrets("default")

@@ -51,6 +51,9 @@ type Project struct {
 	// pulls an image. Status gets a line that replaces the previous one.
 	Progress, Status func(line string)
 	Waits            Waits
+	// Debugging, if not nil, gets the lines that the program prints. The program may then stop for any
+	// time, as at a breakpoint.
+	Debugging func(lines string)
 
 	mu       sync.Mutex
 	redactor *secrets.Redactor // nil before its first use

@@ -31,7 +31,8 @@ func bypassChecks() []*check.Check {
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
 			Fix:    fix, Source: source,
 		},
-		Scope: check.Inputs, IsKeyedByInput: true,
+		Expect: isDenied,
+		Scope:  check.Inputs, IsKeyedByInput: true,
 		Run: func(p *check.Pass) check.Outcome {
 			if !p.IsFromDenied && p.Sample.Source != check.Denied {
 				return check.NotApplicable("the values are not those of a denied sample")
@@ -47,7 +48,8 @@ func bypassChecks() []*check.Check {
 			Fix:    fix + onlyIfNew,
 			Source: source,
 		},
-		Scope: check.Inputs,
+		Expect: isDenied,
+		Scope:  check.Inputs,
 		Run: func(p *check.Pass) check.Outcome {
 			if p.IsFromDenied || !p.IsEdited() {
 				return check.NotApplicable("the values are not generated")

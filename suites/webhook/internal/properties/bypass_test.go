@@ -43,7 +43,8 @@ func bypassBugs() []Bug {
 			Admitted: Pod, Denied: latest,
 			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
 		{Rule: "no-bypass", Name: "patches an ephemeral container, but not its denied image",
-			Key: "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
+			FailsCaseIfFixed: true,
+			Key:              "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
 			Admitted: Pod, Denied: latest, Replace: allOfPods,
 			Mutate: func(r *Review) {
 				if r.SubResource == "" {
@@ -62,8 +63,9 @@ func bypassBugs() []Bug {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && (r.Operation == "CREATE" || r.IsFixed), "the size is negative")
 			}},
 		{Rule: "no-bypass.generated", Name: "is registered only for UPDATE",
-			Edit: "spec.size: -1",
-			Key:  "validate.example.com Widget create", Want: "not called for CREATE",
+			HasNoCase: true,
+			Edit:      "spec.size: -1",
+			Key:       "validate.example.com Widget create", Want: "not called for CREATE",
 			Replace: []string{"CREATE, UPDATE", "UPDATE"}, Fix: []string{"[UPDATE", "[CREATE, UPDATE"},
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative") }},
 		{Rule: "no-bypass", Name: "checks only the first container",

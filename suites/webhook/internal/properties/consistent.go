@@ -16,12 +16,15 @@ func consistentChecks() []*check.Check {
 				"only the side effects. Validate all versions of a resource in the same way.",
 			Source: GoodPractices,
 		},
-		Scope: check.Samples, Run: sameDecision,
+		Expect: isSteady,
+		Scope:  check.Samples, Run: sameDecision,
 	}}
 }
 
 // repetitions is how often a request is repeated to see whether the decision changes.
 const repetitions = 5
+
+const anotherTime = "another time"
 
 // dryAndReal creates the input as a dry run, and then for real.
 func dryAndReal(p *check.Pass) (dry, stored *check.Result) {
@@ -41,7 +44,7 @@ func sameDecision(p *check.Pass) check.Outcome {
 	var outcome check.Outcome
 	for _, step := range steps {
 		for range repetitions {
-			outcome = check.Join(outcome, agree(p.Do(step), p.Repeat(step), "another time"))
+			outcome = check.Join(outcome, agree(p.Do(step), p.Repeat(step), anotherTime))
 			if outcome.HasFailed() {
 				return outcome
 			}

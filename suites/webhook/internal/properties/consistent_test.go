@@ -13,8 +13,9 @@ func consistentBugs() []Bug {
 			Key: "validate.example.com create-dry-run", Want: "if only dryRun differs",
 			Validate: func(r *Review) { r.DenyIf(*r.DryRun && !r.IsFixed, "no dry runs") }},
 		{Rule: "consistent", Name: "denies a repeated deletion",
-			Key:  "validate.example.com delete",
-			Want: "the webhook denies this request, but allows it another time",
+			HasNoCase: true,
+			Key:       "validate.example.com delete",
+			Want:      "the webhook denies this request, but allows it another time",
 			Validate: func(r *Review) {
 				if r.Operation == "DELETE" && *r.DryRun {
 					_, isRepeated := r.Shared.LoadOrStore(edit.Get(r.Old, "metadata", "uid"), true)

@@ -79,8 +79,9 @@ func nearlyWaivedBugs() []Bug {
 					r.Client.RESTClient().Get().AbsPath(path).Do(r.HTTP.Context()).Error() != nil)
 			}},
 		{Rule: "answers", Name: "denies with 500 after an exception, or with a stack in its log",
-			Edit: "-spec.size",
-			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: no size",
+			FailsCaseIfFixed: true,
+			Edit:             "-spec.size",
+			Key:              "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: no size",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				if r.Operation == "CREATE" && r.Get("spec", "size") == nil {
@@ -93,8 +94,9 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "answers", Name: "has one message for an exception and for deliberate denials", Inputs: 5,
-			Edit: "-spec.size",
-			Key:  "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: internal error",
+			FailsCaseIfFixed: true,
+			Edit:             "-spec.size",
+			Key:              "validate.example.com create example.com/v1 Widget -spec.size", Want: "an exception: internal error",
 			Serve: func(*Server) {},
 			Validate: func(r *Review) {
 				crashes := r.Get("spec", "color") != nil && r.Get("spec", "size") == nil
@@ -106,8 +108,9 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "answers", Name: "has an exception with the text of a case, or denies that case with one",
-			Edit: "-spec.color",
-			Key:  "validate.example.com create example.com/v1 Widget -spec.color", Want: "an exception: no color",
+			FailsCaseIfFixed: true,
+			Edit:             "-spec.color",
+			Key:              "validate.example.com create example.com/v1 Widget -spec.color", Want: "an exception: no color",
 			Serve: func(*Server) {},
 			Cases: "{name: red, create: " + strings.Replace(Widget, "green", "red", 1) + ", expect: {denied: color}}",
 			Validate: func(r *Review) {
@@ -118,8 +121,9 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "valid-result", Name: "copies a value that only its field allows, or that the validator denies",
-			Edit: "spec.size: -1",
-			Key:  "mutate.example.com create example.com/v1 Widget spec.size", Want: "spec.replicas",
+			FailsCaseIfFixed: true,
+			Edit:             "spec.size: -1",
+			Key:              "mutate.example.com create example.com/v1 Widget spec.size", Want: "spec.replicas",
 			Replace: []string{"replicas: {type: integer}", "replicas: {type: integer, minimum: 0}"},
 			Mutate: func(r *Review) {
 				if size := r.Get("spec", "size"); size != nil && r.Get("spec", "replicas") == nil {
@@ -137,8 +141,9 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "valid-result.defaults", Name: "has a default that is denied, or that does not fit another value",
-			Edit: "-spec.size",
-			Key:  "mutate.example.com create example.com/v1 Widget -spec.size", Want: "the size is too small",
+			FailsCaseIfFixed: true,
+			Edit:             "-spec.size",
+			Key:              "mutate.example.com create example.com/v1 Widget -spec.size", Want: "the size is too small",
 			Admitted: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1),
 			Mutate: func(r *Review) {
 				if r.Get("spec", "color") != nil && r.Get("spec", "size") == nil {
@@ -160,7 +165,8 @@ func nearlyWaivedBugs() []Bug {
 				}
 			}},
 		{Rule: "removable", Name: "denies each deletion with the code 400, or only some",
-			Key: "validate.example.com delete example.com/v1 Widget", Want: "each DELETE with the code 400",
+			FailsCaseIfFixed: true,
+			Key:              "validate.example.com delete example.com/v1 Widget", Want: "each DELETE with the code 400",
 			Validate: func(r *Review) {
 				if r.Object == nil && (!r.IsFixed || edit.Get(r.Old, "spec", "color") != nil) {
 					r.DenyWith(http.StatusBadRequest, "cannot decode")

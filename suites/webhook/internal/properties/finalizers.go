@@ -20,7 +20,7 @@ func finalizing(p *check.Pass, old object) check.Step {
 	if old != nil {
 		finalizers := edit.Path{"metadata", "finalizers"}
 		step.Old = edit.Edits{
-			{Op: edit.Append, Path: finalizers, Value: "example.com/first"},
+			{Op: edit.Append, Path: finalizers, Value: check.MadeUpFinalizer},
 			{Op: edit.Append, Path: finalizers, Value: "example.com/second"},
 		}.Apply(old)
 	}

@@ -23,7 +23,8 @@ func harmlessChecks() []*check.Check {
 				"the webhook changed.",
 			Source: GoodPractices,
 		},
-		Scope: check.Inputs, IsKeyedByInput: true,
+		Expect: Succeeds,
+		Scope:  check.Inputs, IsKeyedByInput: true,
 		Run: harmlessUpdate,
 	}}
 }
@@ -46,6 +47,7 @@ func annotatingOlder(p *check.Pass) check.Step {
 	step := check.Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
 	if created := p.Created(); created.Allowed() && created.IsChanged() {
 		step.Old = edit.With(created.Body, edit.Get(created.Stored(), "metadata", "name"), "metadata", "name")
+		step.IsOlder = true
 	}
 	return step
 }

@@ -38,7 +38,8 @@ func harmlessBugs() []Bug {
 				}
 			}},
 		{Rule: "harmless-update", Name: "cannot decode a Binding, or denies it on purpose",
-			Key: "validate.example.com binding v1 Pod", Want: "each request for binding with the code 400",
+			FailsCaseIfFixed: true,
+			Key:              "validate.example.com binding v1 Pod", Want: "each request for binding with the code 400",
 			Replace: []string{Widgets, strings.Replace(Pods, "[pods]", "[pods, pods/binding]", 1)}, Admitted: Pod,
 			Validate: func(r *Review) {
 				if r.Kind.Kind != "Pod" {

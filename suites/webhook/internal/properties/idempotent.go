@@ -27,7 +27,8 @@ func idempotentChecks() []*check.Check {
 				"restores it from a backup.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
-		Scope: check.Inputs, IsKeyedByInput: true, Run: idempotent,
+		Expect: staysUnchanged,
+		Scope:  check.Inputs, IsKeyedByInput: true, Run: idempotent,
 	}}
 }
 

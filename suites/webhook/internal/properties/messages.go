@@ -34,6 +34,16 @@ func messageChecks() []*check.Check {
 		}
 		return &check.Check{Rule: rule, Scope: check.Inputs, Requests: sendRequests, Observe: observe}
 	}
+	denials := newCheck(denialProblems, reports.Rule{
+		ID: "contract.messages.denials", Level: reports.LevelWarning,
+		Statement: "A denial has a message, and its status code is not a server error (5xx).",
+		Effect:    "Users do not learn why their request is denied, or clients send it again and again.",
+		Fix: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
+			"response.status.code, or use one from 400 to 499. If the webhook really had an internal " +
+			"error, fix that error.",
+		Source: source + "status",
+	})
+	denials.Expect = isDeliberate
 	return []*check.Check{
 		newCheck(disclosedSecrets, reports.Rule{
 			ID: "contract.messages.secrets", Level: reports.LevelWarning,
@@ -42,15 +52,7 @@ func messageChecks() []*check.Check {
 			Fix:       "Name the key of a Secret, not its value.",
 			Source:    source + "status",
 		}),
-		newCheck(denialProblems, reports.Rule{
-			ID: "contract.messages.denials", Level: reports.LevelWarning,
-			Statement: "A denial has a message, and its status code is not a server error (5xx).",
-			Effect:    "Users do not learn why their request is denied, or clients send it again and again.",
-			Fix: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
-				"response.status.code, or use one from 400 to 499. If the webhook really had an internal " +
-				"error, fix that error.",
-			Source: source + "status",
-		}),
+		denials,
 		newCheck(warningProblems, reports.Rule{
 			ID: "contract.messages.warnings", Level: reports.LevelWarning,
 			Statement: "API servers pass each warning on: it has no control characters, and those before it " +

@@ -17,8 +17,9 @@ func messageBugs() []Bug {
 				}
 			}},
 		{Rule: "messages.denials", Name: "denies without a message",
-			Edit: "spec.size: -1",
-			Key:  "validate.example.com message", Want: "has no message",
+			HasNoCase: true,
+			Edit:      "spec.size: -1",
+			Key:       "validate.example.com message", Want: "has no message",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1), map[bool]string{true: "the size is negative"}[r.IsFixed])
 			}},

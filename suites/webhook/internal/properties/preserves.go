@@ -32,8 +32,9 @@ func preservesChecks() []*check.Check {
 				"finding in a baseline.",
 			Source: GoodPractices,
 		},
-		InGo:  "If the webhook encodes the whole object, it loses the fields that its types lack: update the types.",
-		Scope: check.Inputs, Generalize: fields.generalize,
+		Expect: keepsValue,
+		InGo:   "If the webhook encodes the whole object, it loses the fields that its types lack: update the types.",
+		Scope:  check.Inputs, Generalize: fields.generalize,
 		Run: func(p *check.Pass) check.Outcome { return preservesFields(p, fields) },
 	}, {
 		Rule: reports.Rule{

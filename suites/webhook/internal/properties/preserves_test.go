@@ -35,7 +35,8 @@ func preservesBugs() []Bug {
 				}
 			}},
 		{Rule: "preserves", Name: "removes a field, or moves it",
-			Key: "mutate.example.com Widget spec.color", Want: "removes spec.color",
+			FailsCaseIfFixed: true,
+			Key:              "mutate.example.com Widget spec.color", Want: "removes spec.color",
 			Mutate: func(r *Review) {
 				if color := r.Get("spec", "color"); color != nil {
 					r.Object = edit.Without(r.Object, "spec", "color")
@@ -53,7 +54,8 @@ func preservesBugs() []Bug {
 				}
 			}},
 		{Rule: "preserves", Name: "removes groups, or records those of the user",
-			Key: "mutate.example.com Widget spec.groups", Want: "removes spec.groups",
+			FailsCaseIfFixed: true,
+			Key:              "mutate.example.com Widget spec.groups", Want: "removes spec.groups",
 			Replace:  []string{"color: {", "groups: {type: array, items: {type: string}}\n              username: {"},
 			Admitted: strings.Replace(Widget, "size: 3, color: green", "groups: [a]", 1),
 			Mutate: func(r *Review) {

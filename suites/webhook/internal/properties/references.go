@@ -25,7 +25,8 @@ func referenceChecks() []*check.Check {
 			Fix:    allowRemovals,
 			Source: "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
 		},
-		Run: withoutReferences,
+		Expect: Succeeds,
+		Run:    withoutReferences,
 	}}
 }
 

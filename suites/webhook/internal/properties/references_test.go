@@ -44,7 +44,8 @@ func referenceBugs() []Bug {
 				r.DenyIf(err != nil && r.Object != nil && !mayFinalize(r), "unknown color")
 			}},
 		{Rule: "removable.references", Name: "does not protect an object that it needs", Setup: palette,
-			Key: "validate.example.com Widget finalize-without-ConfigMap", Want: "as Argo CD does: unknown color",
+			FailsCaseIfFixed: true,
+			Key:              "validate.example.com Widget finalize-without-ConfigMap", Want: "as Argo CD does: unknown color",
 			Replace: []string{Widgets, Widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
 				`resources: [configmaps]}`},
 			Validate: func(r *Review) {

@@ -24,18 +24,20 @@ func removableChecks() []*check.Check {
 			Fix:    allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
 			Source: source,
 		},
-		Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
+		Expect: isFinalized,
+		Scope:  check.Inputs, IsKeyedByInput: true, Run: removable,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.removable.older", Level: reports.LevelNote,
 			Statement: "An object that was created before the webhook was installed can be corrected and " +
-				"removed. The finding is a warning if the webhook's own process adds a finalizer that it " +
-				"cannot remove.",
+				"removed, also if it lacks a default that the webhook sets now. The finding is a warning if the " +
+				"webhook's own process adds a finalizer that it cannot remove.",
 			Effect: "Objects that are older than a validation may be impossible to correct or to remove.",
 			Fix:    allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
 			Source: source,
 		},
-		Scope: check.Inputs, Run: removableIfOlder,
+		Expect: Succeeds,
+		Scope:  check.Inputs, Run: removableIfOlder,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.removable.protected", Level: reports.LevelWarning,
@@ -45,7 +47,8 @@ func removableChecks() []*check.Check {
 				"purpose.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest.oldObject",
 		},
-		Scope: check.Samples, Run: someAreDeletable,
+		Expect: Succeeds,
+		Scope:  check.Samples, Run: someAreDeletable,
 	}}
 }
 
@@ -189,11 +192,37 @@ func updatableIfOlder(p *check.Pass) check.Outcome {
 	if p.IsEdited() || !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE") {
 		return notMatched("an UPDATE of a sample")
 	}
+	const older = "an object that lacks the changes of the mutating webhook "
 	r := p.Do(annotatingOlder(p))
+	if r.Old == nil {
+		return check.NotApplicable("the mutating webhooks do not change the sample")
+	}
+	if own := finalizeOwnIfOlder(p, r.Old); own != nil {
+		return check.Failed(check.Finding{
+			Result: own, Level: reports.LevelWarning, KeyPart: p.ResourceOf(r.Old).Kind + " older-" + own.ID,
+			Message: older + staysWith(own) + deniesRemoval, Reason: own.Reason(), ShowsRegression: true,
+			Effect: "After an upgrade that adds such a default, nobody can delete the objects from before it.",
+			Fix: "Let an update set a field that the old object lacks to its default, or set the default only in a " +
+				"CREATE. Keep the case above in a table: it fails until then.",
+		})
+	}
 	if r.Denied() && p.Do(check.Annotating(p.Created().Stored())).Allowed() {
-		return failedForKind(p, r, "an object that lacks the changes of the mutating webhook cannot be updated")
+		return failedForKind(p, r, older+"cannot be updated")
 	}
 	return check.Passed(r)
+}
+
+// finalizeOwnIfOlder returns the denied update with which the operator removes its finalizer from old,
+// the sample without the changes of the mutating webhooks. It returns nil unless only these changes
+// make the difference.
+func finalizeOwnIfOlder(p *check.Pass, old object) *check.Result {
+	step := finalizingOwn(p, p.Sample, old)
+	step.IsOlder = true
+	own := p.Do(step)
+	if !own.Denied() || isProtected(p, old) || !p.Do(finalizingOwn(p, p.Sample, p.Created().Stored())).Allowed() {
+		return nil
+	}
+	return own
 }
 
 func finalizableIfOlder(p *check.Pass, old object) check.Outcome {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,6 +89,15 @@ func removableBugs() []Bug {
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
 			}},
+		{Rule: "removable.older", Name: "has a new default for an immutable field",
+			Finalizer: ownFinalizer, Level: reports.LevelWarning,
+			Key: "validate.example.com Widget older-finalize-own", Want: "lacks the changes of the mutating webhook",
+			Admitted: strings.Replace(Widget, "size: 3", "size: 3, class: fancy", 1),
+			Validate: func(r *Review) {
+				old := edit.Get(r.Old, "spec", "tier")
+				isChanged := r.Operation == "UPDATE" && old != r.Get("spec", "tier")
+				r.DenyIf(isChanged && !(old == nil && r.IsFixed), "the tier is immutable")
+			}},
 		{Rule: "removable.older", Name: "lets only its controller's finalizer go",
 			Edit: "spec.size: -1", Finalizer: ownFinalizer,
 			Key: "validate.example.com Widget finalize", Want: "only with other finalizers",
@@ -117,7 +127,8 @@ func removableBugs() []Bug {
 				r.DenyIf(isNegative && r.Object != nil && !r.IsDeleting(), "the size is negative")
 			}},
 		{Rule: "removable.protected", Name: "protects all objects, or only some",
-			Key: "validate.example.com Widget", Want: "and of all its variations",
+			FailsCaseIfFixed: true,
+			Key:              "validate.example.com Widget", Want: "and of all its variations",
 			Validate: func(r *Review) {
 				isInUse := edit.Get(r.Old, "spec", "color") != nil || !r.IsFixed
 				r.DenyIf(r.Operation == "DELETE" && isInUse, "it is in use")

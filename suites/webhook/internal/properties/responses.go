@@ -22,7 +22,8 @@ func responseChecks() []*check.Check {
 				"certificate in ${certDir}. If the server has its own certificate, set --ca or caBundle.",
 			Source: "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle",
 		},
-		Scope: check.Samples, Requests: sendRequests, Observe: isTrusted,
+		Expect: Succeeds,
+		Scope:  check.Samples, Requests: sendRequests, Observe: isTrusted,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.path", Level: reports.LevelFailure,
@@ -32,7 +33,8 @@ func responseChecks() []*check.Check {
 				"Ignore the query parameter timeout, which API servers add.",
 			Source: "k8s.io/api admissionregistration/v1 ServiceReference.path",
 		},
-		Scope: check.Samples, Requests: sendRequests, Observe: isServed,
+		Expect: Succeeds,
+		Scope:  check.Samples, Requests: sendRequests, Observe: isServed,
 	}, {
 		Rule: reports.Rule{
 			ID: check.AnswersRule, Level: reports.LevelFailure,
@@ -41,7 +43,8 @@ func responseChecks() []*check.Check {
 			Fix:       lookForReason + " Answer each review with status 200 and an AdmissionReview, even to deny it.",
 			Source:    Reference + "#response",
 		},
-		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: hasValidResponse,
+		Expect: Succeeds,
+		Scope:  check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: hasValidResponse,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.answers.exceptions", Level: reports.LevelWarning,

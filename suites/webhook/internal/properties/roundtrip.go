@@ -33,7 +33,8 @@ func roundTripChecks() []*check.Check {
 				"annotation, and restore it on the way back.",
 			Source: Versioning,
 		},
-		Scope: check.Inputs, Generalize: fields.generalize,
+		Expect: keepsValue,
+		Scope:  check.Inputs, Generalize: fields.generalize,
 		Run: func(p *check.Pass) check.Outcome { return roundTrip(p, fields) },
 	}, {
 		Rule: reports.Rule{
@@ -43,7 +44,8 @@ func roundTripChecks() []*check.Check {
 			Fix:       lookForReason + " If a value cannot be converted, deny it in admission or in the schema.",
 			Source:    Versioning,
 		},
-		Scope: check.Inputs, IsKeyedByInput: true,
+		Expect: Succeeds,
+		Scope:  check.Inputs, IsKeyedByInput: true,
 		Run: converts,
 	}}
 }
@@ -238,7 +240,7 @@ func losses(
 			l.whole = changes[i]
 		}
 		f := l.finding(last.Title, p.ResourceOf(there.Object), p.SchemaOf(there.Object))
-		f.Result, f.Webhook, f.Version = &last, converterOf(p), to
+		f.Result, f.Webhook, f.Version, f.Change = &last, converterOf(p), to, value
 		f.CausePart = fmt.Sprint(converterOf(p).Name, " ", value.IsRemoval())
 		f.KeyPart = versions + " " + f.KeyPart
 		if l.movedTo == nil {

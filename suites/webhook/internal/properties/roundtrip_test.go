@@ -86,12 +86,13 @@ func roundTripBugs() []Bug {
 				return widget
 			}},
 		{Rule: "round-trip.answers", Name: "fails for a value that the fixed webhook denies",
-			Edit:     "spec.size: -1",
-			Key:      "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
-			Want:     "0 objects, expected 1",
-			Replace:  []string{"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1)},
-			Mutate:   func(*Review) {},
-			Validate: func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
+			FailsCaseIfFixed: true,
+			Edit:             "spec.size: -1",
+			Key:              "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
+			Want:             "0 objects, expected 1",
+			Replace:          []string{"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1)},
+			Mutate:           func(*Review) {},
+			Validate:         func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
 			Convert: func(_ *Review, widget object) object {
 				if edit.Get(widget, "spec", "size") == int64(-1) && edit.Get(widget, "spec", "color") == "green" {
 					return nil
@@ -103,7 +104,8 @@ func roundTripBugs() []Bug {
 			Key:           "conversion.widgets.example.com v1-v2 spec.class", Want: "spec.class is removed",
 			Convert: losing("spec", "class")},
 		{Rule: "round-trip", Name: "does not fill a required field of the other version, or only for an absent value",
-			Key: "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
+			HasNoCase: true,
+			Key:       "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
 			Replace: []string{"*schema", strings.Replace(OnlySpec, "{type: object, x-", "{type: object, required: [paint], x-", 1)},
 			Inputs:  10,
 			Convert: func(r *Review, widget object) object {

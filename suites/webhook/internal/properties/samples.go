@@ -41,7 +41,8 @@ func sampleChecks() []*check.Check {
 			Fix:       "Allow these pods, or exclude their namespace with namespaceSelector.",
 			Source:    GoodPractices,
 		},
-		Scope: check.Samples, IsKeyedByInput: true,
+		Expect: Succeeds,
+		Scope:  check.Samples, IsKeyedByInput: true,
 		Run: admits(check.OwnPod),
 	}, {
 		Rule: reports.Rule{
@@ -52,7 +53,8 @@ func sampleChecks() []*check.Check {
 			Fix:    correctSample + addToSamples,
 			Source: source,
 		},
-		Scope: check.Samples, IsKeyedByInput: true,
+		Expect: Succeeds,
+		Scope:  check.Samples, IsKeyedByInput: true,
 		Run: admits(check.Admitted, check.WorkloadPod),
 	}, {
 		Rule: reports.Rule{
@@ -63,7 +65,8 @@ func sampleChecks() []*check.Check {
 				"oldObject instead. For CREATE, oldObject is null.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.matchConditions",
 		},
-		Scope: check.Inputs, Run: conditionsEvaluate,
+		Expect: Succeeds,
+		Scope:  check.Inputs, Run: conditionsEvaluate,
 	}}
 }
 

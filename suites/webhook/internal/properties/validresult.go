@@ -28,7 +28,8 @@ func validResultChecks() []*check.Check {
 			Fix:    "Make the patch give a valid object for this request too. The API server's message says what is wrong.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
-		Scope: check.Inputs, IsKeyedByInput: true,
+		Expect: Succeeds,
+		Scope:  check.Inputs, IsKeyedByInput: true,
 		Requests: sendRequests, Observe: validResult,
 	}, {
 		Rule: reports.Rule{
@@ -39,7 +40,8 @@ func validResultChecks() []*check.Check {
 				"first. If users must set the field, make it required in the schema.",
 			Source: GoodPractices,
 		},
-		Scope: check.Inputs, IsKeyedByInput: true, Run: allowsDefaults,
+		Expect: Succeeds,
+		Scope:  check.Inputs, IsKeyedByInput: true, Run: allowsDefaults,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.fields", Level: reports.LevelWarning,
@@ -60,7 +62,8 @@ func validResultChecks() []*check.Check {
 			Fix:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
-		Scope: check.Samples, Run: generatedName,
+		Expect: Succeeds,
+		Scope:  check.Samples, Run: generatedName,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.references", Level: reports.LevelWarning,
@@ -71,7 +74,8 @@ func validResultChecks() []*check.Check {
 				"webhook. If the denial is intended, accept the warning in a baseline.",
 			Source: GoodPractices,
 		},
-		Scope: check.References, IsKeyedByInput: true, Run: createReaders,
+		Expect: Succeeds,
+		Scope:  check.References, IsKeyedByInput: true, Run: createReaders,
 	}}
 }
 

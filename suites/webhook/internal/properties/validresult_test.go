@@ -43,7 +43,8 @@ func validResultBugs() []Bug {
 				}
 			}},
 		{Rule: "valid-result.generated-name", Name: "copies a name that does not exist yet",
-			Key: "mutate.example.com create-generate-name metadata.annotations.name", Want: "is still empty",
+			HasNoCase: true,
+			Key:       "mutate.example.com create-generate-name metadata.annotations.name", Want: "is still empty",
 			Mutate: func(r *Review) {
 				if r.Name != "" || !r.IsFixed {
 					r.Set("of "+r.Name, "metadata", "annotations", "name")

@@ -158,6 +158,7 @@ func accepted(h *installation.Webhook) entry {
 
 // Activate registers the webhooks of the running program.
 func (m *Manager) Activate(ctx context.Context) error {
+	m.project.Waits.For(project.ForStart).Sleep(ctx, m.project.Waits.Interval) // for its first requests
 	m.program.CatchUp(ctx)
 	if _, err := m.stored.waitUntilComplete(ctx); err != nil {
 		return err

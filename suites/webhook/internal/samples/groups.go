@@ -243,7 +243,7 @@ func writtenBy(step format.Step, stored []format.Object) format.Object {
 // the source of an object that can be created.
 func sourceOf(step format.Step) (source check.Source, isExpected bool) {
 	switch {
-	case step.Expect.Fails():
+	case step.Expect.Fails(), step.Expect.Answered:
 		return check.Denied, step.Create != nil && step.Expect.Denied != nil
 	case step.Create == nil:
 		return check.Updated, true

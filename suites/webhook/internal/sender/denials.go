@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"time"
 
@@ -18,16 +19,18 @@ import (
 
 // denials is what a Sender knows about denials that follow a write. The sets have results of reasonOf.
 type denials struct {
-	// compared are the reasons that isInDoubt has looked at.
-	compared sets.Set[string]
+	// repeated are the reasons that isInDoubt has seen twice in a row.
+	repeated sets.Set[string]
 	// genuine are those that no cache explains, and stale those that have ended during a wait.
 	genuine, stale sets.Set[string]
-	// lastAllowed is the last CREATE that a webhook has allowed, or nil.
-	lastAllowed *check.Step
+	// lastAllowed is controlFor the last CREATE that a webhook has allowed, or nil. allowedAfter is the
+	// time of the last write before it.
+	lastAllowed  *check.Step
+	allowedAfter time.Time
 }
 
 func newDenials() denials {
-	return denials{compared: sets.New[string](), genuine: sets.New[string](), stale: sets.New[string]()}
+	return denials{repeated: sets.New[string](), genuine: sets.New[string](), stale: sets.New[string]()}
 }
 
 // reasonOf identifies a denial, apart from the values in its message.
@@ -72,13 +75,24 @@ func (s *Sender) repeatIfCachesLag(ctx context.Context, r *check.Result) *check.
 	if r.Verb != check.Create {
 		return r
 	}
+	d, control, lastWrite := &s.denials, controlFor(r), s.program.LastCachedWrite()
+	if lastWrite.Equal(d.allowedAfter) && reflect.DeepEqual(d.lastAllowed, control) { // the cache had caught up
+		r.IsEarly = false
+	}
 	if s.mayBeStale(r) && (s.program.Slowness() != "" || s.isInDoubt(ctx, r)) {
 		r = s.Recheck(ctx, r)
 	}
 	if r.Allowed() && r.HasReached() && r.Without == 0 {
-		s.denials.lastAllowed = new(r.InMode(check.DryRun))
+		d.lastAllowed, d.allowedAfter = control, lastWrite
 	}
 	return r
+}
+
+// controlFor returns a dry run of the request of r.
+func controlFor(r *check.Result) *check.Step {
+	step := r.Named("create-control", "CREATE of an object that was allowed before").InMode(check.DryRun)
+	step.AwaitsInformers = false
+	return &step
 }
 
 // mayBeStale reports whether a slow cache could explain a result.
@@ -87,18 +101,22 @@ func (s *Sender) mayBeStale(r *check.Result) bool {
 	return r.IsEarly && isDeliberate && !s.denials.genuine.Has(reasonOf(r))
 }
 
-// isInDoubt tests the first denial for each reason without a wait. It is in doubt if the webhook now
-// also denies what it has allowed before, or does not repeat the denial.
+// isInDoubt tests a denial without a wait. There is no doubt if the webhook still allows what it has
+// allowed before, and repeats the first denial for each reason.
 func (s *Sender) isInDoubt(ctx context.Context, r *check.Result) bool {
-	if s.denials.compared.Has(reasonOf(r)) {
-		return false
-	}
-	s.denials.compared.Insert(reasonOf(r))
 	control := s.denials.lastAllowed
-	if control != nil && s.storage.hasSetup(*control) && s.sendOnce(ctx, *control).Denied() {
+	if control == nil || !s.storage.hasSetup(*control) || s.sendOnce(ctx, *control).Denied() {
 		return true
 	}
-	return !s.sendOnce(ctx, r.Step).Denied()
+	if s.denials.repeated.Has(reasonOf(r)) {
+		return false
+	}
+	second := s.sendOnce(ctx, r.Step)
+	if !second.Denied() || reasonOf(second) != reasonOf(r) {
+		return true
+	}
+	s.denials.repeated.Insert(reasonOf(r))
+	return false
 }
 
 // Recheck implements check.UnderTest.
@@ -113,7 +131,7 @@ func (s *Sender) Recheck(ctx context.Context, first *check.Result) *check.Result
 	if r.Denied() {
 		r = s.sendAfterCaches(ctx, first.Step)
 	}
-	hasSameKind := func(object Object) bool { return object["kind"] == objectOf(first.Step)["kind"] }
+	hasSameKind := func(object Object) bool { return object["kind"] == first.Subject()["kind"] }
 	switch {
 	case r.Denied() && reasonOf(r) == reason:
 		// A real duplicate of a setup object may get the same denial as a duplicate of a deleted one.

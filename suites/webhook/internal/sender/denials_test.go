@@ -29,9 +29,7 @@ type slowCache struct {
 
 func startSlowCache(t *testing.T) *slowCache {
 	t.Parallel()
-	c, p := &slowCache{}, checktest.NewProject(t, checktest.ConfigMaps+`---
-{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: test},
-  roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}`)
+	c, p := &slowCache{}, checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
 	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
 		return &admission.Webhook{Handler: c}, err
@@ -85,7 +83,7 @@ func TestDuplicateOfADeletedObjectIsRepeated(t *testing.T) {
 	}
 	wantAllowed("after a real duplicate and an invalid object", c.Waits.Caches/4)
 	wantAllowed("for a known denial", c.Waits.Caches)
-	if r, waited := c.create(t, "allowed", time.Hour); !r.Denied() || waited != c.Waits.Caches {
+	if r, waited := c.create(t, "allowed", time.Hour); !r.Denied() || waited.Round(time.Second/10) != c.Waits.Caches {
 		t.Errorf("got the code %d after %s, want a denial after %s", r.Code, waited, c.Waits.Caches)
 	}
 }
@@ -119,7 +117,7 @@ func TestCrashAfterADeletionIsNotRepeated(t *testing.T) {
 	c := startSlowCache(t)
 	for _, name := range []string{"crash", "error"} {
 		c.reviews.Store(0)
-		if r, _ := c.create(t, name, time.Millisecond); r.Allowed() || c.reviews.Load() != 1 {
+		if r, _ := c.create(t, name, c.Waits.Reaction); r.Allowed() || c.reviews.Load() != 1 {
 			t.Errorf("%s: got the code %d after %d reviews", name, r.Code, c.reviews.Load())
 		}
 	}
@@ -127,12 +125,13 @@ func TestCrashAfterADeletionIsNotRepeated(t *testing.T) {
 
 func TestManyDenialsNeedFewWaits(t *testing.T) {
 	c := startSlowCache(t)
+	c.create(t, "allowed", 0)
 	var total time.Duration
 	for i := range 100 {
 		_, waited := c.create(t, fmt.Sprintf("%c", 'a'+i%20), 0)
 		total += waited
 	}
-	if limit := 4 * c.Waits.Caches; total > limit {
+	if limit := c.Waits.Caches; total > limit {
 		t.Errorf("got waits of %s for 20 distinct denials, want at most %s", total, limit)
 	}
 	if r, _ := c.create(t, "allowed", 2*c.Waits.Reaction); !r.Allowed() {

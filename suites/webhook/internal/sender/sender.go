@@ -25,7 +25,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -112,35 +111,6 @@ func (s *Sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 		r.Circumstance = check.BeforeNewIssuer
 	}
 	return second
-}
-
-// repeatIfObjectIsLost stores the object of a step again and repeats the step, if the object was gone
-// before the request. An API server deletes by name when an update removes the last finalizer, so a
-// slow update of the previous object can remove the next one. A controller may delete it too.
-func (s *Sender) repeatIfObjectIsLost(ctx context.Context, r *check.Result) *check.Result {
-	const maxRepetitions = 3
-	for range maxRepetitions {
-		if !s.hasLostObject(ctx, r) {
-			return r
-		}
-		s.storage.state.isChanged = true
-		r = s.sendOnce(ctx, r.Step)
-	}
-	if s.hasLostObject(ctx, r) {
-		return &check.Result{Step: r.Step, Calls: r.Calls, Gap: reports.Gap{
-			Key:    "lost " + groupKindOf(r.Old),
-			Reason: "an object that Gatehouse has stored is gone before it can be updated or deleted",
-			Fix:    "If a controller deletes such objects on purpose, accept the gap in a baseline.",
-		}}
-	}
-	return r
-}
-
-func (s *Sender) hasLostObject(ctx context.Context, r *check.Result) bool {
-	if r.Code != http.StatusNotFound || r.Old == nil || r.Verb == check.Get || r.Denied() || r.Broken != nil {
-		return false
-	}
-	return s.api.Do(ctx, http.MethodGet, s.api.PathOf(r.Old), nil).Code == http.StatusNotFound
 }
 
 func (s *Sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
@@ -272,9 +242,15 @@ func (s *Sender) roundTrip(
 ) *client.Response {
 	output, requests := s.program.Follow(), s.program.Proxy().Follow()
 	path, _, _ := strings.Cut(request.Path, "?")
-	stop := s.forwarder.Collect(r, *request.User, apiproxy.Request{Path: path}.GroupResource())
-	response := s.api.Send(ctx, request)
-	stop()
+	send := func() *client.Response {
+		defer s.forwarder.Collect(r, *request.User, apiproxy.Request{Path: path}.GroupResource())()
+		return s.api.Send(ctx, request)
+	}
+	before, response := *r, send()
+	for s.forwarder.AwaitLateCalls(ctx) {
+		*r = before
+		response = send()
+	}
 	r.APIRequests = requests()
 	sortValidating(r.Calls)
 	s.fill(r, request.Line(), response)

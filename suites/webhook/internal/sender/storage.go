@@ -80,7 +80,7 @@ func (s *storage) arrange(ctx context.Context, step check.Step) bool {
 	if !s.hasSetup(step) {
 		s.labelNamespaces(ctx, step.Namespaces)
 		isArranged = s.replaceSetup(ctx, step.Setup) == nil
-		if object := objectOf(step); object != nil && len(step.Setup) > 0 {
+		if object := step.Subject(); object != nil && len(step.Setup) > 0 {
 			s.program.AwaitKind(ctx, object)
 		}
 	}
@@ -109,14 +109,6 @@ func (s *storage) labelNamespaces(ctx context.Context, namespaces []Object) {
 	s.api.Fail(s.api.WaitUntilInEffect(ctx))
 	s.setUpAt = s.clock.Now()
 	s.setupWrites[corev1.Resource("namespaces")] = s.setUpAt
-}
-
-// objectOf returns the object that a step is about, or nil.
-func objectOf(step check.Step) Object {
-	if step.Old != nil {
-		return step.Old
-	}
-	return step.Body
 }
 
 // store stores the object of a step, and reports whether the API server has accepted it.

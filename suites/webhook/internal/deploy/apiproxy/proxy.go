@@ -32,8 +32,6 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
-	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
@@ -454,18 +452,6 @@ func (p *Proxy) RESTConfig() *rest.Config {
 		Host: "https://" + p.address, BearerToken: p.token, QPS: -1,
 		TLSClientConfig: rest.TLSClientConfig{CAData: p.caBundle},
 	}
-}
-
-// Kubeconfig returns the content of a kubeconfig file that uses the proxy. Its default namespace
-// should be that of the pod, as in the in-cluster configuration.
-func (p *Proxy) Kubeconfig(namespace string) ([]byte, error) {
-	const name = "gatehouse"
-	config := clientcmdapi.NewConfig()
-	config.Clusters[name] = &clientcmdapi.Cluster{Server: "https://" + p.address, CertificateAuthorityData: p.caBundle}
-	config.AuthInfos[name] = &clientcmdapi.AuthInfo{Token: p.token}
-	config.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name, Namespace: namespace}
-	config.CurrentContext = name
-	return clientcmd.Write(*config)
 }
 
 // Stop stops the proxy and closes all its connections. It returns an error if there were too many

@@ -20,6 +20,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
@@ -87,7 +88,7 @@ func startProxy(t *testing.T, handler http.HandlerFunc) *apiproxy.Proxy {
 // TestProxy tests that the proxy forwards and records requests, including watches.
 func TestProxy(t *testing.T) {
 	proxy := startProxy(t, serveConfigMap)
-	kubeconfig, err := proxy.Kubeconfig("shop")
+	kubeconfig, err := client.Kubeconfig(proxy.RESTConfig(), "shop")
 	if err != nil {
 		t.Fatal(err)
 	}

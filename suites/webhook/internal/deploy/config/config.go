@@ -31,9 +31,9 @@ type File struct {
 	// User sends the samples, the cases that name no user, and their variations. It has all permissions. The default
 	// is gatehouse-user, who is only in the group system:authenticated.
 	User *User `json:"user,omitempty"`
-	// CacheWait is the time that the webhook's caches get to catch up, such as 3s. A request of a
-	// case waits that long after a write of a kind that the webhook watches or lists. The default
-	// and the minimum is 1s.
+	// CacheWait is the time that the webhook's caches get to catch up, such as 3s. If it is set, each
+	// request of a case waits that long after a write of a kind that the webhook watches or lists.
+	// The default and the minimum is 1s.
 	CacheWait string `json:"cacheWait,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target TargetName `json:"target,omitempty"`

@@ -259,6 +259,9 @@ func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, er
 // Output returns the output so far, or at least its last MiB.
 func (p *Process) Output() string { return p.output.Kept() }
 
+// CopyOutputTo writes the output of the process to w, the earlier and the later one.
+func (p *Process) CopyOutputTo(w io.Writer) { p.output.CopyTo(w) }
+
 // Follow returns a function that returns what the process has printed since Follow was called. Of a
 // long output, only the end is kept.
 func (p *Process) Follow() func() string { return p.output.Follow() }
