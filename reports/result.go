@@ -32,6 +32,8 @@ type Result struct {
 	Selection Selection `json:"selection"`
 	// Strict says that warnings and gaps count as failures.
 	Strict bool `json:"strict,omitempty"`
+	// Debug says that the run used --debug. Its verdict is error, whatever it has found.
+	Debug bool `json:"debug,omitempty"`
 	// Exact is true if the run used --exact, which turns differences in wording and missing
 	// optional behaviors into failures.
 	Exact bool `json:"exact,omitempty"`

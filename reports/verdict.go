@@ -46,7 +46,7 @@ const (
 	// VerdictNotConformant replaces VerdictFailed if an API server failed a conformance case.
 	VerdictNotConformant Verdict = "not conformant"
 	// VerdictError means that the run is inconclusive: its environment failed, it was interrupted,
-	// or it checked nothing.
+	// it checked nothing, or it used --debug.
 	VerdictError Verdict = "error"
 )
 
@@ -95,6 +95,8 @@ func worstFirst(findings []Finding) []Finding {
 func verdictOf(r Result) Verdict {
 	n := countOpen(r)
 	switch {
+	case r.Debug:
+		return VerdictError
 	case n.failures > 0 && r.Conformance != nil:
 		return VerdictNotConformant
 	case n.failures > 0, r.Strict && n.warnings > 0:
@@ -163,6 +165,8 @@ func (r Result) Problem() string {
 	switch inError := r.CasesInError(); {
 	case r.Error != "":
 		return r.Error
+	case r.Debug:
+		return "a run with --debug gives no verdict"
 	case len(inError) > 0:
 		return Count(len(inError), KindCase) + " ended in an error: " + Some(inError, 2)
 	case !r.hasEvaluated() && countOpen(r).failures == 0:

@@ -19,6 +19,7 @@ import (
 type webhookFlags struct {
 	webhook.Options
 	reporter
+	isDebugging bool
 }
 
 func webhookCommand() *cobra.Command {
@@ -63,7 +64,8 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
   gatehouse webhook --config gatehouse.yaml --out out
   gatehouse webhook --inputs 0 --explain
   gatehouse webhook --focus contract.answers --inputs 1000
-  gatehouse webhook --baseline baseline.yaml --write-baseline`,
+  gatehouse webhook --baseline baseline.yaml --write-baseline
+  gatehouse webhook --debug --focus my-case -- dlv exec --headless --listen 127.0.0.1:2345 bin/manager --`,
 		Args: onlyProgram,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -83,6 +85,8 @@ To list the rules, run "gatehouse behaviors contract." (with the dot).
 	addWebhookFlags(command, &flags.Options)
 	command.Flags().Lookup("inputs").Usage += "; 0 runs only the cases"
 	command.Flags().BoolVar(&flags.Explain, "explain", false, "print the responses in each case, even if it passed")
+	command.Flags().BoolVar(&flags.isDebugging, "debug", false,
+		"show the program's output, wait at its breakpoints, and keep it running until Ctrl-C; the status is always 3")
 	command.Flags().DurationVar(&flags.RotationWait, "rotation-wait", webhook.DefaultRotationWait,
 		"how long the webhook may take to serve a renewed certificate")
 	flags.addFlags(command, "the cases and the rules whose ids match this regular `EXPRESSION`")
@@ -188,6 +192,9 @@ func runWebhook(cmd *cobra.Command, flags webhookFlags) error {
 		flags.Command = slices.Concat(flags.Command, []string{"--"}, flags.Program)
 	}
 	flags.Failures, flags.SaveFindings = flags.shared.Failures(), true
+	if flags.isDebugging {
+		return debugWebhook(cmd, flags)
+	}
 	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 		flags.OnStart = onStart
 		return webhook.Check(cmd.Context(), flags.Options)

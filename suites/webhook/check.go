@@ -121,7 +121,9 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		run := j.webhook.Config.Run
 		result.Section.Prominent = run != nil && run.Image && !j.isSelection() && ctx.Err() == nil
 	}
-	err = errors.Join(err, j.stop())
+	if j.webhook.Debugging == nil { // otherwise, Debug stops the servers
+		err = errors.Join(err, j.stop())
+	}
 	j.finished = sets.New[string]()
 	for _, c := range j.run.Checks {
 		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
@@ -152,6 +154,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	j.noteProcessDifferences(result)
 	j.noteRequestDifferences(result)
 	j.noteSideEffects(result)
+	j.noteDebugging(result)
 	j.describe(result)
 	result.Waits = waitsLine(j.webhook.Waits.Spent.ByPurpose(), time.Since(result.Start), j.webhook.Program.Slowness())
 	if j.webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
@@ -246,10 +249,14 @@ func (j *job) execute(
 		}
 	}
 	needsServer := func(c *check.Check) bool { return c.Needs != check.NeedManifests }
-	if len(j.cases) > 0 || slices.ContainsFunc(j.run.Checks, needsServer) || len(j.webhook.Manifests.Webhooks) == 0 {
+	hasRequests := len(j.cases) > 0 || slices.ContainsFunc(j.run.Checks, needsServer)
+	if hasRequests || len(j.webhook.Manifests.Webhooks) == 0 || j.webhook.Debugging != nil {
 		if err := j.start(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if j.webhook.Debugging != nil {
+		j.awaitControllers(ctx)
 	}
 	if !j.WriteBaseline { // a new baseline accepts all failures
 		j.announceFailures(early)

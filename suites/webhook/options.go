@@ -242,6 +242,8 @@ func (j *job) selectInFocus() error {
 		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
 		switch {
 		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples:
+		case j.webhook.Debugging != nil && !suitsDebugging(c):
+			j.leftOut = append(j.leftOut, c.ID)
 		default:
 			j.run.Checks = append(j.run.Checks, c)
 		}

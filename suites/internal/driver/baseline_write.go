@@ -158,7 +158,7 @@ func lock(baseline string) (unlock func(), _ error) {
 func whyIncomplete(r reports.Result) string {
 	const maxNames = 20
 	inError := r.CasesInError()
-	if r.Error != "" || len(inError) == 0 {
+	if r.Error != "" || r.Debug || len(inError) == 0 {
 		problem, _, _ := strings.Cut(r.Problem(), "\n")
 		return "the run is incomplete (" + problem + ")"
 	}
