@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
@@ -13,6 +14,7 @@ import (
 
 func webhookInitCommand() *cobra.Command {
 	var o webhook.Options
+	var updates bool
 	confined := confinement{startsProgram: true}
 	command := &cobra.Command{
 		Use:   "init [-- PROGRAM [ARGUMENT...]]",
@@ -23,28 +25,34 @@ allowed request. The cases expect only results that were the same in two runs, a
 
 The command also writes the paths and the program to gatehouse.yaml. In place of a credential in the program's
 arguments, it writes ${env:NAME}, and tells you which environment variable to set. It knows a credential by the
-name of its flag or by its look. It replaces no file.`,
+name of its flag or by its look. It replaces no file.
+
+With --update, it updates that table instead: it renews the messages in the generated cases, and adds cases for
+new denials. It keeps each comment, and each case that you have written or changed. It names each change, and each
+case that still fails; the exit status is then 1.`,
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager --leader-elect=false
-  gatehouse webhook`,
+  gatehouse webhook
+  gatehouse webhook init --update`,
 		Args: onlyProgram,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			warnOfOwnFlags(cmd, args)
 			return confined.run(cmd.Context(), o.Paths(), func(sandbox *source.Sandbox) error {
 				announceConfig(cmd, o.ConfigFile)
 				o.Program, o.Sandbox = args, sandbox
-				return runWebhookInit(cmd, o)
+				return runWebhookInit(cmd, o, updates)
 			})
 		},
 	}
 	confined.addFlags(command)
 	addWebhookFlags(command, &o)
 	o.Tests = []string{"test/admission"}
+	command.Flags().BoolVar(&updates, "update", false, "update the messages and the denials in the existing table")
 	command.Flags().Lookup("config").Usage = "the configuration `FILE` to write; if it exists, it is read"
 	command.Flags().Lookup("tests").Usage = "the `DIR` for the table; default: test/admission"
 	return command
 }
 
-func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
+func runWebhookInit(cmd *cobra.Command, o webhook.Options, updates bool) error {
 	ctx := cmd.Context()
 	if o.Inputs < 1 {
 		return usageError("--inputs: got %d, want a positive number", o.Inputs)
@@ -55,12 +63,31 @@ func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
 	defer collectLessOften()()
 	setGrace(ctx, graceWhileRunning)
 	o.Stdin, o.Progress = cmd.InOrStdin(), progressOf(cmd)
+	if updates {
+		return updateTable(cmd, o)
+	}
 	lines, err := webhook.Init(ctx, o)
 	for _, line := range lines {
 		fmt.Fprintln(cmd.OutOrStdout(), hanging(line))
 	}
 	if err == nil {
 		fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd, o))
+	}
+	return err
+}
+
+func updateTable(cmd *cobra.Command, o webhook.Options) error {
+	if !cmd.Flags().Changed("tests") {
+		o.Tests = nil // gatehouse.yaml names them
+	}
+	update, err := webhook.UpdateTable(cmd.Context(), o)
+	for _, line := range update.Lines {
+		fmt.Fprintln(cmd.OutOrStdout(), hanging(line))
+	}
+	if update.Failed > 0 {
+		fmt.Fprintf(cmd.OutOrStdout(), "failed: %s; fix the webhook, or correct the table yourself\n",
+			reports.Count(update.Failed, reports.KindCase))
+		return exitWith(exitNotConformant)
 	}
 	return err
 }

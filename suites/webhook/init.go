@@ -52,8 +52,8 @@ func Init(ctx context.Context, o Options) (lines []string, err error) {
 	}
 	path := filepath.Join(tests[0], tableName)
 	if exists(path) {
-		return nil, &reports.InputError{Err: fmt.Errorf("%s already exists: remove it, or name another directory "+
-			"with --tests", path)}
+		return nil, &reports.InputError{Err: fmt.Errorf("%s already exists: add --update, remove it, or name "+
+			"another directory with --tests", path)}
 	}
 	table, text, err := (&initializer{Options: o, dir: tests[0]}).table(ctx)
 	if err == nil {
@@ -84,7 +84,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// initializer holds the state of Init, which starts the webhook three times: once to search for
+// initializer holds the state of Init and UpdateTable, which start the webhook once to search for
 // requests, and twice to run them as cases.
 type initializer struct {
 	Options
@@ -92,13 +92,18 @@ type initializer struct {
 	stdin bytes.Buffer // a copy of Stdin, because each start reads the manifests again
 }
 
-// run starts a new API server and the webhook, calls do, and stops both servers.
-func (i *initializer) run(ctx context.Context, do func(*job) error) error {
+func (i *initializer) newJob() *job {
 	j := newJob(i.Options)
 	j.webhook.HasDraftCases = true
 	if i.Stdin != nil {
 		j.Stdin = io.MultiReader(strings.NewReader(i.stdin.String()), io.TeeReader(i.Stdin, &i.stdin))
 	}
+	return j
+}
+
+// run starts a new API server and the webhook, calls do, and stops both servers.
+func (i *initializer) run(ctx context.Context, do func(*job) error) error {
+	j := i.newJob()
 	err := j.launch(ctx)
 	if err == nil {
 		err = j.redact(do(j))
@@ -106,59 +111,84 @@ func (i *initializer) run(ctx context.Context, do func(*job) error) error {
 	return errors.Join(cmp.Or(context.Cause(ctx), err), j.stop())
 }
 
-// table searches for requests, runs them twice as cases, and returns the table with its text.
-func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text string, err error) {
-	shown := progress.New(i.Progress)
-	defer shown.End()
+// search starts the webhook, and searches for the requests of a table.
+func (i *initializer) search(ctx context.Context, shown *progress.Display) (table *scaffold.Table, err error) {
 	err = i.run(ctx, func(j *job) (err error) {
 		j.webhook.Progress = shown.Print
 		table, err = scaffold.Search(ctx, j.webhook, i.dir, check.Options{Inputs: j.run.Inputs, Progress: shown.Show})
 		return err
 	})
 	if err != nil {
-		return &scaffold.Table{}, "", err
+		return &scaffold.Table{}, err
 	}
-	if table.Draft() != "" {
+	return table, nil
+}
+
+// table searches for requests, runs them twice as cases, and returns the table with its text.
+func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text string, err error) {
+	shown := progress.New(i.Progress)
+	defer shown.End()
+	table, err = i.search(ctx, shown)
+	if err == nil && table.Draft() != "" {
 		shown.Show("running the cases twice")
-		text, err = i.runDraft(ctx, table)
+		err = i.withDraft(table.Draft(), func(draft string) error {
+			i.Tests = []string{draft}
+			return i.runTwice(ctx, func(j *job, first, second []cases.Result) error {
+				text = table.Text(ctx, j.webhook, first, second)
+				return nil
+			})
+		})
 	}
 	if err == nil && text == "" {
-		err = errors.New("found no request that the webhook answers: use --samples to add an object that it must allow")
+		err = errNoRequests
 	}
 	return table, text, err
 }
 
-func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text string, err error) {
-	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml") // its paths are relative to i.dir
-	if err := casetext.CreateFile(draft, table.Draft()); err != nil {
-		return "", err
+var errNoRequests = errors.New("found no request that the webhook answers: use --samples to add an object that it " +
+	"must allow")
+
+// withDraft calls do with the path of a hidden file that has a table. The file is in i.dir, where the
+// paths in the table start.
+func (i *initializer) withDraft(text string, do func(path string) error) error {
+	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml")
+	if err := casetext.CreateFile(draft, text); err != nil {
+		return err
 	}
-	defer func() { err = errors.Join(err, os.Remove(draft)) }()
-	i.Tests = []string{draft}
-	runCases := func(j *job) (results []cases.Result) {
-		for _, c := range j.cases {
-			j.webhook.Cases.Run(ctx, c)
-		}
-		j.webhook.Cases.RerunHurried(ctx)
-		for _, c := range j.cases {
-			results = append(results, j.webhook.Cases.ResultOf(c.ID))
-		}
-		return results
-	}
+	return errors.Join(do(draft), os.Remove(draft))
+}
+
+// runTwice runs the cases in i.Tests with two starts of the webhook. It calls evaluate while the second
+// one runs.
+func (i *initializer) runTwice(ctx context.Context, evaluate func(_ *job, first, second []cases.Result) error) error {
 	var first []cases.Result
-	err = i.run(ctx, func(j *job) error {
-		first = runCases(j)
+	err := i.run(ctx, func(j *job) error {
+		first = j.runCases(ctx)
 		j.webhook.Waits.Sleep(ctx, time.Second) // so that timestamps differ between the two runs
-		return nil
+		return j.webhook.Err()
 	})
 	if err != nil {
-		return "", err
+		return err
 	}
-	err = i.run(ctx, func(j *job) error {
-		text = table.Text(ctx, j.webhook, first, runCases(j))
-		return nil
+	return i.run(ctx, func(j *job) error {
+		second := j.runCases(ctx)
+		if err := j.webhook.Err(); err != nil {
+			return err
+		}
+		return evaluate(j, first, second)
 	})
-	return text, err
+}
+
+// runCases returns the results of j.cases, in their order.
+func (j *job) runCases(ctx context.Context) (results []cases.Result) {
+	for _, c := range j.cases {
+		j.webhook.Cases.Run(ctx, c)
+	}
+	j.webhook.Cases.RerunHurried(ctx)
+	for _, c := range j.cases {
+		results = append(results, j.webhook.Cases.ResultOf(c.ID))
+	}
+	return results
 }
 
 // configText returns the content of a gatehouse.yaml for the options. Relative paths are rewritten

@@ -44,6 +44,9 @@ func (l *List) NewName(words ...string) string {
 	return name
 }
 
+// Reserve keeps NewName from returning some names.
+func (l *List) Reserve(names ...string) { l.names = append(l.names, names...) }
+
 // HasCases reports whether NewName was called.
 func (l *List) HasCases() bool { return len(l.names) > 0 }
 

@@ -32,6 +32,8 @@ type request struct {
 	// base is the object from which the request's variation was derived, or nil.
 	base     object
 	isDenied bool // in the search
+	// isNeighbor means that the request is the allowed one that is most similar to the previous request.
+	isNeighbor bool
 	// varying are the patched fields whose values differ when the same review is sent again, such
 	// as timestamps.
 	varying        []edit.Change
@@ -279,5 +281,7 @@ func (s *searcher) addDenial(d denial) {
 	s.add(request{
 		Step: stepFor(base, denied), name: prefix + casetext.Distinction(denied, allowed), base: base, isDenied: true,
 	})
-	s.add(request{Step: stepFor(base, allowed), name: prefix + casetext.Distinction(allowed, denied), base: base})
+	s.add(request{
+		Step: stepFor(base, allowed), name: prefix + casetext.Distinction(allowed, denied), base: base, isNeighbor: true,
+	})
 }

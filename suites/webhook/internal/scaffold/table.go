@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -100,6 +102,7 @@ func (t *Table) header() string {
 	namespace := t.webhook.NewNamespace(check.Namespace)
 	shared := casetext.Context{Namespace: edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)}
 	return "# What the webhook did when gatehouse webhook init ran. Correct each case in which that is wrong.\n" +
+		"# init --update renews the message of a case only while the checksum beside its name fits the case.\n" +
 		shared.Format(shared.Fields()...) + "cases:\n"
 }
 
@@ -156,27 +159,26 @@ func (t *Table) Draft() string {
 // running.
 func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, second []cases.Result) string {
 	var list casetext.List
-	remark := func(r request, text string) {
-		list.Comment("%s %s", r.name, text)
-		t.Remarks = append(t.Remarks, r.name+" "+text)
-	}
-	for i, r := range t.requests {
-		a, b := responseOf(first[i]), responseOf(second[i])
-		switch {
-		case cmp.Or(a.problem, b.problem, r.problem) != "":
-			remark(r, "is left out: "+cmp.Or(a.problem, b.problem, r.problem))
-			continue
-		case r.Verb == check.Delete && a.Denied() && a.Denial.IsBadRequest():
-			remark(r, "is left out, because the webhook probably cannot decode it (code 400): "+a.Reason())
-			continue
-		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
-			remark(r, "is left out, because its outcome differed between two runs")
-			continue
-		case a.Denied() && r.isForSample:
-			remark(r, "is a sample, but it is denied: "+cmp.Or(a.reason, a.Reason()))
+	isDenied := map[string]bool{} // by the kinds that reach a webhook
+	for _, c := range t.finish(ctx, server, first, second) {
+		if c.remark != "" {
+			list.Comment("%s %s", c.name, c.remark)
+			t.Remarks = append(t.Remarks, c.name+" "+c.remark)
 		}
-		list.NewName(r.name)
-		list.WriteString(t.caseOf(r, expectation(ctx, server, r, a, b)))
+		if c.expect == nil {
+			continue
+		}
+		list.NewName(c.name)
+		list.WriteString(t.caseOf(c.request, c.expect))
+		if kind := fmt.Sprint(c.Subject()["kind"]); c.response.HasReached() && c.Version == "" {
+			isDenied[kind] = isDenied[kind] || (c.response.Denied() && !c.isForSample)
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(isDenied)) {
+		if !isDenied[kind] {
+			t.Remarks = append(t.Remarks, "wrote no denial for "+kind+", because Gatehouse found no variation that is "+
+				"denied; if the webhook must deny some, add these cases yourself")
+		}
 	}
 	for _, h := range server.Served() {
 		if !h.IsConversion && !server.Reached(h) {
@@ -187,7 +189,44 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 	if !list.HasCases() {
 		return ""
 	}
-	return t.header() + list.String()
+	return string(withChecksums(casetext.Document(t.header() + list.String())))
+}
+
+func withChecksums(generated casetext.Document) casetext.Document {
+	return generated.WithChecksums(func(casetext.Entry) bool { return true })
+}
+
+// finishedCase is a request with the results of its two runs.
+type finishedCase struct {
+	request
+	response response
+	// expect is nil if the case is left out. remark says why, or what the author should know.
+	expect any
+	remark string
+}
+
+// finish decides what each request should expect. Its arguments are those of Text.
+func (t *Table) finish(ctx context.Context, server *undertest.Webhook, first, second []cases.Result) []finishedCase {
+	all := make([]finishedCase, len(t.requests))
+	for i, r := range t.requests {
+		a, b := responseOf(first[i]), responseOf(second[i])
+		c := finishedCase{request: r, response: a}
+		switch {
+		case cmp.Or(a.problem, b.problem, r.problem) != "":
+			c.remark = "is left out: " + cmp.Or(a.problem, b.problem, r.problem)
+		case r.Verb == check.Delete && a.Denied() && a.Denial.IsBadRequest():
+			c.remark = "is left out, because the webhook probably cannot decode it (code 400): " + a.Reason()
+		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
+			c.remark = "is left out, because its outcome differed between two runs"
+		case a.Denied() && r.isForSample:
+			c.remark = "is a sample, but it is denied: " + cmp.Or(a.reason, a.Reason())
+			c.expect = expectation(ctx, server, r, a, b)
+		default:
+			c.expect = expectation(ctx, server, r, a, b)
+		}
+		all[i] = c
+	}
+	return all
 }
 
 // response is the result of the last request of a case. The generated name of the case's namespace

@@ -1,0 +1,183 @@
+package webhook
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/scaffold"
+)
+
+// Update is the result of UpdateTable.
+type Update struct {
+	// Lines name each change, and each case that fails.
+	Lines []string
+	// Failed counts the cases of the table that do not pass after the update.
+	Failed int
+}
+
+// UpdateTable updates the table that Init has written. It renews the messages of denials and warnings
+// in the cases that no person has changed, and adds cases for the denials that no table in its directory
+// has. It keeps all other cases and all comments, and never changes the outcome that a case expects.
+//
+// The table is webhook.yaml in the first directory that has one: of Tests, or else of the tests in
+// ConfigFile and test/admission. UpdateTable changes no other file, and writes nothing after an error.
+// The errors are those of Start.
+func UpdateTable(ctx context.Context, o Options) (Update, error) {
+	configPath := config.PathOf(cmp.Or(o.ConfigFile, "."))
+	o.ConfigFile, o.Focus, o.Inputs = "", "", max(o.Inputs, 0)
+	if exists(configPath) {
+		o.ConfigFile = configPath
+	}
+	file, original, err := findTable(o)
+	if err != nil {
+		return Update{}, &reports.InputError{Err: err}
+	}
+	var update Update
+	i := &initializer{Options: o, dir: filepath.Dir(file)}
+	updated, err := tree.EditText(original, func(text string) (_ string, err error) {
+		text, update, err = i.update(ctx, file, text)
+		return text, err
+	})
+	if err != nil {
+		return Update{}, err
+	}
+	if bytes.Equal(updated, original) {
+		update.Lines = append(update.Lines, "did not change "+file)
+		return update, nil
+	}
+	if current, err := os.ReadFile(file); err != nil || !bytes.Equal(current, original) {
+		return Update{}, cmp.Or(err, fmt.Errorf("%s has changed during the update: run the command again", file))
+	}
+	err = reports.WriteFile(file, func(w io.Writer) error {
+		_, err := w.Write(updated)
+		return err
+	})
+	if err != nil {
+		return Update{}, err
+	}
+	update.Lines = append(update.Lines, "wrote "+file)
+	return update, nil
+}
+
+// findTable returns the path and the content of the table to update.
+func findTable(o Options) (file string, content []byte, _ error) {
+	settings, files, err := newJob(o).readConfig()
+	if err != nil {
+		return "", nil, err
+	}
+	dirs := slices.Clone(settings.Tests)
+	if len(o.Tests) == 0 {
+		dirs = append(dirs, defaultTests)
+	}
+	for _, dir := range dirs {
+		if filepath.Base(dir) == tableName {
+			dir = filepath.Dir(dir)
+		}
+		if file = filepath.Join(dir, tableName); exists(file) {
+			if err := files.Check(file); err != nil {
+				return "", nil, err
+			}
+			content, err = manifest.ReadFile(file)
+			return file, content, err
+		}
+	}
+	return "", nil, fmt.Errorf("%s does not exist: name its directory with --tests, or remove --update",
+		filepath.Join(dirs[0], tableName))
+}
+
+// update returns the updated text of the table in a file.
+func (i *initializer) update(ctx context.Context, file, text string) (_ string, update Update, _ error) {
+	shown := progress.New(i.Progress)
+	defer shown.End()
+	i.Tests = []string{i.dir}
+	if err := i.newJob().load(); err != nil { // a typo must not wait for the search
+		return "", update, &reports.InputError{Err: err}
+	}
+	i.Tests = []string{}
+	table, err := i.search(ctx, shown)
+	if err != nil {
+		return "", update, err
+	}
+	if table.Draft() == "" {
+		return "", update, errNoRequests
+	}
+	shown.Show("running the cases twice")
+	var updated casetext.Document
+	var results []cases.Result
+	err = i.withDraft(table.Draft(), func(draft string) error {
+		i.Tests = []string{draft, i.dir}
+		return i.runTwice(ctx, func(j *job, first, second []cases.Result) (err error) {
+			run := j.byTable(second, draft, file)
+			updated, err = table.Update(ctx, j.webhook, casetext.Document(text), j.byTable(first, draft, file), run)
+			results = run.Existing
+			if err != nil {
+				return &reports.InputError{Err: fmt.Errorf("%s: %w", file, err)}
+			}
+			return nil
+		})
+	})
+	if err == nil && string(updated) != text {
+		shown.Show("running the updated cases")
+		results, err = i.runText(ctx, string(updated))
+	}
+	update.Lines = table.Remarks
+	for _, c := range results {
+		if c.Outcome != reports.Pass {
+			update.Lines, update.Failed = append(update.Lines, whyKept(c, updated)), update.Failed+1
+		}
+	}
+	return string(updated), update, err
+}
+
+// byTable sorts the results of j.cases by their files.
+func (j *job) byTable(results []cases.Result, draft, existing string) (run scaffold.Run) {
+	for i, c := range j.cases {
+		switch filepath.Clean(c.Position.File) {
+		case draft:
+			run.Draft = append(run.Draft, results[i])
+		case existing:
+			run.Existing = append(run.Existing, results[i])
+		default:
+			run.Others = append(run.Others, results[i])
+		}
+	}
+	return run
+}
+
+// runText starts the webhook, and runs the cases of a table.
+func (i *initializer) runText(ctx context.Context, table string) (results []cases.Result, _ error) {
+	err := i.withDraft(table, func(draft string) error {
+		i.Tests = []string{draft}
+		return i.run(ctx, func(j *job) error {
+			results = j.runCases(ctx)
+			return j.webhook.Err()
+		})
+	})
+	return results, err
+}
+
+// whyKept describes a case of a table that does not pass, and says why the update has not changed it.
+func whyKept(c cases.Result, table casetext.Document) string {
+	name := path.Base(c.ID)
+	isEdited := func(e casetext.Entry) bool { return e.Name == name && !table.IsGenerated(e) }
+	hasOtherMessage := c.Last().Denied() && len(c.Failures) > 0 && c.Failures[0].Path == "expect.denied"
+	if hasOtherMessage && slices.ContainsFunc(table.Entries(), isEdited) {
+		return fmt.Sprintf("FAIL %s keeps its message, because it is not as init wrote it; the webhook now says: %s",
+			name, c.Last().Reason())
+	}
+	return fmt.Sprintf("FAIL %s has another outcome than it expects: %s", name, cmp.Or(c.Finding().Message, c.Reason))
+}
