@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"time"
 )
 
 // job is a gatehouse command whose total CPU time is measured.
@@ -20,6 +21,8 @@ type job struct {
 	// isOnlyFake means that the job is not measured with a real kube-apiserver, because the command
 	// has no flag --target, or would spend most of its time waiting.
 	isOnlyFake bool
+	// showsWallTime adds a row for the time that the user waits.
+	showsWallTime bool
 }
 
 var jobs = []job{
@@ -29,6 +32,9 @@ var jobs = []job{
 			"--tests", "suites/webhook/example/test.yaml"), status: 1},
 	{name: "50 webhook cases, with the Python example", arguments: webhookCases, isOnlyFake: true},
 	{name: "a webhook check, with controller-runtime and a large CRD", arguments: operatorCheck, isOnlyFake: true},
+	{name: "24 webhook cases, with a controller and informers", arguments: controllerCheck("--inputs", "0"),
+		isOnlyFake: true, showsWallTime: true},
+	{name: "a webhook check, with those cases", arguments: controllerCheck(), isOnlyFake: true, showsWallTime: true},
 	{name: "500 policy cases", arguments: policyCases, isOnlyFake: true},
 	{name: "preflight of 50 objects", arguments: preflight(50, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects", arguments: preflight(1000, 0), isOnlyFake: true},
@@ -77,7 +83,9 @@ func measureJobs(ctx context.Context, program string, selected *regexp.Regexp, o
 			continue
 		}
 		var real float64
+		start := time.Now()
 		fake, err := j.run(ctx, program, "fakeapi")
+		wallTime := time.Since(start)
 		if err == nil && !onlyFake && !j.isOnlyFake {
 			real, err = j.run(ctx, program, "envtest")
 		}
@@ -85,6 +93,9 @@ func measureJobs(ctx context.Context, program string, selected *regexp.Regexp, o
 			return fmt.Errorf("%s: %w", j.name, err)
 		}
 		printRow(j.name, "s", real, fake, 0)
+		if j.showsWallTime {
+			printRow("… its wall time", "s", 0, wallTime.Seconds(), 0)
+		}
 	}
 	return nil
 }

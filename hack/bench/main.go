@@ -66,8 +66,12 @@ func main() {
 		}
 		return
 	}
-	if flag.Arg(0) == "operator" {
-		if err := runOperator(flag.Arg(1), flag.Arg(2)); err != nil {
+	if flag.Arg(0) == "operator" || flag.Arg(0) == "controller" {
+		newWebhook := onlyWebhook
+		if flag.Arg(0) == "controller" {
+			newWebhook = withController
+		}
+		if err := runOperator(flag.Arg(1), flag.Arg(2), newWebhook); err != nil {
 			log.Fatal(err)
 		}
 		return

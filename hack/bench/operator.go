@@ -36,16 +36,21 @@ webhooks:
 // operatorCheck writes manifests with a CRD of 1,500 fields, and returns the arguments with which
 // gatehouse checks the webhook of runOperator.
 func operatorCheck(directory string) ([]string, error) {
-	manifests, err := json.Marshal(crd("large", 1500))
-	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating")
-	manifests = fmt.Appendf(manifests, operatorWebhook, "Validating")
-	file := filepath.Join(directory, "manifests.yaml")
-	return []string{"webhook", "--manifests", file, "--", os.Args[0], "operator", "${port}", "${certDir}"},
-		errors.Join(err, os.WriteFile(file, manifests, 0o600))
+	file, err := writeOperator(directory, 1500)
+	return []string{"webhook", "--manifests", file, "--", os.Args[0], "operator", "${port}", "${certDir}"}, err
 }
 
-// runOperator runs a manager of controller-runtime that sets a default for a field and validates it.
-func runOperator(port, certDir string) error {
+// writeOperator writes the manifests of runOperator, with a CRD of some fields.
+func writeOperator(directory string, fields int) (file string, _ error) {
+	manifests, err := json.Marshal(crd("large", fields))
+	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating")
+	manifests = fmt.Appendf(manifests, operatorWebhook, "Validating")
+	file = filepath.Join(directory, "manifests.yaml")
+	return file, errors.Join(err, os.WriteFile(file, manifests, 0o600))
+}
+
+// runOperator runs a manager of controller-runtime with the webhook that newWebhook returns.
+func runOperator(port, certDir string, newWebhook func(ctrl.Manager) (admission.HandlerFunc, error)) error {
 	ctrl.SetLogger(logr.Discard())
 	number, err := strconv.Atoi(port)
 	if err != nil {
@@ -58,10 +63,17 @@ func runOperator(port, certDir string) error {
 	if err != nil {
 		return err
 	}
-	manager.GetWebhookServer().Register("/admit", &admission.Webhook{Handler: admission.HandlerFunc(admit)})
+	handler, err := newWebhook(manager)
+	if err != nil {
+		return err
+	}
+	manager.GetWebhookServer().Register("/admit", &admission.Webhook{Handler: handler})
 	return manager.Start(ctrl.SetupSignalHandler())
 }
 
+func onlyWebhook(ctrl.Manager) (admission.HandlerFunc, error) { return admit, nil }
+
+// admit sets a default for a field, and validates it.
 func admit(_ context.Context, request admission.Request) admission.Response {
 	var object unstructured.Unstructured
 	if err := object.UnmarshalJSON(request.Object.Raw); err != nil {
