@@ -301,6 +301,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	_ = connection.SetReadDeadline(time.Now().Add(w.Waits.Shutdown))
 	_, _ = responses.Peek(1)
 	_ = connection.SetDeadline(time.Now().Add(w.Waits.Response))
+	endWait := w.Waits.For(project.ForShutdown).Begin()
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // some servers send it before they call their handler
 	_ = w.Program.Endpoint().Terminate() // if the process has ended, the review gets no response
 	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint().IsListening(ctx) })
@@ -308,6 +309,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	_, _ = connection.Write(c.Review[half:]) // if this fails, reading the response fails too
 	code := finalStatus(responses)
 	_ = connection.Close()
+	endWait()
 	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again
 	switch code {
 	case http.StatusOK:

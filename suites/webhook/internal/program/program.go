@@ -131,7 +131,9 @@ func (p *Program) Start(ctx context.Context, protection Protection) error {
 // Stop stops the server and the proxy.
 func (p *Program) Stop() (err error) {
 	if p.endpoint != nil {
+		endWait := p.project.Waits.For(project.ForShutdown).Begin()
 		err = p.endpoint.Stop()
+		endWait()
 	}
 	if p.stopHandler != nil { // before the proxy, so that its watches end without errors
 		p.stopHandler()

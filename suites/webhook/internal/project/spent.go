@@ -12,6 +12,7 @@ type Purpose string
 // The purposes of waits.
 const (
 	ForStart       Purpose = "the program to start"
+	ForShutdown    Purpose = "the program to shut down"
 	ForCaches      Purpose = "caches"
 	ForControllers Purpose = "controllers"
 	ForStackTraces Purpose = "stack traces"
