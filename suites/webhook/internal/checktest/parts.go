@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/client-go/kubernetes"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
@@ -76,6 +78,13 @@ func Start(t *testing.T, p *project.Project) *undertest.Webhook {
 // ConfigMap returns a ConfigMap in the namespace default.
 func ConfigMap(name string) check.Object {
 	return object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": object{"name": name, "namespace": "default"}}
+}
+
+// Client returns a client for the ConfigMaps in the namespace default.
+func Client(config *rest.Config) typedcorev1.ConfigMapInterface {
+	config = rest.CopyConfig(config)
+	config.QPS = -1
+	return kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("default")
 }
 
 // Object returns the object in a YAML text.

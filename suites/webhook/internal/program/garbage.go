@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
@@ -34,9 +35,12 @@ func (p *Program) collectGarbage(ctx context.Context) (hasDeleted bool) {
 		if slices.ContainsFunc(dependent.Owners, exists) {
 			continue
 		}
-		p.proxy.ForgetDependent(dependent.Path)
-		stored := p.api.Do(ctx, http.MethodGet, dependent.Path, nil).Fields()
-		if p.api.ResourceOf(stored) != nil && hasOwner(stored, dependent.Owners[0]) {
+		stored := p.api.Do(ctx, http.MethodGet, dependent.Path, nil).Fields() // a case may have changed it
+		dependent.Owners = (&unstructured.Unstructured{Object: stored}).GetOwnerReferences()
+		p.proxy.UpdateDependent(dependent)
+		isGarbage := len(dependent.Owners) > 0 && !slices.ContainsFunc(dependent.Owners, exists)
+		if isGarbage && p.api.ResourceOf(stored) != nil {
+			p.proxy.UpdateDependent(apiproxy.Dependent{Path: dependent.Path})
 			p.api.Fail(p.finalize(ctx, stored))
 			hasDeleted = true
 		}
@@ -66,12 +70,4 @@ func (p *Program) ownerExists(
 		uids[path] = edit.UIDOf(response.Fields())
 	}
 	return uids[path] == string(owner.UID)
-}
-
-// hasOwner reports whether an object refers to an owner. Another object may have taken its name.
-func hasOwner(object Object, owner metav1.OwnerReference) bool {
-	references, _ := edit.Get(object, "metadata", "ownerReferences").([]any)
-	return slices.ContainsFunc(references, func(reference any) bool {
-		return edit.Path{"uid"}.Get(reference) == string(owner.UID)
-	})
 }

@@ -86,18 +86,14 @@ func (p *Proxy) Dependents() []Dependent {
 	})
 }
 
-// ForgetDependent removes the object at a URL path from Dependents, until the process creates it again.
-func (p *Proxy) ForgetDependent(path string) {
-	p.dependents.mu.Lock()
-	defer p.dependents.mu.Unlock()
-	p.dependents.created.Delete(idOf(path))
-	delete(p.dependents.owned, idOf(path))
-}
+// UpdateDependent records the owners that an object has now. Without any, it is no longer a dependent.
+func (p *Proxy) UpdateDependent(d Dependent) { p.dependents.store(d.Path, d.Owners) }
 
-// HasSeenDeletion reports whether the process has ever sent a DELETE for the object at a URL path,
-// or another client has announced one.
+// HasSeenDeletion reports whether the process has ever sent a DELETE for the object at a URL path or for
+// its collection, or another client has announced one.
 func (p *Proxy) HasSeenDeletion(path string) bool {
 	p.dependents.mu.Lock()
 	defer p.dependents.mu.Unlock()
-	return p.dependents.deleted.Has(idOf(path))
+	id := idOf(path)
+	return p.dependents.deleted.HasAny(id, objectID{resource: id.resource, namespace: id.namespace})
 }
