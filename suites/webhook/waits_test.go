@@ -9,14 +9,20 @@ import (
 
 func TestWaitsLine(t *testing.T) {
 	spent := map[project.Purpose]time.Duration{
-		project.ForStart: 2 * time.Second, project.ForCaches: 7500 * time.Millisecond, project.ForResponses: time.Second / 2,
+		project.ForStart: 2 * time.Second, project.ForCaches: 7500 * time.Millisecond,
+		project.ForResponses: time.Second / 2,
 	}
-	for total, want := range map[time.Duration]string{
-		19 * time.Second: "waited 10.0s: 7.5s for caches (cacheWait is set), 2.0s for the program to start",
-		20 * time.Second: "",
+	const line = "waited 10.0s: 7.5s for caches, 2.0s for the program to start"
+	for _, test := range []struct {
+		total          time.Duration
+		slowness, want string
+	}{
+		{19 * time.Second, "", line},
+		{20 * time.Second, "", ""},
+		{time.Hour, "cacheWait is set", line + "; each wait for caches was a full one, because cacheWait is set"},
 	} {
-		if got := waitsLine(spent, total, "cacheWait is set"); got != want {
-			t.Errorf("for a run of %s: got %q, want %q", total, got, want)
+		if got := waitsLine(spent, test.total, test.slowness); got != test.want {
+			t.Errorf("for a run of %s: got %q, want %q", test.total, got, test.want)
 		}
 	}
 }

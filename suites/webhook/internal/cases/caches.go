@@ -2,13 +2,20 @@ package cases
 
 import (
 	"context"
+	"maps"
+	"net/http"
+	"net/url"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 )
@@ -24,6 +31,8 @@ const (
 	quick pace = iota
 	// patient uses it after each write.
 	patient
+	// doubting is like patient, but also repeats each step as a dry run, to find a flaky denial.
+	doubting
 )
 
 // objectID identifies an object in all versions of its resource. The name is "" for a generated one.
@@ -41,6 +50,7 @@ func idOf(path string) objectID {
 type ownWrites struct {
 	// times has the time of the last write of each object.
 	times map[objectID]time.Time
+	last  lastWrite
 	// isEntangled means that a step has followed the write of another object, or that the case has
 	// changed an object that outlives it. Later cases must not see these writes.
 	isEntangled bool
@@ -57,8 +67,8 @@ func (w *ownWrites) except(excluded objectID) program.Writes {
 	return writes
 }
 
-func (c *caseRun) noteWrite(path string) {
-	c.own.times[idOf(path)] = c.runner.project.Waits.Clock.Now()
+func (c *caseRun) noteWrite(path string, write lastWrite) {
+	c.own.times[idOf(path)], c.own.last = c.runner.project.Waits.Clock.Now(), write
 }
 
 // WaitForCaches gives the program time to see the earlier writes. Then it reads the webhook
@@ -71,6 +81,7 @@ func (c *caseRun) WaitForCaches(ctx context.Context, changed string, expect form
 		c.runner.program.WaitForCaches(ctx)
 	}
 	c.waitForOthers(ctx, idOf(changed))
+	c.awaitControllers(ctx, idOf(changed))
 	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
 }
 
@@ -79,7 +90,7 @@ func (c *caseRun) WaitForCaches(ctx context.Context, changed string, expect form
 func (c *caseRun) waitForOthers(ctx context.Context, changed objectID) {
 	r, others := c.runner, c.own.except(changed)
 	c.own.isEntangled = c.own.isEntangled || len(others) > 0
-	if c.pace == patient {
+	if c.pace != quick {
 		r.program.WaitForCaches(ctx)
 		return
 	}
@@ -113,17 +124,41 @@ func (r *Runner) runCase(ctx context.Context, c *format.LoadedCase) Result {
 	}
 	first := result
 	for range passes {
-		result = r.runCaseOnce(ctx, c, patient)
-		switch result.Outcome {
-		case reports.Pass:
-		case reports.Fail:
+		result = r.runCaseOnce(ctx, c, doubting)
+		switch {
+		case result.Outcome == reports.Fail:
 			return result
-		default:
+		case result.Outcome != reports.Pass, result.isFlaky:
 			return first
 		}
 	}
 	r.program.NoteSlowness("the case " + c.ID)
 	return result
+}
+
+// isFlaky sends a request several times as a dry run. It reports whether a webhook fails, or denies only
+// some of them.
+func (c *caseRun) isFlaky(ctx context.Context, request runner.Request) bool {
+	const repetitions = 20
+	if !request.Stores || request.Method == http.MethodDelete { // its body would override the query
+		return false
+	}
+	dryRun := request.Request
+	dryRun.Query = url.Values{}
+	maps.Copy(dryRun.Query, request.Query)
+	dryRun.Query.Set("dryRun", metav1.DryRunAll)
+	denials := sets.New[bool]()
+	for range repetitions {
+		r := &check.Result{Step: check.Step{Body: Object{"kind": request.Resource.Kind}}}
+		c.runner.sender.SendForCase(ctx, r, &dryRun)
+		if r.Broken != nil {
+			return true
+		}
+		if r.HasReached() {
+			denials.Insert(r.Denied())
+		}
+	}
+	return denials.Len() > 1
 }
 
 // RerunHurried repeats the cases that passed without the full wait, if the program has turned out to be

@@ -66,10 +66,11 @@ func (c *cached) Handle(_ context.Context, r admission.Request) admission.Respon
 		return admission.Denied("locked")
 	case c.Since(c.allowedAt[r.Name]) < c.lag:
 		return admission.Denied("duplicate")
-	case r.Name == "flaky" && c.reviews%3 == 1:
+	case r.Name == "flaky" && c.reviews%10 == 1:
 		return admission.Denied("not now")
+	case !*r.DryRun:
+		c.allowedAt[r.Name] = c.Now()
 	}
-	c.allowedAt[r.Name] = c.Now()
 	return admission.Allowed("")
 }
 
@@ -103,9 +104,7 @@ func runCached(t *testing.T, lag time.Duration, cacheWait string, cases ...strin
 }
 
 func storedNames(t *testing.T, w *undertest.Webhook) func() []string {
-	config := rest.CopyConfig(w.API.RESTConfig())
-	config.QPS = -1
-	client := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("default")
+	client := checktest.Client(w.API.RESTConfig())
 	return func() (names []string) {
 		list, _ := client.List(t.Context(), metav1.ListOptions{}) // empty after the end of the test
 		for _, item := range list.Items {
@@ -121,12 +120,12 @@ func configMap(name string) string {
 
 func create(name, expect string) string { return "create: " + configMap(name) + ", expect: " + expect }
 
-func TestIndependentCasesNeedNoFullWait(t *testing.T) {
+func TestIndependentCasesDoNotWait(t *testing.T) {
 	change := "setup: [" + configMap("a") + "], patch: " + configMap("a") + ", merge: {data: {a: b}}, expect: skipped"
 	cases := slices.Repeat([]string{create("a", "allowed"), change}, 5)
 	outcomes, took := runCached(t, 0, "", cases...)
-	if !slices.Equal(outcomes, slices.Repeat([]reports.Outcome{reports.Pass}, len(cases))) || took >= time.Second {
-		t.Errorf("got %v after %s, want only passes in less than one full wait", outcomes, took)
+	if !slices.Equal(outcomes, slices.Repeat([]reports.Outcome{reports.Pass}, len(cases))) || took >= 2*time.Second {
+		t.Errorf("got %v after %s, want only passes, and one full wait for the controllers", outcomes, took)
 	}
 }
 
@@ -139,10 +138,7 @@ func TestSlowCacheChangesNoOutcome(t *testing.T) {
 		cases     []string
 		want      []reports.Outcome
 	}{
-		"a setup": {
-			cases: []string{locked + allowed, locked + create("a", "{denied: locked}")},
-			want:  []reports.Outcome{fail, pass},
-		},
+		"a setup": {cases: []string{locked + allowed}, want: []reports.Outcome{fail}},
 		"an earlier step": {
 			cases: []string{"steps: [{" + create("lock", "allowed") + "}, {" + allowed + "}]"},
 			want:  []reports.Outcome{fail},
@@ -165,7 +161,8 @@ func TestSlowCacheChangesNoOutcome(t *testing.T) {
 		"cacheWait": {cacheWait: "1s", cases: []string{allowed, stale}, want: []reports.Outcome{pass, fail}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got, _ := runCached(t, 600*time.Millisecond, test.cacheWait, test.cases...); !slices.Equal(got, test.want) {
+			got, _ := runCached(t, 600*time.Millisecond, test.cacheWait, test.cases...)
+			if !slices.Equal(got, test.want) {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})

@@ -62,12 +62,13 @@ func (c *caseRun) Redactor() secrets.Redactor { return c.runner.project.Redactor
 func (c *caseRun) StoreRaw(ctx context.Context, r client.Resource, object format.Object, store func() error) error {
 	path := r.Path(edit.NamespaceOf(object), edit.NameOf(object), "")
 	c.remember(ctx, path)
+	write := c.beginWrite(runner.Request{Request: client.Request{Method: "raw", Path: path}})
 	hasSucceeded := c.runner.api.BeginWrite(path)
 	if err := store(); err != nil {
 		return err
 	}
 	hasSucceeded()
-	c.noteWrite(path)
+	c.noteWrite(path, write)
 	c.created = append(c.created, object)
 	return nil
 }
@@ -103,10 +104,14 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		request.Method, request.Path = http.MethodPatch, request.Object
 		request.ContentType = string(types.MergePatchType)
 	}
+	if c.pace == doubting && !request.IsSetup && c.isFlaky(ctx, request) {
+		c.result.isFlaky = true
+	}
 	var old Object
 	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
 		old = c.runner.api.Do(ctx, http.MethodGet, request.Path, nil).Fields()
 	}
+	write := c.beginWrite(request)
 	got := c.runner.sender.SendForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
 		left := c.runner.api.Do(ctx, http.MethodGet, request.Object, nil)
@@ -117,7 +122,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	}
 	cleanUp(got)
 	if request.Stores && got.Succeeded() {
-		c.noteWrite(cmp.Or(request.Object, request.Path))
+		c.noteWrite(cmp.Or(request.Object, request.Path), write)
 	}
 	if request.Stores && got.Code == http.StatusCreated && edit.Get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)

@@ -48,7 +48,8 @@ func TestCaseRunsOnceAndLeavesNothing(t *testing.T) {
 }
 
 func TestAnsweredAcceptsOnlyADecision(t *testing.T) {
-	for name, want := range map[string]reports.Outcome{"allow": reports.Pass, "deny": reports.Pass, "crash": reports.Fail} {
+	outcomes := map[string]reports.Outcome{"allow": reports.Pass, "deny": reports.Pass, "crash": reports.Fail}
+	for name, want := range outcomes {
 		for _, policy := range []string{"Fail", "Ignore"} {
 			t.Run(name+" "+policy, func(t *testing.T) {
 				w := start(t, checktest.ConfigMaps+"  failurePolicy: "+policy, creation(name, "answered"))
