@@ -26,7 +26,7 @@ func debugWebhook(cmd *cobra.Command, flags webhookFlags) error {
 	out := cmd.ErrOrStderr()
 	fmt.Fprintf(out, "\nThe API server and the webhook keep running until Ctrl-C. To use kubectl:\n  export KUBECONFIG=%s\n",
 		output.CommandLine([]string{session.Kubeconfig}))
-	fmt.Fprintln(out, "To send a saved review again:")
+	fmt.Fprintln(out, "To send a saved review again, which is the review.json of a failure:")
 	for _, words := range session.Resend {
 		fmt.Fprintln(out, " ", output.CommandLine(words))
 	}

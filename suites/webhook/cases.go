@@ -37,8 +37,16 @@ func withOutput(result cases.Result) reports.Case {
 		}
 	case last.Broken != nil && last.Broken.StackTraces.Place() != "":
 		result.Failures[0].Cause = check.CauseOfCrash(last.Broken.StackTraces)
+	case hasOtherMessage(result) && filepath.Base(result.File) == tableName:
+		result.Failures[0].Fix = cmp.Or(result.Failures[0].Fix,
+			"If init wrote this case and the new message is right, run: gatehouse webhook init --update")
 	}
 	return result.Case
+}
+
+// hasOtherMessage reports whether a case got the denial that it expects, but with another text.
+func hasOtherMessage(c cases.Result) bool {
+	return c.Last().Denied() && len(c.Failures) > 0 && c.Failures[0].Path == "expect.denied"
 }
 
 // addCases adds the results of the selected cases to the run's result and to its checklist. A case

@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-func TestDebugWaitsAtABreakpoint(t *testing.T) {
+func TestDebugAcceptsALateResponseAndKeepsTheServers(t *testing.T) {
 	parallelAndSlow(t)
 	const timeout = time.Second
 	var stops atomic.Int32

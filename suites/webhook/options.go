@@ -248,13 +248,14 @@ func (j *job) selectInFocus() error {
 			j.run.Checks = append(j.run.Checks, c)
 		}
 	}
+	isFocused := func(c *check.Check) bool { return focus.MatchString(c.ID) }
 	switch {
 	case len(j.cases)+len(j.run.Checks) > 0:
 		return nil
 	case len(j.leftOut) > 0:
 		return fmt.Errorf("--debug leaves out %s, which stops the program or measures time: remove --debug, or "+
 			"select another rule", j.leftOut[0])
-	case j.Inputs == NoInputs:
+	case j.Inputs == NoInputs && (len(j.webhook.Tables.Cases) == 0 || slices.ContainsFunc(checks(), isFocused)):
 		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests, " +
 			"and do not use --focus to select a rule")
 	}

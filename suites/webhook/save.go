@@ -67,5 +67,6 @@ func tableOf(regression string) string {
 	if regression == "" {
 		return ""
 	}
-	return "# This case fails until the bug is fixed. Paste it into one of your tables.\ncases:\n" + regression
+	return "# This case fails until the bug is fixed. Copy the file to your tables, or add the case to one of them.\n" +
+		"cases:\n" + regression
 }

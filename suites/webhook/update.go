@@ -25,7 +25,7 @@ import (
 type Update struct {
 	// Lines name each change, and each case that fails.
 	Lines []string
-	// Failed counts the cases of the table that do not pass after the update.
+	// Failed counts the cases in the table's directory that do not pass after the update.
 	Failed int
 }
 
@@ -117,13 +117,12 @@ func (i *initializer) update(ctx context.Context, file, text string) (_ string, 
 	}
 	shown.Show("running the cases twice")
 	var updated casetext.Document
-	var results []cases.Result
+	var last scaffold.Run
 	err = i.withDraft(table.Draft(), func(draft string) error {
 		i.Tests = []string{draft, i.dir}
 		return i.runTwice(ctx, func(j *job, first, second []cases.Result) (err error) {
-			run := j.byTable(second, draft, file)
-			updated, err = table.Update(ctx, j.webhook, casetext.Document(text), j.byTable(first, draft, file), run)
-			results = run.Existing
+			last = j.byTable(second, draft, file)
+			updated, err = table.Update(ctx, j.webhook, casetext.Document(text), j.byTable(first, draft, file), last)
 			if err != nil {
 				return &reports.InputError{Err: fmt.Errorf("%s: %w", file, err)}
 			}
@@ -132,15 +131,17 @@ func (i *initializer) update(ctx context.Context, file, text string) (_ string, 
 	})
 	if err == nil && string(updated) != text {
 		shown.Show("running the updated cases")
-		results, err = i.runText(ctx, string(updated))
+		last.Existing, err = i.runText(ctx, string(updated))
 	}
-	update.Lines = table.Remarks
-	for _, c := range results {
-		if c.Outcome != reports.Pass {
-			update.Lines, update.Failed = append(update.Lines, whyKept(c, updated)), update.Failed+1
-		}
+	var failures []string
+	hasPassed := func(c cases.Result) bool { return c.Outcome == reports.Pass }
+	for _, c := range slices.DeleteFunc(last.Existing, hasPassed) {
+		failures = append(failures, whyKept(c, file, updated))
 	}
-	return string(updated), update, err
+	for _, c := range slices.DeleteFunc(last.Others, hasPassed) {
+		failures = append(failures, whyKept(c, c.File, ""))
+	}
+	return string(updated), Update{Lines: append(table.Remarks, failures...), Failed: len(failures)}, err
 }
 
 // byTable sorts the results of j.cases by their files.
@@ -170,14 +171,17 @@ func (i *initializer) runText(ctx context.Context, table string) (results []case
 	return results, err
 }
 
-// whyKept describes a case of a table that does not pass, and says why the update has not changed it.
-func whyKept(c cases.Result, table casetext.Document) string {
+// whyKept describes a case in a file that does not pass, and says why the update has not changed it.
+// table is the text of that file, or "" if it is not the table to update.
+func whyKept(c cases.Result, file string, table casetext.Document) string {
 	name := path.Base(c.ID)
-	isEdited := func(e casetext.Entry) bool { return e.Name == name && !table.IsGenerated(e) }
-	hasOtherMessage := c.Last().Denied() && len(c.Failures) > 0 && c.Failures[0].Path == "expect.denied"
-	if hasOtherMessage && slices.ContainsFunc(table.Entries(), isEdited) {
-		return fmt.Sprintf("FAIL %s keeps its message, because it is not as init wrote it; the webhook now says: %s",
-			name, c.Last().Reason())
+	head := fmt.Sprintf("FAIL %s (%s:%d)", name, file, c.Line)
+	isGenerated := func(e casetext.Entry) bool { return e.Name == name && table.IsGenerated(e) }
+	switch {
+	case !hasOtherMessage(c):
+		return head + " has another outcome than it expects: " + cmp.Or(c.Finding().Message, c.Reason)
+	case slices.ContainsFunc(table.Entries(), isGenerated):
+		return head + " keeps its message, because the new one varies or has a secret value: " + c.Last().Reason()
 	}
-	return fmt.Sprintf("FAIL %s has another outcome than it expects: %s", name, cmp.Or(c.Finding().Message, c.Reason))
+	return head + " keeps its message, because it is not as init wrote it; the webhook now says: " + c.Last().Reason()
 }

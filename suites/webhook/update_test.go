@@ -70,18 +70,23 @@ func TestUpdateTable(t *testing.T) {
 		"^updated .*: add an apple$": 1, "^added .*, which is denied: no date$": 1, "banana|cherry": 0, "^wrote ": 1,
 	})
 	table := read()
-	wantMatches(t, table, map[string]int{"add an apple": 1, "denied: banana} # any wording": 1, "no date": 1, "[^\r]\n": 0})
+	wantMatches(t, table, map[string]int{"add an apple": 1, "banana} # any wording": 1, "no date": 1, "[^\r]\n": 0})
 
 	messages["b"], messages["c"] = "add a fruit", ""
-	update(messages, 2, map[string]int{
-		"^FAIL .* not as init wrote it; .*add a fruit$": 1, "^FAIL .* another outcome": 1, "^did not change ": 1,
+	own := "cases: [{name: own, create: ../blue.yaml, expect: denied}]"
+	if err := os.WriteFile(filepath.Join(o.Tests[0], "own.yaml"), []byte(own), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	update(messages, 3, map[string]int{
+		"^FAIL .* not as init wrote it; .*add a fruit$": 1, "^FAIL .*webhook.yaml:.* another outcome": 1,
+		"^FAIL own .*own.yaml:1": 1, "^found no new denial": 1, "^did not change ": 1,
 	})
 
 	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return nil, errors.New("no start") }
 	if _, err := webhook.UpdateTable(t.Context(), o); err == nil {
 		t.Error("got no error for a webhook that does not start")
 	}
-	if files, _ := os.ReadDir(o.Tests[0]); read() != table || len(files) != 1 {
+	if files, _ := os.ReadDir(o.Tests[0]); read() != table || len(files) != 2 {
 		t.Errorf("got the files %v, and the table\n%s", files, read())
 	}
 }

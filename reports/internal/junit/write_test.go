@@ -69,7 +69,8 @@ func TestTimesAddUp(t *testing.T) {
 			t.Errorf("the tests of %s do not add up:\n%s", suite.attrs["name"], data)
 		}
 	}
-	if timeOf(root.all("testsuite")...) != run.End.Sub(run.Start) || !bytes.Contains(data, []byte(`"slow" time="1.500"`)) {
+	hasSlowTest := bytes.Contains(data, []byte(`"slow" time="1.500"`))
+	if timeOf(root.all("testsuite")...) != run.End.Sub(run.Start) || !hasSlowTest {
 		t.Errorf("want a slow test, and %s in all:\n%s", run.End.Sub(run.Start), data)
 	}
 }

@@ -120,6 +120,9 @@ func (d Document) WithMessage(e Entry, message string) (_ Document, isReplaced b
 	if strings.Contains(message, "\n") {
 		scalar.Style = yaml.DoubleQuotedStyle
 	}
+	if old.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 { // its comment is inside the text that goes
+		scalar.LineComment = old.LineComment
+	}
 	quoted, _ := yaml.Marshal(scalar) // no error for a string
 	want := edit.With(d.content(), message, "cases", edit.Index(e.index), "expect", e.MessageField)
 	// The parser knows only where a value begins. It ends at the first place that gives the right result.

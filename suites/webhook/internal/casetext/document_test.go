@@ -16,7 +16,7 @@ func TestOnlyTheMessageChanges(t *testing.T) {
 	messages := []string{"new", "it's", "a: b # c", "a\nb", "{a, b}", "größer", "123", strings.Repeat("long ", 40)}
 	for _, expect := range []string{
 		"{denied: old}", `{denied: "old, #1", code: 403} # c`, "\n    denied: old # c", "\n    warned: 'it''s old'",
-		"\n    denied: >-\n      old\n      text", "\n    denied: old\n      text\n    code: 403",
+		"\n    denied: >- # c\n      old\n      text", "\n    denied: old\n      text\n    code: 403",
 	} {
 		for _, rest := range []string{"", "\n# next\n- {name: b, expect: {denied: old}}\n", "labels: {a: b}\n"} {
 			table := generated("# head\ncases:\n- name: ä\n  merge: {size: 1}\n  expect: " + expect + "\n" + rest)
@@ -26,8 +26,8 @@ func TestOnlyTheMessageChanges(t *testing.T) {
 					t.Errorf("want the message %q and its checksum in\n%s", message, got)
 				}
 				_, tail, _ := strings.Cut(string(table), "\n# next")
-				if !strings.HasSuffix(string(got), tail) || strings.Contains(expect, "# c") &&
-					!strings.Contains(string(got), " # c\n") {
+				hasLostComment := strings.Contains(expect, "# c") && !strings.Contains(string(got), " # c\n")
+				if !strings.HasSuffix(string(got), tail) || hasLostComment {
 					t.Errorf("got\n%s\nfor\n%s", got, table)
 				}
 			}

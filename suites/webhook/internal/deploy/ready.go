@@ -79,6 +79,13 @@ func describe(probe *corev1.Probe) string {
 	return fmt.Sprintf("it listens on port %s", portOf(probe))
 }
 
+func describeWait(probe *corev1.Probe, timeout time.Duration) string {
+	if timeout == Unlimited {
+		return "waiting until " + describe(probe) + "; if a debugger holds the program, connect to it and continue"
+	}
+	return fmt.Sprintf("waiting up to %s until %s", timeout, describe(probe))
+}
+
 // readyTimeout returns how long the process may take to become ready.
 func (c Command) readyTimeout() time.Duration {
 	const maxStartupTime = 5 * time.Minute // the manifests may be a stranger's
@@ -106,6 +113,9 @@ func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
 	if timeout > config.DefaultReadyTimeout && c.Progress != nil {
 		slowStart = time.After(config.DefaultReadyTimeout)
 	}
+	if slowStart != nil && c.Debugging != nil {
+		slowStart = time.After(3 * time.Second) // a debugger may wait for the user
+	}
 	for pause := 5 * time.Millisecond; len(probes) > 0; pause = min(2*pause, 100*time.Millisecond) {
 		err := s.runProbe(inTime, &probes[0])
 		if err == nil {
@@ -127,11 +137,7 @@ func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
 				"gatehouse.yaml", timeout, err)
 			return &StartError{Err: err, Output: p.Output()}
 		case <-slowStart:
-			limit := ""
-			if timeout != Unlimited {
-				limit = " up to " + timeout.String()
-			}
-			c.Progress(fmt.Sprintf("the webhook is not ready yet: waiting%s until %s", limit, describe(&probes[0])))
+			c.Progress("the webhook is not ready yet: " + describeWait(&probes[0], timeout))
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(pause):

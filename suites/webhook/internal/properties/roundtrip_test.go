@@ -90,9 +90,11 @@ func roundTripBugs() []Bug {
 			Edit:             "spec.size: -1",
 			Key:              "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
 			Want:             "0 objects, expected 1",
-			Replace:          []string{"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1)},
-			Mutate:           func(*Review) {},
-			Validate:         func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
+			Replace: []string{
+				"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1),
+			},
+			Mutate:   func(*Review) {},
+			Validate: func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
 			Convert: func(_ *Review, widget object) object {
 				if edit.Get(widget, "spec", "size") == int64(-1) && edit.Get(widget, "spec", "color") == "green" {
 					return nil

@@ -66,7 +66,8 @@ func (m *Manager) ObserveSetup(ctx context.Context, setup []Object, store func([
 	if m.Generation() == before {
 		return nil
 	}
-	m.project.Waits.For(project.ForWebhooks).Sleep(ctx, m.project.Waits.Quiet) // the program may write several configurations
+	waits := m.project.Waits.For(project.ForWebhooks)
+	waits.Sleep(ctx, waits.Quiet) // the program may write several configurations
 	m.api.Fail(m.Refresh(ctx))
 	webhooks := m.stored.current
 	store(nil)

@@ -40,6 +40,7 @@ func (t *Table) Update(
 	}
 	added := t.newDenials(updated, generated, known)
 	if added == "" {
+		t.Remarks = append(t.Remarks, "found no new denial; if you have added one, write its case yourself")
 		return updated, nil
 	}
 	const head = "cases:\n"

@@ -44,9 +44,23 @@ func (w *Webhook) RegressionCase(f check.Finding) string {
 	if isStaged || expect == nil {
 		return ""
 	}
-	if conditions, hasConditions := expect.(format.Expect); hasConditions {
-		expect = format.Expect{Assert: w.Redactor().Texts(conditions.Assert)}
+	if e, _ := expect.(format.Expect); !slices.Equal(w.Redactor().Texts(e.Assert), e.Assert) {
+		return ""
 	}
+	text := w.regression(f, expect)
+	if text != "" && slices.ContainsFunc(append([]Object{r.Body, r.Old}, r.Setup...), w.hasSecretValues) {
+		return "# Secret values are redacted. If the bug depends on one, the case fails only with that value.\n" + text
+	}
+	return text
+}
+
+func (w *Webhook) hasSecretValues(object Object) bool {
+	return !reflect.DeepEqual(w.Redactor().Object(object, nil), object)
+}
+
+// regression returns a case for the request of a finding, or "" if a case cannot send it.
+func (w *Webhook) regression(f check.Finding, expect any) string {
+	r := f.Result
 	context, step := w.caseContext(f)
 	resource := w.ResourceOf(step.Subject())
 	context.StoresRaw = step.Verb != check.Get && (step.IsOlder || (resource.CRD != nil && w.Mutates(resource)))
@@ -58,8 +72,8 @@ func (w *Webhook) RegressionCase(f check.Finding) string {
 	if r.Circumstance == check.FromProgram {
 		step.User, step.Subresource = w.Environment().Controller, r.Calls[0].Request.SubResource
 	}
-	if u := step.User; u != nil && slices.Contains(u.Groups, check.ControllerGroup) { // a case grants permissions itself
-		step.User = &check.User{Username: u.Username}
+	if u := step.User; u != nil && slices.Contains(u.Groups, check.ControllerGroup) {
+		step.User = &check.User{Username: u.Username} // a case grants permissions itself
 	}
 	return context.Regression(name, step, expect)
 }

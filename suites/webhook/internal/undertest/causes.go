@@ -62,9 +62,9 @@ func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appeara
 // comesWith stores the objects of a step, and reports whether the program then registers the
 // webhook or resource a.
 func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, step check.Step) bool {
-	w := s.webhook
+	w, waits := s.webhook, s.webhook.Waits.For(project.ForWebhooks)
 	w.Sender.Store(ctx, step)
-	return w.Waits.For(project.ForWebhooks).Until(ctx, w.Waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
+	return waits.Until(ctx, waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
 }
 
 // goesWithout stores only the setup of a step, and reports whether the webhook or resource a then
@@ -72,7 +72,8 @@ func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, 
 func (s *causeSearch) goesWithout(ctx context.Context, a registration.Appearance, step check.Step) bool {
 	w, onlySetup := s.webhook, check.Step{Setup: step.Setup}
 	w.Sender.Store(ctx, onlySetup)
-	isGone := w.Waits.For(project.ForWebhooks).Until(ctx, w.Waits.Rules, func() bool { return !w.Registration.Stored(ctx).Has(a) })
+	waits := w.Waits.For(project.ForWebhooks)
+	isGone := waits.Until(ctx, waits.Rules, func() bool { return !w.Registration.Stored(ctx).Has(a) })
 	return isGone && !s.comesWith(ctx, a, onlySetup)
 }
 
