@@ -22,6 +22,13 @@ func (p *Program) Remove(ctx context.Context, object Object) error {
 	return p.finalize(ctx, object)
 }
 
+// Discard is like Remove, but does not wait for the dependents that the program is still creating. The
+// next CatchUp deletes those.
+func (p *Program) Discard(ctx context.Context, object Object) error {
+	defer p.collectGarbage(ctx)
+	return p.finalize(ctx, object)
+}
+
 func (p *Program) finalize(ctx context.Context, object Object) error {
 	return p.api.RemoveAfter(ctx, object, func() { p.waitUntilQuiet(ctx) })
 }

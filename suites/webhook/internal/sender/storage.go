@@ -32,6 +32,8 @@ type storage struct {
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when a setup object was last created, or a namespace labeled
+	// mayHaveLeftovers means that an object was removed since the last removeLeftovers.
+	mayHaveLeftovers bool
 	// setupWrites are the writes that have created or removed a setup, or labeled a namespace.
 	setupWrites program.Writes
 	// namespaces is the field Namespaces of the last step. undoPatches revert it, by their URL paths.
@@ -72,6 +74,9 @@ func (s *storage) isArranged(step check.Step) bool {
 // arrange gives the API server the state that a step needs. It reports whether that is possible: the
 // API server may reject the objects.
 func (s *storage) arrange(ctx context.Context, step check.Step) bool {
+	if step.Old == nil {
+		defer s.removeLeftovers(ctx)
+	}
 	if s.isArranged(step) {
 		return true
 	}
@@ -150,11 +155,21 @@ func (s *storage) discardObject(ctx context.Context) {
 	case s.state.object == nil:
 	case s.state.isDeleting: // the program has had its moment for finalizers
 		s.api.Fail(s.api.Remove(ctx, s.state.object))
-		s.program.CatchUp(ctx)
 	default:
-		s.api.Fail(s.program.Remove(ctx, s.state.object))
+		s.api.Fail(s.program.Discard(ctx, s.state.object))
 	}
+	s.mayHaveLeftovers = s.mayHaveLeftovers || s.state.object != nil
 	s.state = state{setup: s.state.setup}
+}
+
+// removeLeftovers waits for the dependents that the controllers still create for removed objects, and
+// deletes them, because a new object may conflict with one. Updates are too many for that wait; a
+// denied one gets it in Recheck.
+func (s *storage) removeLeftovers(ctx context.Context) {
+	if s.mayHaveLeftovers {
+		s.program.CatchUp(ctx)
+	}
+	s.mayHaveLeftovers = false
 }
 
 // replaceSetup replaces the objects to which samples may refer.
