@@ -27,7 +27,7 @@ const (
   roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}`
 	sample = `{apiVersion: example.com/v1, kind: LARGE, metadata: {name: a}, spec: {p0: a}}`
 
-	threeCases = `- {name: create-%d, create: sample.yaml, expect: allowed}
+	threeCases = `- {name: create-%d, create: sample.yaml, merge: {spec: {p0: null}}, expect: allowed}
 - {name: update-%[1]d, setup: [sample.yaml], patch: sample.yaml, merge: {spec: {p0: b}}, expect: allowed}
 - {name: empty-%[1]d, setup: [sample.yaml], patch: sample.yaml, merge: {spec: {p0: ""}}, expect: {denied: empty}}
 `
@@ -67,7 +67,7 @@ func withController(manager ctrl.Manager) (admission.HandlerFunc, error) {
 		if r.Operation == admissionv1.Create && cached.Get(ctx, key, &corev1.ConfigMap{}) == nil {
 			return admission.Denied("a ConfigMap has this name")
 		}
-		return admit(ctx, r)
+		return validate(ctx, r)
 	}
 	reconciler := func(ctx context.Context, r ctrl.Request) (ctrl.Result, error) {
 		return ctrl.Result{}, client.IgnoreAlreadyExists(client.IgnoreNotFound(reconcileLarge(ctx, cached, r)))

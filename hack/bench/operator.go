@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// operatorWebhook is a format string for a webhook configuration. Its argument is "Mutating" or
-// "Validating".
+// operatorWebhook is a format string for a webhook configuration. Its arguments are "Mutating" or
+// "Validating", and the path.
 const operatorWebhook = `
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -27,7 +27,7 @@ kind: %sWebhookConfiguration
 metadata: {name: operator}
 webhooks:
 - name: larges.example.com
-  clientConfig: {service: {name: operator, namespace: operator, path: /admit}}
+  clientConfig: {service: {name: operator, namespace: operator, path: /%s}}
   rules: [{operations: [CREATE, UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: [larges]}]
   sideEffects: None
   admissionReviewVersions: [v1]
@@ -43,13 +43,14 @@ func operatorCheck(directory string) ([]string, error) {
 // writeOperator writes the manifests of runOperator, with a CRD of some fields.
 func writeOperator(directory string, fields int) (file string, _ error) {
 	manifests, err := json.Marshal(crd("large", fields))
-	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating")
-	manifests = fmt.Appendf(manifests, operatorWebhook, "Validating")
+	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating", "mutate")
+	manifests = fmt.Appendf(manifests, operatorWebhook, "Validating", "validate")
 	file = filepath.Join(directory, "manifests.yaml")
 	return file, errors.Join(err, os.WriteFile(file, manifests, 0o600))
 }
 
-// runOperator runs a manager of controller-runtime with the webhook that newWebhook returns.
+// runOperator runs a manager of controller-runtime with a mutating webhook, and the validating one
+// that newWebhook returns.
 func runOperator(port, certDir string, newWebhook func(ctrl.Manager) (admission.HandlerFunc, error)) error {
 	ctrl.SetLogger(logr.Discard())
 	number, err := strconv.Atoi(port)
@@ -67,20 +68,26 @@ func runOperator(port, certDir string, newWebhook func(ctrl.Manager) (admission.
 	if err != nil {
 		return err
 	}
-	manager.GetWebhookServer().Register("/admit", &admission.Webhook{Handler: handler})
+	manager.GetWebhookServer().Register("/mutate", &admission.Webhook{Handler: admission.HandlerFunc(setDefault)})
+	manager.GetWebhookServer().Register("/validate", &admission.Webhook{Handler: handler})
 	return manager.Start(ctrl.SetupSignalHandler())
 }
 
-func onlyWebhook(ctrl.Manager) (admission.HandlerFunc, error) { return admit, nil }
+func onlyWebhook(ctrl.Manager) (admission.HandlerFunc, error) { return validate, nil }
 
-// admit sets a default for a field, and validates it.
-func admit(_ context.Context, request admission.Request) admission.Response {
+func validate(_ context.Context, request admission.Request) admission.Response {
+	var object struct{ Spec struct{ P0 string } }
+	err := json.Unmarshal(request.Object.Raw, &object)
+	return admission.ValidationResponse(err == nil && object.Spec.P0 != "", "spec.p0 must not be empty")
+}
+
+func setDefault(_ context.Context, request admission.Request) admission.Response {
 	var object unstructured.Unstructured
 	if err := object.UnmarshalJSON(request.Object.Raw); err != nil {
 		return admission.Errored(http.StatusBadRequest, err)
 	}
-	if value, isSet, _ := unstructured.NestedString(object.Object, "spec", "p0"); isSet {
-		return admission.ValidationResponse(value != "", "spec.p0 must not be empty")
+	if _, isSet, _ := unstructured.NestedString(object.Object, "spec", "p0"); isSet {
+		return admission.Allowed("")
 	}
 	_ = unstructured.SetNestedField(object.Object, "default", "spec", "p0") // the schema makes spec an object
 	changed, _ := object.MarshalJSON()                                      // no error for decoded JSON
