@@ -60,7 +60,8 @@ type Result struct {
 	Rules []Rule `json:"rules,omitempty"`
 	// Statistics are short texts about the amount of work in the run, such as "1200 requests".
 	Statistics []string `json:"statistics,omitempty"`
-	// Waits says what the run waited for, if that took more than half of its time.
+	// Waits says what the run waited for, if that took more than half of its time, or if each wait
+	// for caches was a full one.
 	Waits string `json:"waits,omitempty"`
 
 	// Cases are the results of the cases in tables.

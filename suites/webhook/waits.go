@@ -20,7 +20,8 @@ func waitsLine(spent map[project.Purpose]time.Duration, total time.Duration, slo
 	for _, d := range spent {
 		waited += d
 	}
-	if slowness == "" && (waited <= total/2 || waited < minTime) {
+	isShort := waited <= total/2 || waited < minTime
+	if waited == 0 || (isShort && slowness == "") {
 		return ""
 	}
 	purposes := slices.SortedFunc(maps.Keys(spent), func(a, b project.Purpose) int {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -48,9 +47,7 @@ func idOf(path string) objectID {
 
 // ownWrites is what a run of a case knows about its writes.
 type ownWrites struct {
-	// times has the time of the last write of each object.
-	times map[objectID]time.Time
-	last  lastWrite
+	last map[objectID]lastWrite
 	// isEntangled means that a step has followed the write of another object, or that the case has
 	// changed an object that outlives it. Later cases must not see these writes.
 	isEntangled bool
@@ -59,16 +56,17 @@ type ownWrites struct {
 // except returns the writes of all objects but one.
 func (w *ownWrites) except(excluded objectID) program.Writes {
 	writes := program.Writes{}
-	for id, at := range w.times {
-		if id != excluded && at.After(writes[id.resource]) {
-			writes[id.resource] = at
+	for id, write := range w.last {
+		if id != excluded && write.endedAt.After(writes[id.resource]) {
+			writes[id.resource] = write.endedAt
 		}
 	}
 	return writes
 }
 
 func (c *caseRun) noteWrite(path string, write lastWrite) {
-	c.own.times[idOf(path)], c.own.last = c.runner.project.Waits.Clock.Now(), write
+	write.endedAt = c.runner.project.Waits.Clock.Now()
+	c.own.last[idOf(path)] = write
 }
 
 // WaitForCaches gives the program time to see the earlier writes. Then it reads the webhook
@@ -110,7 +108,7 @@ func (c *caseRun) noteCleanup() {
 	if !c.own.isEntangled && len(c.originals) == 0 {
 		return
 	}
-	for id := range c.own.times {
+	for id := range c.own.last {
 		c.runner.undone[id.resource] = c.runner.project.Waits.Clock.Now()
 	}
 }

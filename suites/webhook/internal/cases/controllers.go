@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
@@ -42,25 +43,26 @@ func (r reaction) includes(other reaction) bool {
 // resource.
 type stimulus struct{ resource, body string }
 
-// lastWrite is the latest write of a case.
+// lastWrite is the latest write of an object in a case.
 type lastWrite struct {
 	stimulus
-	// requests returns those of the program since the write began. It is nil before the first write.
+	// requests returns those of the program since the write began.
 	requests func() []apiproxy.Request
+	endedAt  time.Time
 }
 
 // beginWrite describes a write that is about to be sent.
 func (c *caseRun) beginWrite(request runner.Request) lastWrite {
 	resource := apiproxy.Request{Method: request.Method, Path: request.Path}.Resource()
 	body := bytes.ReplaceAll(request.Body, []byte(request.Case), nil)
-	return lastWrite{stimulus{resource, string(body)}, c.runner.program.Proxy().Follow()}
+	return lastWrite{stimulus: stimulus{resource, string(body)}, requests: c.runner.program.Proxy().Follow()}
 }
 
-// awaitControllers waits for the reaction to the case's last write, if that was for the object that
-// the next step changes.
+// awaitControllers waits for the reaction to the case's last write of the object that the next step
+// changes.
 func (c *caseRun) awaitControllers(ctx context.Context, changed objectID) {
-	r, last := c.runner, c.own.last
-	writtenAt := r.program.LastCached(program.Writes{changed.resource: c.own.times[changed]})
+	r, last := c.runner, c.own.last[changed]
+	writtenAt := r.program.LastCached(program.Writes{changed.resource: last.endedAt})
 	if writtenAt.IsZero() {
 		return
 	}

@@ -270,7 +270,7 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) 
 	if r.program.LastCachedWrite().After(r.endedAt) { // the installation or the checks have written objects
 		r.program.WaitForCaches(ctx)
 	}
-	run := &caseRun{runner: r, pace: p, own: ownWrites{times: map[objectID]time.Time{}}, resume: func() {}}
+	run := &caseRun{runner: r, pace: p, own: ownWrites{last: map[objectID]lastWrite{}}, resume: func() {}}
 	result := run.run(ctx, c)
 	r.endedAt = r.project.Waits.Clock.Now()
 	for _, lost := range []error{container.ErrLost, deploy.ErrKilled} {
