@@ -28,7 +28,6 @@ type pace struct {
 // CatchUp waits until the program's watches have delivered Gatehouse's writes, and the program is
 // quiet. It also deletes the objects of the program whose owners are gone.
 func (p *Program) CatchUp(ctx context.Context) {
-	const maxDepth = 10 // of owners; a controller may also create an object again and again
 	for range maxDepth {
 		p.waitUntilQuiet(ctx)
 		if !p.collectGarbage(ctx) {

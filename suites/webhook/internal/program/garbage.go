@@ -15,6 +15,9 @@ import (
 // This file removes objects with what the program's controllers have made for them. It stands in for
 // the garbage collector of a cluster, which envtest lacks, and for which no request could wait.
 
+// maxDepth limits the levels of dependents, because a controller may create an object again and again.
+const maxDepth = 10
+
 // Remove deletes an object, and waits until it and its dependents are gone. The program gets a moment
 // to run its finalizers; those that remain are removed.
 func (p *Program) Remove(ctx context.Context, object Object) error {
@@ -25,8 +28,13 @@ func (p *Program) Remove(ctx context.Context, object Object) error {
 // Discard is like Remove, but does not wait for the dependents that the program is still creating. The
 // next CatchUp deletes those.
 func (p *Program) Discard(ctx context.Context, object Object) error {
-	defer p.collectGarbage(ctx)
-	return p.finalize(ctx, object)
+	err := p.finalize(ctx, object)
+	for range maxDepth {
+		if !p.collectGarbage(ctx) {
+			break
+		}
+	}
+	return err
 }
 
 func (p *Program) finalize(ctx context.Context, object Object) error {

@@ -32,8 +32,6 @@ type storage struct {
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when a setup object was last created, or a namespace labeled
-	// mayHaveLeftovers means that an object was removed since the last removeLeftovers.
-	mayHaveLeftovers bool
 	// setupWrites are the writes that have created or removed a setup, or labeled a namespace.
 	setupWrites program.Writes
 	// namespaces is the field Namespaces of the last step. undoPatches revert it, by their URL paths.
@@ -74,9 +72,6 @@ func (s *storage) isArranged(step check.Step) bool {
 // arrange gives the API server the state that a step needs. It reports whether that is possible: the
 // API server may reject the objects.
 func (s *storage) arrange(ctx context.Context, step check.Step) bool {
-	if step.Old == nil {
-		defer s.removeLeftovers(ctx)
-	}
 	if s.isArranged(step) {
 		return true
 	}
@@ -149,7 +144,8 @@ func (s *storage) removeObject(ctx context.Context) {
 	s.discardObject(ctx)
 }
 
-// discardObject is like removeObject, but no webhook sees it.
+// discardObject is like removeObject, but no webhook sees it. It does not wait for the controllers,
+// which would cost a tenth of a second for each update; arrangeFor does that before a creation.
 func (s *storage) discardObject(ctx context.Context) {
 	switch {
 	case s.state.object == nil:
@@ -158,18 +154,7 @@ func (s *storage) discardObject(ctx context.Context) {
 	default:
 		s.api.Fail(s.program.Discard(ctx, s.state.object))
 	}
-	s.mayHaveLeftovers = s.mayHaveLeftovers || s.state.object != nil
 	s.state = state{setup: s.state.setup}
-}
-
-// removeLeftovers waits for the dependents that the controllers still create for removed objects, and
-// deletes them, because a new object may conflict with one. Updates are too many for that wait; a
-// denied one gets it in Recheck.
-func (s *storage) removeLeftovers(ctx context.Context) {
-	if s.mayHaveLeftovers {
-		s.program.CatchUp(ctx)
-	}
-	s.mayHaveLeftovers = false
 }
 
 // replaceSetup replaces the objects to which samples may refer.
