@@ -87,7 +87,8 @@ func findTable(o Options) (file string, content []byte, _ error) {
 		if filepath.Base(dir) == tableName {
 			dir = filepath.Dir(dir)
 		}
-		if file = filepath.Join(dir, tableName); exists(file) {
+		file = filepath.Join(dir, tableName)
+		if exists(file) {
 			if err := files.Check(file); err != nil {
 				return "", nil, err
 			}

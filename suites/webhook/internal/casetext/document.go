@@ -47,7 +47,8 @@ func (d Document) parse() (root, cases *yaml.Node, _ error) {
 	if !document.IsZero() {
 		root = document.Content[0]
 	}
-	if cases = fieldOf(root, "cases"); cases == nil || cases.Kind != yaml.SequenceNode {
+	cases = fieldOf(root, "cases")
+	if cases == nil || cases.Kind != yaml.SequenceNode {
 		return nil, nil, errors.New("the table has no list of cases")
 	}
 	return root, cases, nil
@@ -69,7 +70,7 @@ func (d Document) content() (value object) {
 	return value
 }
 
-// Entries returns the cases. There are none in an invalid document.
+// Entries returns the cases. An invalid document has no cases.
 func (d Document) Entries() (entries []Entry) {
 	_, cases, err := d.parse()
 	if err != nil {
