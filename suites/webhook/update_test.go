@@ -72,6 +72,13 @@ func TestUpdateTable(t *testing.T) {
 	table := read()
 	wantMatches(t, table, map[string]int{"add an apple": 1, "banana} # any wording": 1, "no date": 1, "[^\r]\n": 0})
 
+	table = strings.Replace(table, "no date", "no fig", 1)
+	if err := os.WriteFile(path, []byte(table), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	messages["d"] = "no fig" // a person has corrected the case, and then the webhook
+	update(messages, 0, map[string]int{"checksum": 0, "^did not change ": 1})
+
 	messages["b"], messages["c"] = "add a fruit", ""
 	own := "cases: [{name: own, create: ../blue.yaml, expect: denied}]"
 	if err := os.WriteFile(filepath.Join(o.Tests[0], "own.yaml"), []byte(own), 0o600); err != nil {

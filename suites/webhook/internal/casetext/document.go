@@ -24,6 +24,8 @@ import (
 // person has changed the case.
 type Document string
 
+const checksumPrefix = "# init: "
+
 // Entry is a case of a Document.
 type Entry struct {
 	// Name is "" for a case without a name.
@@ -80,7 +82,7 @@ func (d Document) Entries() (entries []Entry) {
 	for i, node := range cases.Content {
 		value, _ := edit.Get(content, "cases", edit.Index(i)).(object)
 		data, _ := json.Marshal(value) // no error for what was JSON
-		entry := Entry{Checksum: fmt.Sprintf("# init: %.4x", sha256.Sum256(data)), index: i, node: node}
+		entry := Entry{Checksum: fmt.Sprintf(checksumPrefix+"%.4x", sha256.Sum256(data)), index: i, node: node}
 		entry.Name, _ = value["name"].(string)
 		for _, field := range []string{"denied", "warned"} {
 			if message, _ := edit.Get(value, "expect", field).(string); message != "" {
@@ -94,6 +96,9 @@ func (d Document) Entries() (entries []Entry) {
 
 // IsGenerated reports whether a case still has the content that Gatehouse has written.
 func (d Document) IsGenerated(e Entry) bool { return strings.Contains(string(d), e.Checksum) }
+
+// HasChecksums reports whether any case has a checksum, even one that no longer fits.
+func (d Document) HasChecksums() bool { return strings.Contains(string(d), checksumPrefix) }
 
 // WithChecksums adds its checksum to each case with a message for which isGenerated is true.
 func (d Document) WithChecksums(isGenerated func(Entry) bool) Document {
@@ -132,7 +137,8 @@ func (d Document) WithMessage(e Entry, message string) (_ Document, isReplaced b
 		limit = d.offsetOf(all[e.index+1].node)
 	}
 	for end := start + 1; end < limit; end++ {
-		if !strings.ContainsRune("\n,}", rune(d[end])) && !strings.HasPrefix(string(d[end:]), " #") {
+		isComment := strings.HasPrefix(string(d[end:]), " #") || strings.HasPrefix(string(d[end:]), "\t#")
+		if !isComment && !strings.ContainsRune("\n,}", rune(d[end])) {
 			continue
 		}
 		changed := d[:start] + Document(strings.TrimSpace(string(quoted))) + d[end:]

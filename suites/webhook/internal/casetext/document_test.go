@@ -17,6 +17,7 @@ func TestOnlyTheMessageChanges(t *testing.T) {
 	for _, expect := range []string{
 		"{denied: old}", `{denied: "old, #1", code: 403} # c`, "\n    denied: old # c", "\n    warned: 'it''s old'",
 		"\n    denied: >- # c\n      old\n      text", "\n    denied: old\n      text\n    code: 403",
+		"\n    denied: old\t# c",
 	} {
 		for _, rest := range []string{"", "\n# next\n- {name: b, expect: {denied: old}}\n", "labels: {a: b}\n"} {
 			table := generated("# head\ncases:\n- name: ä\n  merge: {size: 1}\n  expect: " + expect + "\n" + rest)
@@ -26,7 +27,7 @@ func TestOnlyTheMessageChanges(t *testing.T) {
 					t.Errorf("want the message %q and its checksum in\n%s", message, got)
 				}
 				_, tail, _ := strings.Cut(string(table), "\n# next")
-				hasLostComment := strings.Contains(expect, "# c") && !strings.Contains(string(got), " # c\n")
+				hasLostComment := strings.Contains(expect, "# c") && !strings.Contains(string(got), "# c\n")
 				if !strings.HasSuffix(string(got), tail) || hasLostComment {
 					t.Errorf("got\n%s\nfor\n%s", got, table)
 				}

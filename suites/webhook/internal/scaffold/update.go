@@ -78,9 +78,12 @@ func messageOf(r response, field string) string {
 	return ""
 }
 
-// addChecksums marks the cases that are exactly what init would write now. They may be older than the
-// checksums.
+// addChecksums marks the cases that are exactly what init would write now, in a table that is older than
+// the checksums. In any other table, a case without a fitting checksum is a person's.
 func (t *Table) addChecksums(table casetext.Document, generated []finishedCase) casetext.Document {
+	if table.HasChecksums() {
+		return table
+	}
 	checksums := sets.New[string]()
 	for _, c := range generated {
 		for _, e := range casetext.Document("cases:\n" + t.caseOf(c.request, c.expect)).Entries() {
@@ -89,7 +92,7 @@ func (t *Table) addChecksums(table casetext.Document, generated []finishedCase) 
 	}
 	marked := table.WithChecksums(func(e casetext.Entry) bool { return checksums.Has(e.Checksum) })
 	for _, e := range table.Entries() {
-		if marked.IsGenerated(e) && !table.IsGenerated(e) {
+		if marked.IsGenerated(e) {
 			t.Remarks = append(t.Remarks, "added a checksum to "+e.Name+", which is what init would write")
 		}
 	}
