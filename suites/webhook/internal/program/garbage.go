@@ -50,7 +50,11 @@ func (p *Program) collectGarbage(ctx context.Context) (hasDeleted bool) {
 		if slices.ContainsFunc(dependent.Owners, exists) {
 			continue
 		}
-		stored := p.api.Do(ctx, http.MethodGet, dependent.Path, nil).Fields() // a case may have changed it
+		response := p.api.Do(ctx, http.MethodGet, dependent.Path, nil) // a case may have changed it
+		if !response.Succeeded() && response.Code != http.StatusNotFound {
+			continue
+		}
+		stored := response.Fields()
 		dependent.Owners = (&unstructured.Unstructured{Object: stored}).GetOwnerReferences()
 		p.proxy.UpdateDependent(dependent)
 		isGarbage := len(dependent.Owners) > 0 && !slices.ContainsFunc(dependent.Owners, exists)
