@@ -28,8 +28,9 @@ type Tested interface {
 	// before each step that sends a request. changed is the API path of the existing object that the
 	// step is about, or "".
 	WaitForCaches(_ context.Context, changed string, _ format.Expect)
-	// StoreRaw calls store, which writes an object directly to the store of the API server.
-	StoreRaw(_ context.Context, _ client.Resource, _ format.Object, store func() error) error
+	// StoreRaw calls store, which writes an object directly to the store of the API server. caseName
+	// is as in [Request.Case].
+	StoreRaw(_ context.Context, caseName string, _ client.Resource, _ format.Object, store func() error) error
 	// AwaitKind waits for the kind of an object to be served, in case the webhook's program creates
 	// the CRD at run time.
 	AwaitKind(context.Context, format.Object)

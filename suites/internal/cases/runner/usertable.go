@@ -167,7 +167,7 @@ func (u *userCase) storeRaw(ctx context.Context, r client.Resource, object forma
 	if u.tables.Tested == nil {
 		return store()
 	}
-	return u.tables.Tested.StoreRaw(ctx, r, object, store)
+	return u.tables.Tested.StoreRaw(ctx, u.run.vars.Case, r, object, store)
 }
 
 // adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without

@@ -2,19 +2,12 @@ package cases
 
 import (
 	"context"
-	"maps"
-	"net/http"
-	"net/url"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 )
@@ -30,7 +23,7 @@ const (
 	quick pace = iota
 	// patient uses it after each write.
 	patient
-	// doubting is like patient, but also repeats each step as a dry run, to find a flaky denial.
+	// doubting is like patient, but also repeats each request as a dry run, to find a flaky answer.
 	doubting
 )
 
@@ -48,6 +41,8 @@ func idOf(path string) objectID {
 // ownWrites is what a run of a case knows about its writes.
 type ownWrites struct {
 	last map[objectID]lastWrite
+	// history describes all of them.
+	history history
 	// isEntangled means that a step has followed the write of another object, or that the case has
 	// changed an object that outlives it. Later cases must not see these writes.
 	isEntangled bool
@@ -66,7 +61,7 @@ func (w *ownWrites) except(excluded objectID) program.Writes {
 
 func (c *caseRun) noteWrite(path string, write lastWrite) {
 	write.endedAt = c.runner.project.Waits.Clock.Now()
-	c.own.last[idOf(path)] = write
+	c.own.last[idOf(path)], c.own.history = write, write.history
 }
 
 // WaitForCaches gives the program time to see the earlier writes. Then it reads the webhook
@@ -132,31 +127,6 @@ func (r *Runner) runCase(ctx context.Context, c *format.LoadedCase) Result {
 	}
 	r.program.NoteSlowness("the case " + c.ID)
 	return result
-}
-
-// isFlaky sends a request several times as a dry run. It reports whether a webhook fails, or denies only
-// some of them.
-func (c *caseRun) isFlaky(ctx context.Context, request runner.Request) bool {
-	const repetitions = 20
-	if !request.Stores || request.Method == http.MethodDelete { // its body would override the query
-		return false
-	}
-	dryRun := request.Request
-	dryRun.Query = url.Values{}
-	maps.Copy(dryRun.Query, request.Query)
-	dryRun.Query.Set("dryRun", metav1.DryRunAll)
-	denials := sets.New[bool]()
-	for range repetitions {
-		r := &check.Result{Step: check.Step{Body: Object{"kind": request.Resource.Kind}}}
-		c.runner.sender.SendForCase(ctx, r, &dryRun)
-		if r.Broken != nil {
-			return true
-		}
-		if r.HasReached() {
-			denials.Insert(r.Denied())
-		}
-	}
-	return denials.Len() > 1
 }
 
 // RerunHurried repeats the cases that passed without the full wait, if the program has turned out to be

@@ -32,7 +32,6 @@ type cached struct {
 	mu        sync.Mutex
 	history   []snapshot
 	allowedAt map[string]time.Time
-	reviews   int
 }
 
 type snapshot struct {
@@ -54,7 +53,6 @@ func (c *cached) After(d time.Duration) <-chan time.Time {
 func (c *cached) Handle(_ context.Context, r admission.Request) admission.Response {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reviews++
 	var names []string
 	for _, s := range c.history {
 		if c.Since(s.at) >= c.lag {
@@ -66,8 +64,6 @@ func (c *cached) Handle(_ context.Context, r admission.Request) admission.Respon
 		return admission.Denied("locked")
 	case c.Since(c.allowedAt[r.Name]) < c.lag:
 		return admission.Denied("duplicate")
-	case r.Name == "flaky" && c.reviews%10 == 1:
-		return admission.Denied("not now")
 	case !*r.DryRun:
 		c.allowedAt[r.Name] = c.Now()
 	}
@@ -153,7 +149,6 @@ func TestSlowCacheChangesNoOutcome(t *testing.T) {
 		},
 		"a denial without a text": {cases: []string{allowed, create("a", "denied")}, want: []reports.Outcome{pass, fail}},
 		"a mismatch":              {cases: []string{allowed, allowed}, want: []reports.Outcome{pass, pass}},
-		"a flaky denial":          {cases: []string{create("flaky", "allowed")}, want: []reports.Outcome{fail}},
 		"a pass before the cache turns out to be slow": {
 			cases: []string{allowed, stale, allowed},
 			want:  []reports.Outcome{pass, fail, pass},

@@ -1,20 +1,21 @@
 package cases
 
 import (
-	"bytes"
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // This file lets the controllers finish their work on an object before a step changes it. They can be
-// silent while they work. So the first write of each kind gets the full wait, which shows how they
-// react. After later ones, a step waits only until they have reacted in the same way.
+// silent while they work. So a new write gets the full wait, which shows how they react. If a later case
+// repeats it, a step waits only until they have reacted in the same way. Another object proves nothing:
+// the controllers may have no work for it.
 
 // reaction counts the writes of a program, by their methods and resources.
 type reaction map[string]int
@@ -39,23 +40,23 @@ func (r reaction) includes(other reaction) bool {
 	return true
 }
 
-// stimulus describes a write of a case. If body is "", it stands for all writes with that method and
-// resource.
-type stimulus struct{ resource, body string }
+// history describes the namespace of a case, and its writes up to some point. It is the same for cases
+// that begin alike.
+type history string
 
 // lastWrite is the latest write of an object in a case.
 type lastWrite struct {
-	stimulus
+	// history ends with this write.
+	history history
 	// requests returns those of the program since the write began.
 	requests func() []apiproxy.Request
 	endedAt  time.Time
 }
 
 // beginWrite describes a write that is about to be sent.
-func (c *caseRun) beginWrite(request runner.Request) lastWrite {
-	resource := apiproxy.Request{Method: request.Method, Path: request.Path}.Resource()
-	body := bytes.ReplaceAll(request.Body, []byte(request.Case), nil)
-	return lastWrite{stimulus: stimulus{resource, string(body)}, requests: c.runner.program.Proxy().Follow()}
+func (c *caseRun) beginWrite(caseName, method, path, body string) lastWrite {
+	write := strings.ReplaceAll(fmt.Sprintln(method, path, body), caseName, "${case}")
+	return lastWrite{history: c.own.history + history(write), requests: c.runner.program.Proxy().Follow()}
 }
 
 // awaitControllers waits for the reaction to the case's last write of the object that the next step
@@ -66,21 +67,13 @@ func (c *caseRun) awaitControllers(ctx context.Context, changed objectID) {
 	if writtenAt.IsZero() {
 		return
 	}
-	anyBody := stimulus{resource: last.resource}
-	expected := r.reactions[last.stimulus]
-	if expected == nil {
-		expected = r.reactions[anyBody]
-	}
+	expected, isKnown := r.reactions[last.history]
 	waits := r.project.Waits.For(project.ForControllers)
 	hasReacted := waits.Until(ctx, waits.Caches-waits.Clock.Since(writtenAt), func() bool {
-		return expected != nil && reactionOf(last.requests()).includes(expected)
+		return isKnown && reactionOf(last.requests()).includes(expected)
 	})
 	r.program.CatchUp(ctx)
-	if hasReacted {
-		return
-	}
-	r.reactions[last.stimulus] = reactionOf(last.requests())
-	if expected == nil {
-		r.reactions[anyBody] = r.reactions[last.stimulus]
+	if !hasReacted {
+		r.reactions[last.history] = reactionOf(last.requests())
 	}
 }

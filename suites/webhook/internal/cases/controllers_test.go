@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// slowController labels each ConfigMap after it has worked on it silently for a while. It is also the
+// slowController labels a ConfigMap after it has worked on it silently for a while. It is also the
 // clock of the check, and runs whenever the check waits.
 type slowController struct {
 	clock.WithDelayedExecution
@@ -33,13 +33,19 @@ func (c *slowController) After(d time.Duration) <-chan time.Time {
 
 func TestStepWaitsForASilentController(t *testing.T) {
 	t.Parallel()
-	const work, count = 100 * time.Millisecond, 4
+	const work = 100 * time.Millisecond
 	p := checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
 	c := &slowController{WithDelayedExecution: p.Waits.Clock, reconcile: func() {}}
-	var cases []string
-	for i := range count {
-		cases = append(cases, "{name: "+strings.Repeat("a", i+1)+", setup: ["+configMap("a")+"], patch: "+configMap("a")+
-			", merge: {}, expect: {assert: ['!has(object.metadata.labels)']}}")
+	object := configMap("a")
+	idle := strings.Replace(object, "kind:", "data: {idle: x}, kind:", 1)
+	unlabeled := "{patch: " + object + ", merge: {}, expect: {assert: ['!has(object.metadata.labels)']}}"
+	cases := []string{ // the controller has no work in the first three
+		"{name: idle, steps: [{create: " + idle + "}, " + unlabeled + "]}",
+		"{name: idle-raw, steps: [{raw: " + idle + "}, " + unlabeled + "]}",
+		"{name: idle-namespace, namespace: {labels: {idle: x}}, steps: [{create: " + object + "}, " + unlabeled + "]}",
+		"{name: first, steps: [{create: " + object + "}, " + unlabeled + "]}",
+		"{name: again, steps: [{create: " + object + "}, " + unlabeled + "]}",
+		"{name: raw, steps: [{raw: " + object + "}, " + unlabeled + "]}",
 	}
 	newHandler := p.Handler
 	p.Waits.Clock, p.Waits.Interval, p.Tables = c, work/10, checktest.Tables(t, strings.Join(cases, ", "))
@@ -51,10 +57,12 @@ func TestStepWaitsForASilentController(t *testing.T) {
 	w := checktest.Start(t, p)
 	ofProgram, seenAt := checktest.Client(w.Program.Proxy().RESTConfig()), map[types.UID]time.Time{}
 	stored := checktest.Client(w.API.RESTConfig())
+	namespaces := kubernetes.NewForConfigOrDie(w.API.RESTConfig()).CoreV1().Namespaces()
 	c.reconcile = func() {
+		idle, _ := namespaces.List(t.Context(), metav1.ListOptions{LabelSelector: "idle"}) // empty after an error
 		object, err := stored.Get(t.Context(), "a", metav1.GetOptions{})
 		switch {
-		case err != nil, object.Labels != nil:
+		case err != nil, object.Labels != nil, object.Data != nil, len(idle.Items) > 0:
 		case seenAt[object.UID].IsZero():
 			seenAt[object.UID] = c.Now()
 		case c.Since(seenAt[object.UID]) >= work:
@@ -63,8 +71,12 @@ func TestStepWaitsForASilentController(t *testing.T) {
 		}
 	}
 	for _, loaded := range w.Tables.Cases {
-		if got := w.Cases.Run(t.Context(), loaded); got.Outcome != reports.Fail {
-			t.Errorf("%s: got the outcome %s, so the step came before the label", loaded.ID, got.Outcome)
+		want := reports.Fail
+		if strings.Contains(loaded.ID, "idle") {
+			want = reports.Pass
+		}
+		if got := w.Cases.Run(t.Context(), loaded); got.Outcome != want {
+			t.Errorf("%s: got the outcome %s, want %s", loaded.ID, got.Outcome, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"path"
 	"slices"
@@ -45,6 +46,8 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 	c.runner.tables.Tested = c
 	c.runner.tables.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
 	c.result.ID = loaded.ID
+	namespace, _ := loaded.ResolveNamespace(format.Vars{}) // Run reports the error
+	c.own.history = history(fmt.Sprintln(namespace))
 	c.result.Case = c.runner.tables.Run(ctx, loaded)
 	c.resume()
 	c.noteCleanup()
@@ -59,10 +62,12 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 func (c *caseRun) Redactor() secrets.Redactor { return c.runner.project.Redactor() }
 
 // StoreRaw implements runner.Tested.
-func (c *caseRun) StoreRaw(ctx context.Context, r client.Resource, object format.Object, store func() error) error {
+func (c *caseRun) StoreRaw(
+	ctx context.Context, caseName string, r client.Resource, object format.Object, store func() error,
+) error {
 	path := r.Path(edit.NamespaceOf(object), edit.NameOf(object), "")
 	c.remember(ctx, path)
-	write := c.beginWrite(runner.Request{Request: client.Request{Method: "raw", Path: path}})
+	write := c.beginWrite(caseName, "raw", path, fmt.Sprint(object))
 	hasSucceeded := c.runner.api.BeginWrite(path)
 	if err := store(); err != nil {
 		return err
@@ -82,13 +87,10 @@ func (c *caseRun) OtherCRDCreators(ctx context.Context) []string {
 }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Responses) {
-	r := &check.Result{IsWrittenByUser: !request.IsSetup && !c.runner.project.HasDraftCases}
-	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
-	if request.IsSetup {
-		r.Without = check.ValidatingWebhooks
-		if c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
-			c.waitForOthers(ctx, objectID{})
-		}
+	r := newResult(request)
+	r.IsWrittenByUser = !request.IsSetup && !c.runner.project.HasDraftCases
+	if request.IsSetup && c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
+		c.waitForOthers(ctx, objectID{})
 	}
 	cleanUp := func(*client.Response) {}
 	if request.Method == http.MethodPost && subresourceOf(request) == "" {
@@ -104,14 +106,14 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		request.Method, request.Path = http.MethodPatch, request.Object
 		request.ContentType = string(types.MergePatchType)
 	}
-	if c.pace == doubting && !request.IsSetup && c.isFlaky(ctx, request) {
+	if c.pace == doubting && c.isFlaky(ctx, request) {
 		c.result.isFlaky = true
 	}
 	var old Object
 	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
 		old = c.runner.api.Do(ctx, http.MethodGet, request.Path, nil).Fields()
 	}
-	write := c.beginWrite(request)
+	write := c.beginWrite(request.Case, request.Method, request.Path, string(request.Body))
 	got := c.runner.sender.SendForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
 		left := c.runner.api.Do(ctx, http.MethodGet, request.Object, nil)
@@ -141,6 +143,16 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		c.result.Explanations = append(c.result.Explanations, explanation)
 	}
 	return got, responses
+}
+
+// newResult returns the empty result of a request.
+func newResult(request runner.Request) *check.Result {
+	r := &check.Result{}
+	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
+	if request.IsSetup {
+		r.Without = check.ValidatingWebhooks
+	}
+	return r
 }
 
 // identityOf returns an object that has only the kind, the namespace and the name of a request.

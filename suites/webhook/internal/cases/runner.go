@@ -58,7 +58,7 @@ type Runner struct {
 	// undone has the cleanups that later cases must wait for; see ownWrites.isEntangled.
 	undone program.Writes
 	// reactions has what the program has written during a full wait after a write of a case.
-	reactions map[stimulus]reaction
+	reactions map[history]reaction
 	// endedAt is when the last case ended.
 	endedAt time.Time
 }
@@ -72,7 +72,7 @@ func NewRunner(
 	return &Runner{
 		project: p, api: api, program: tested, forwarder: forwarder, registration: registration, sender: sender,
 		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases), undone: program.Writes{},
-		reactions: map[stimulus]reaction{},
+		reactions: map[history]reaction{},
 	}
 }
 

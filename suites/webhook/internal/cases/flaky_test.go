@@ -1,0 +1,87 @@
+package cases_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"gomodules.xyz/jsonpatch/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+// TestOnlyASteadyAnswerOutweighsAMismatch has a webhook whose first answer is wrong. A slow cache can explain
+// that, but not if each tenth answer is wrong too.
+func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
+	set := func(value string) admission.Response {
+		return admission.Patched("", jsonpatch.NewOperation("add", "/data", map[string]any{"a": value}))
+	}
+	object, allowed, denied := configMap("a"), admission.Allowed(""), admission.Denied("wrong")
+	for name, test := range map[string]struct {
+		operation, request string
+		right, wrong       admission.Response
+	}{
+		"decision": {"CREATE", create("a", "allowed"), allowed, denied},
+		"message":  {"CREATE", create("a", "{denied: right}"), admission.Denied("right"), denied},
+		"warning": {
+			"CREATE", create("a", "{warned: right}"), allowed.WithWarnings("right"), allowed.WithWarnings("wrong"),
+		},
+		"patch":    {"CREATE", create("a", "{object: {data: {a: right}}}"), set("right"), set("wrong")},
+		"no patch": {"CREATE", create("a", "{object: {data: {a: right}}}"), set("right"), allowed},
+		"setup": {
+			"CREATE", "setup: [" + object + "], patch: " + object + ", merge: {}, expect: {object: {data: {a: right}}}",
+			set("right"), set("wrong"),
+		},
+		"dry run":  {"CREATE", "dryRun: true, " + create("a", "allowed"), allowed, denied},
+		"deletion": {"DELETE", "setup: [" + object + "], delete: " + object, allowed, denied},
+		"deletion with options": {
+			"DELETE", "setup: [" + object + "], delete: " + object + ", options: {gracePeriodSeconds: 0}",
+			allowed, denied,
+		},
+	} {
+		for period, want := range map[int64]reports.Outcome{10: reports.Fail, 1000: reports.Pass} {
+			t.Run(fmt.Sprint(name, " ", period), func(t *testing.T) {
+				var reviews atomic.Int64
+				got := runWith(t, test.operation, test.request, func(r admission.Request) admission.Response {
+					if r.Name != "a" {
+						return allowed
+					}
+					response, count := test.right, reviews.Add(1)
+					if count%period == 1 {
+						response = test.wrong
+					}
+					return response.WithWarnings(fmt.Sprint("token ", count), fmt.Sprint("time ", count/7))
+				})
+				if got != want {
+					t.Errorf("got the outcome %s, want %s", got, want)
+				}
+			})
+		}
+	}
+}
+
+// runWith runs a case for a mutating webhook whose program lists ConfigMaps. An earlier case has just written one.
+func runWith(
+	t *testing.T, operation, request string, handle func(admission.Request) admission.Response,
+) reports.Outcome {
+	t.Parallel()
+	manifests := strings.NewReplacer("Validating", "Mutating", "CREATE", operation).Replace(checktest.ConfigMaps)
+	p := checktest.NewProject(t, manifests+checktest.Administrator)
+	p.Tables = checktest.Tables(t, "{name: earlier, create: "+configMap("b")+"}, {name: test, "+request+"}")
+	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
+		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
+		handler := func(_ context.Context, r admission.Request) admission.Response { return handle(r) }
+		return &admission.Webhook{Handler: admission.HandlerFunc(handler)}, err
+	}
+	w := checktest.Start(t, p)
+	w.Cases.Run(t.Context(), w.Tables.Cases[0])
+	return w.Cases.Run(t.Context(), w.Tables.Cases[1]).Outcome
+}
