@@ -23,8 +23,6 @@ const (
 	quick pace = iota
 	// patient uses it after each write.
 	patient
-	// doubting is like patient, but also repeats each request as a dry run, to find a flaky answer.
-	doubting
 )
 
 // objectID identifies an object in all versions of its resource. The name is "" for a generated one.
@@ -108,20 +106,21 @@ func (c *caseRun) noteCleanup() {
 	}
 }
 
-// runCase runs a case. If it fails without the full wait, the result with that wait counts.
+// runCase runs a case. If it fails without the full wait, it must pass many times with that wait. A check
+// spends that time only once, because all later waits are full ones.
 func (r *Runner) runCase(ctx context.Context, c *format.LoadedCase) Result {
-	const passes = 3 // so that a flaky failure rarely looks like a slow cache
+	const passes = 20 // so that a flaky failure rarely looks like a slow cache
 	result := r.runCaseOnce(ctx, c, quick)
 	if result.Outcome != reports.Fail || !result.isHurried || result.Last().HasLastingFailure() {
 		return result
 	}
 	first := result
 	for range passes {
-		result = r.runCaseOnce(ctx, c, doubting)
+		result = r.runCaseOnce(ctx, c, patient)
 		switch {
 		case result.Outcome == reports.Fail:
 			return result
-		case result.Outcome != reports.Pass, result.isFlaky:
+		case result.Outcome != reports.Pass:
 			return first
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -44,6 +45,9 @@ func (r reaction) includes(other reaction) bool {
 // that begin alike.
 type history string
 
+// occasion is what a reaction can depend on: the history up to a write, and up to the wait for the reaction.
+type occasion struct{ write, wait history }
+
 // lastWrite is the latest write of an object in a case.
 type lastWrite struct {
 	// history ends with this write.
@@ -54,8 +58,9 @@ type lastWrite struct {
 }
 
 // beginWrite describes a write that is about to be sent.
-func (c *caseRun) beginWrite(caseName, method, path, body string) lastWrite {
-	write := strings.ReplaceAll(fmt.Sprintln(method, path, body), caseName, "${case}")
+func (c *caseRun) beginWrite(caseName string, r client.Request) lastWrite {
+	write := fmt.Sprintln(r.Line(), r.User, r.ContentType, r.Headers, string(r.Body))
+	write = strings.ReplaceAll(write, caseName, "${case}")
 	return lastWrite{history: c.own.history + history(write), requests: c.runner.program.Proxy().Follow()}
 }
 
@@ -67,13 +72,14 @@ func (c *caseRun) awaitControllers(ctx context.Context, changed objectID) {
 	if writtenAt.IsZero() {
 		return
 	}
-	expected, isKnown := r.reactions[last.history]
+	now := occasion{write: last.history, wait: c.own.history}
+	expected, isKnown := r.reactions[now]
 	waits := r.project.Waits.For(project.ForControllers)
 	hasReacted := waits.Until(ctx, waits.Caches-waits.Clock.Since(writtenAt), func() bool {
 		return isKnown && reactionOf(last.requests()).includes(expected)
 	})
 	r.program.CatchUp(ctx)
 	if !hasReacted {
-		r.reactions[last.history] = reactionOf(last.requests())
+		r.reactions[now] = reactionOf(last.requests())
 	}
 }

@@ -38,11 +38,15 @@ func TestStepWaitsForASilentController(t *testing.T) {
 	c := &slowController{WithDelayedExecution: p.Waits.Clock, reconcile: func() {}}
 	object := configMap("a")
 	idle := strings.Replace(object, "kind:", "data: {idle: x}, kind:", 1)
+	const pause = "{apiVersion: v1, kind: Secret, metadata: {name: pause, namespace: default}}"
 	unlabeled := "{patch: " + object + ", merge: {}, expect: {assert: ['!has(object.metadata.labels)']}}"
-	cases := []string{ // the controller has no work in the first three
+	cases := []string{ // the controller has no work in those named idle
 		"{name: idle, steps: [{create: " + idle + "}, " + unlabeled + "]}",
 		"{name: idle-raw, steps: [{raw: " + idle + "}, " + unlabeled + "]}",
 		"{name: idle-namespace, namespace: {labels: {idle: x}}, steps: [{create: " + object + "}, " + unlabeled + "]}",
+		"{name: idle-user, steps: [{create: " + object + ", user: {name: guest}}, " + unlabeled + "]}",
+		"{name: idle-later, steps: [{create: " + object + "}, {create: " + pause + "}, " + unlabeled + "]}",
+		"{name: idle-again, steps: [{create: " + idle + "}, " + unlabeled + "]}",
 		"{name: first, steps: [{create: " + object + "}, " + unlabeled + "]}",
 		"{name: again, steps: [{create: " + object + "}, " + unlabeled + "]}",
 		"{name: raw, steps: [{raw: " + object + "}, " + unlabeled + "]}",
@@ -57,12 +61,11 @@ func TestStepWaitsForASilentController(t *testing.T) {
 	w := checktest.Start(t, p)
 	ofProgram, seenAt := checktest.Client(w.Program.Proxy().RESTConfig()), map[types.UID]time.Time{}
 	stored := checktest.Client(w.API.RESTConfig())
-	namespaces := kubernetes.NewForConfigOrDie(w.API.RESTConfig()).CoreV1().Namespaces()
+	var isIdle bool
 	c.reconcile = func() {
-		idle, _ := namespaces.List(t.Context(), metav1.ListOptions{LabelSelector: "idle"}) // empty after an error
 		object, err := stored.Get(t.Context(), "a", metav1.GetOptions{})
 		switch {
-		case err != nil, object.Labels != nil, object.Data != nil, len(idle.Items) > 0:
+		case err != nil, object.Labels != nil, isIdle:
 		case seenAt[object.UID].IsZero():
 			seenAt[object.UID] = c.Now()
 		case c.Since(seenAt[object.UID]) >= work:
@@ -71,8 +74,9 @@ func TestStepWaitsForASilentController(t *testing.T) {
 		}
 	}
 	for _, loaded := range w.Tables.Cases {
+		isIdle = strings.Contains(loaded.ID, "idle")
 		want := reports.Fail
-		if strings.Contains(loaded.ID, "idle") {
+		if isIdle {
 			want = reports.Pass
 		}
 		if got := w.Cases.Run(t.Context(), loaded); got.Outcome != want {

@@ -67,7 +67,7 @@ func (c *caseRun) StoreRaw(
 ) error {
 	path := r.Path(edit.NamespaceOf(object), edit.NameOf(object), "")
 	c.remember(ctx, path)
-	write := c.beginWrite(caseName, "raw", path, fmt.Sprint(object))
+	write := c.beginWrite(caseName, client.Request{Path: path, Body: fmt.Append(nil, object)})
 	hasSucceeded := c.runner.api.BeginWrite(path)
 	if err := store(); err != nil {
 		return err
@@ -87,10 +87,13 @@ func (c *caseRun) OtherCRDCreators(ctx context.Context) []string {
 }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Responses) {
-	r := newResult(request)
-	r.IsWrittenByUser = !request.IsSetup && !c.runner.project.HasDraftCases
-	if request.IsSetup && c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
-		c.waitForOthers(ctx, objectID{})
+	r := &check.Result{IsWrittenByUser: !request.IsSetup && !c.runner.project.HasDraftCases}
+	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
+	if request.IsSetup {
+		r.Without = check.ValidatingWebhooks
+		if c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
+			c.waitForOthers(ctx, objectID{})
+		}
 	}
 	cleanUp := func(*client.Response) {}
 	if request.Method == http.MethodPost && subresourceOf(request) == "" {
@@ -106,14 +109,11 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		request.Method, request.Path = http.MethodPatch, request.Object
 		request.ContentType = string(types.MergePatchType)
 	}
-	if c.pace == doubting && c.isFlaky(ctx, request) {
-		c.result.isFlaky = true
-	}
 	var old Object
 	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
 		old = c.runner.api.Do(ctx, http.MethodGet, request.Path, nil).Fields()
 	}
-	write := c.beginWrite(request.Case, request.Method, request.Path, string(request.Body))
+	write := c.beginWrite(request.Case, request.Request)
 	got := c.runner.sender.SendForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
 		left := c.runner.api.Do(ctx, http.MethodGet, request.Object, nil)
@@ -143,16 +143,6 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		c.result.Explanations = append(c.result.Explanations, explanation)
 	}
 	return got, responses
-}
-
-// newResult returns the empty result of a request.
-func newResult(request runner.Request) *check.Result {
-	r := &check.Result{}
-	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
-	if request.IsSetup {
-		r.Without = check.ValidatingWebhooks
-	}
-	return r
 }
 
 // identityOf returns an object that has only the kind, the namespace and the name of a request.

@@ -58,7 +58,7 @@ type Runner struct {
 	// undone has the cleanups that later cases must wait for; see ownWrites.isEntangled.
 	undone program.Writes
 	// reactions has what the program has written during a full wait after a write of a case.
-	reactions map[history]reaction
+	reactions map[occasion]reaction
 	// endedAt is when the last case ended.
 	endedAt time.Time
 }
@@ -72,7 +72,7 @@ func NewRunner(
 	return &Runner{
 		project: p, api: api, program: tested, forwarder: forwarder, registration: registration, sender: sender,
 		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases), undone: program.Writes{},
-		reactions: map[history]reaction{},
+		reactions: map[occasion]reaction{},
 	}
 }
 
@@ -242,8 +242,6 @@ type Result struct {
 
 	// isHurried means that a step was sent before the full wait for the caches had passed.
 	isHurried bool
-	// isFlaky means that the webhook has answered a repeated step in different ways.
-	isFlaky bool
 	// writes are the allowed create and update requests of the case. They are set only if it
 	// passed.
 	writes []expectedWrite

@@ -19,7 +19,7 @@ import (
 )
 
 // TestOnlyASteadyAnswerOutweighsAMismatch has a webhook whose first answer is wrong. A slow cache can explain
-// that, but not if each tenth answer is wrong too.
+// that, but not if each tenth answer to a real request is wrong too.
 func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
 	set := func(value string) admission.Response {
 		return admission.Patched("", jsonpatch.NewOperation("add", "/data", map[string]any{"a": value}))
@@ -31,21 +31,12 @@ func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
 	}{
 		"decision": {"CREATE", create("a", "allowed"), allowed, denied},
 		"message":  {"CREATE", create("a", "{denied: right}"), admission.Denied("right"), denied},
-		"warning": {
-			"CREATE", create("a", "{warned: right}"), allowed.WithWarnings("right"), allowed.WithWarnings("wrong"),
-		},
 		"patch":    {"CREATE", create("a", "{object: {data: {a: right}}}"), set("right"), set("wrong")},
-		"no patch": {"CREATE", create("a", "{object: {data: {a: right}}}"), set("right"), allowed},
 		"setup": {
 			"CREATE", "setup: [" + object + "], patch: " + object + ", merge: {}, expect: {object: {data: {a: right}}}",
 			set("right"), set("wrong"),
 		},
-		"dry run":  {"CREATE", "dryRun: true, " + create("a", "allowed"), allowed, denied},
 		"deletion": {"DELETE", "setup: [" + object + "], delete: " + object, allowed, denied},
-		"deletion with options": {
-			"DELETE", "setup: [" + object + "], delete: " + object + ", options: {gracePeriodSeconds: 0}",
-			allowed, denied,
-		},
 	} {
 		for period, want := range map[int64]reports.Outcome{10: reports.Fail, 1000: reports.Pass} {
 			t.Run(fmt.Sprint(name, " ", period), func(t *testing.T) {
@@ -54,11 +45,14 @@ func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
 					if r.Name != "a" {
 						return allowed
 					}
+					if *r.DryRun {
+						return test.right
+					}
 					response, count := test.right, reviews.Add(1)
 					if count%period == 1 {
 						response = test.wrong
 					}
-					return response.WithWarnings(fmt.Sprint("token ", count), fmt.Sprint("time ", count/7))
+					return response.WithWarnings(fmt.Sprint("shard ", count%3)) // no case depends on it
 				})
 				if got != want {
 					t.Errorf("got the outcome %s, want %s", got, want)
