@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,16 +57,27 @@ func TestUpdateTable(t *testing.T) {
 		}
 		wantMatches(t, strings.Join(got.Lines, "\n"), lines)
 	}
-	o.Handler = requiring(map[string]string{"a": "no apple", "b": "no banana", "c": "no cherry"})
+	messages := map[string]string{"a": "no apple", "b": "no banana", "c": "no cherry"}
+	o.Handler = requiring(messages)
 	if _, err := webhook.Init(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
+	written := read()
+	older := regexp.MustCompile(` # init: \w+`).ReplaceAllString(written, "")
+	if err := os.WriteFile(path, []byte(older), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	update(messages, 0, map[string]int{"^added a checksum ": 3})
+	if read() != written {
+		t.Fatalf("got\n%s\nwant\n%s", read(), written)
+	}
+
 	edited := strings.NewReplacer("no banana}", "banana} # any wording", "\n", "\r\n").Replace(read())
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
 
-	messages := map[string]string{"a": "add an apple", "b": "add a banana", "c": "no cherry", "d": "no date"}
+	messages = map[string]string{"a": "add an apple", "b": "add a banana", "c": "no cherry", "d": "no date"}
 	update(messages, 0, map[string]int{
 		"^updated .*: add an apple$": 1, "^added .*, which is denied: no date$": 1, "banana|cherry": 0, "^wrote ": 1,
 	})
