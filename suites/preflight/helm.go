@@ -8,7 +8,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
@@ -146,7 +145,7 @@ func (r release) check(s *submission, initial initialState, inventory *inventory
 // hook when it runs the hook.
 func (r release) checkCRD(s *submission, definedKinds sets.Set[schema.GroupKind]) {
 	kind := s.ID().GroupKind
-	if !isFromHelm(s.Object) || definedKinds.Has(kind) || scheme.Scheme.IsGroupRegistered(kind.Group) {
+	if !isFromHelm(s.Object) || definedKinds.Has(kind) || manifest.IsBuiltIn(kind.Group) {
 		return
 	}
 	crds := only(r.manifests, func(o manifest.Object) bool {

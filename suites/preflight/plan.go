@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/transport"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -185,10 +184,10 @@ func (p *plan) lacksVersion(o manifest.Object) bool {
 		defined, isCRD := definedKind(o)
 		return isCRD && defined.Group == kind.Group
 	}
-	isOnlyOurs := served == nil && scheme.Scheme.Recognizes(kind) && len(snapshot.APIVersions) > 0
+	isOnlyOurs := served == nil && manifest.BuiltInTypes().Recognizes(kind) && len(snapshot.APIVersions) > 0
 	mayBeServed := (served == nil && !isOnlyOurs) || slices.Contains(served, o.GetAPIVersion()) ||
 		slices.ContainsFunc(p.allObjects(), defines) ||
-		(!snapshot.hasAllCRDs() && !scheme.Scheme.Recognizes(kind))
+		(!snapshot.hasAllCRDs() && !manifest.BuiltInTypes().Recognizes(kind))
 	return !mayBeServed
 }
 
@@ -208,7 +207,7 @@ func (p *plan) lacksGroup(group string) bool {
 // cluster serves. Call it for a kind that the fake API server does not serve.
 func (p *plan) isOnlyInCluster(kind schema.GroupVersionKind) bool {
 	isStable := !strings.Contains(kind.Version, "alpha") && !strings.Contains(kind.Version, "beta")
-	return !isStable && scheme.Scheme.Recognizes(kind) &&
+	return !isStable && manifest.BuiltInTypes().Recognizes(kind) &&
 		slices.Contains(p.input.snapshot.APIVersions, kind.GroupVersion().String())
 }
 

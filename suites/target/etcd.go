@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/client-go/restmapper"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // rawStore writes objects directly into the etcd of a kube-apiserver, through etcd's JSON gateway.
@@ -96,7 +96,7 @@ func storageKey(mapping *meta.RESTMapping, namespace, name string) string {
 	prefix, special := specialPrefixes[resource]
 	switch {
 	case special:
-	case cluster.IsBuiltInGroup(resource.Group):
+	case manifest.BuiltInTypes().IsGroupRegistered(resource.Group):
 		prefix = resource.Resource
 	default:
 		prefix = path.Join(resource.Group, resource.Resource)

@@ -2,14 +2,11 @@ package cluster
 
 import (
 	"net"
-	"strings"
 	"time"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
@@ -61,11 +58,4 @@ func OnNewConnection(config *rest.Config) *rest.Config {
 		config.Dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
 	}
 	return config
-}
-
-// IsBuiltInGroup reports whether the group is one of Kubernetes' own. client-go's scheme alone does not
-// answer this: programs can register their own groups in it.
-func IsBuiltInGroup(group string) bool {
-	named := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
-	return named && group != apiextensionsv1.GroupName && scheme.Scheme.IsGroupRegistered(group)
 }

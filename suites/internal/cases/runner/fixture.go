@@ -294,7 +294,8 @@ func (f *fixture) isOfServer(got *client.Response) bool {
 // request, a GET of the case's namespace, succeeds. It is false for the temporary 503 of a mutating
 // policy that does not know the schema of a new CRD yet.
 func (f *fixture) answersOthers(ctx context.Context, got *client.Response) bool {
-	isEarly := strings.Contains(got.Problem(), cluster.UnknownKind) && !isBuiltIn(f.run.last.action.resource.Group)
+	isEarly := strings.Contains(got.Problem(), cluster.UnknownKind) &&
+		!manifest.IsBuiltIn(f.run.last.action.resource.Group)
 	if !f.isOfServer(got) || isEarly {
 		return false
 	}

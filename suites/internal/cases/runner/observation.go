@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/http2"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -144,15 +145,10 @@ func whyNotRun(s *Runner, interference string, err error) skip {
 	case interference != "":
 		return skip{cause: reports.CauseClusterRule, reason: interference}
 	case !isMissing, !s.target.IsExistingCluster(), errors.Is(err, ErrCannotWait), errors.Is(err, cluster.ErrOutage):
-	case isBuiltIn(missing.Group):
+	case manifest.IsBuiltIn(missing.Group):
 		return skip{cause: reports.CauseKind, reason: missing.Error(), lacks: missing.GroupResource.String()}
 	}
 	return skip{}
-}
-
-// isBuiltIn reports whether kube-apiserver serves an API group without a CRD.
-func isBuiltIn(group string) bool {
-	return cluster.IsBuiltInGroup(group) || group == customResourceDefinitions.Group
 }
 
 // endingOfMismatch returns Observation.Ending and Observation.ErrorCode for a run in which an

@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/util/webhook"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
@@ -259,9 +258,7 @@ func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, p
 			}
 		}
 	}
-	isCustom := func(group string) bool {
-		return group == "*" || (strings.Contains(group, ".") && !scheme.Scheme.IsGroupRegistered(group))
-	}
+	isCustom := func(group string) bool { return group == "*" || manifest.CanHaveCRDs(group) }
 	switch {
 	case len(elsewhere) > 0 && !strings.Contains(pattern, "*") &&
 		(len(others) > 0 || !slices.ContainsFunc(rule.APIGroups, isCustom)):

@@ -13,9 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
 
 // paramProbes returns the probes for resources that are params of policies. There is one for each
@@ -63,7 +63,7 @@ func (p *Prober) paramProbes(ctx context.Context, resources []schema.GroupResour
 // added or removed.
 func (s *sentinels) mapping(ctx context.Context, gvk schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	mapping, err := s.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
-	if err == nil && !cluster.IsBuiltInGroup(gvk.Group) {
+	if err == nil && !manifest.BuiltInTypes().IsGroupRegistered(gvk.Group) {
 		_, err = s.client.Resource(mapping.Resource).List(ctx, metav1.ListOptions{Limit: 1})
 	}
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
@@ -121,7 +121,7 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 			return isRejectedBy(response, param), response
 		},
 	}
-	if cluster.IsBuiltInGroup(mapping.Resource.Group) {
+	if manifest.BuiltInTypes().IsGroupRegistered(mapping.Resource.Group) {
 		// Keep the sentinel. When the last policy with params of a built-in kind is deleted,
 		// kube-apiserver (v1.37.3) never watches that kind again, and later policies would see old
 		// params forever. See format.NeedDisposable.
