@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // decodePatch returns the operations of the patch in a response, or nil if it has no patch. A patch
@@ -52,7 +53,7 @@ func (h *webhook) applyPatch(
 	if err != nil {
 		return nil, false, apierrors.NewInternalError(err)
 	}
-	encoded, err = apply(patch, encoded)
+	encoded, err = manifest.ApplyPatch(patch, encoded)
 	if err != nil {
 		return nil, false, apierrors.NewInternalError(err)
 	}
@@ -65,17 +66,6 @@ func (h *webhook) applyPatch(
 	changed = !apiequality.Semantic.DeepEqual(before, after)
 	interfaces.GetObjectDefaulter().Default(after)
 	return after, changed, nil
-}
-
-// apply applies a patch to an object in JSON. The library panics for some invalid patches, such as
-// a replace operation without path and value.
-func apply(patch jsonpatch.Patch, object []byte) (patched []byte, err error) {
-	defer func() {
-		if problem := recover(); problem != nil {
-			err = fmt.Errorf("invalid patch: %v", problem)
-		}
-	}()
-	return patch.Apply(object)
 }
 
 // decodePatched decodes a patched object. The object has the kind of before unless the patch
