@@ -43,16 +43,17 @@ type Input struct {
 // and Unmatched, and set Authorizer to nil.
 func (in *Input) Share() { in.shared = &requestValues{} }
 
-// request returns the value of request: the AdmissionRequest that a webhook would receive, without
-// uid and objects.
-func (in *Input) request() *admissionv1.AdmissionRequest {
-	attrs := in.Attributes
+// NewRequest returns the AdmissionRequest for a webhook or a policy that matches kind and resource,
+// without uid and objects. It is the value of the variable request.
+func NewRequest(
+	attrs admission.Attributes, kind schema.GroupVersionKind, resource schema.GroupVersionResource,
+) *admissionv1.AdmissionRequest {
 	dryRun := attrs.IsDryRun()
 	requestKind := metav1.GroupVersionKind(attrs.GetKind())
 	requestResource := metav1.GroupVersionResource(attrs.GetResource())
 	return &admissionv1.AdmissionRequest{
-		Kind:               metav1.GroupVersionKind(attrs.VersionedKind),
-		Resource:           metav1.GroupVersionResource(in.Resource),
+		Kind:               metav1.GroupVersionKind(kind),
+		Resource:           metav1.GroupVersionResource(resource),
 		SubResource:        attrs.GetSubresource(),
 		RequestKind:        &requestKind,
 		RequestResource:    &requestResource,

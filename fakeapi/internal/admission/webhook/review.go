@@ -6,13 +6,11 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionv1beta1 "k8s.io/api/admission/v1beta1"
-	authenticationv1 "k8s.io/api/authentication/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/admission"
-	"k8s.io/apiserver/pkg/authentication/user"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
 )
@@ -50,45 +48,17 @@ func newReview(
 	if err != nil {
 		return review{}, err
 	}
-	requestKind := metav1.GroupVersionKind(attributes.GetKind())
-	requestResource := metav1.GroupVersionResource(attributes.GetResource())
-	dryRun := attributes.IsDryRun()
+	request := cel.NewRequest(attributes, outcome.Kind, outcome.Resource)
+	request.UID, request.Object.Raw, request.OldObject.Raw = uid, object, oldObject
 	body, err := json.Marshal(&admissionv1.AdmissionReview{
 		TypeMeta: metav1.TypeMeta{
 			APIVersion: admissionv1.GroupName + "/" + version,
 			Kind:       "AdmissionReview",
 		},
-		Request: &admissionv1.AdmissionRequest{
-			UID:                uid,
-			Kind:               metav1.GroupVersionKind(outcome.Kind),
-			Resource:           metav1.GroupVersionResource(outcome.Resource),
-			SubResource:        attributes.GetSubresource(),
-			RequestKind:        &requestKind,
-			RequestResource:    &requestResource,
-			RequestSubResource: attributes.GetSubresource(),
-			Name:               attributes.GetName(),
-			Namespace:          attributes.GetNamespace(),
-			Operation:          admissionv1.Operation(attributes.GetOperation()),
-			UserInfo:           userInfo(attributes.GetUserInfo()),
-			Object:             runtime.RawExtension{Raw: object},
-			OldObject:          runtime.RawExtension{Raw: oldObject},
-			DryRun:             &dryRun,
-			Options:            runtime.RawExtension{Object: attributes.GetOperationOptions()},
-		},
+		Request: request,
 	})
 	if err != nil {
 		return review{}, err
 	}
 	return review{uid: uid, version: version, body: append(body, '\n')}, nil
-}
-
-func userInfo(u user.Info) authenticationv1.UserInfo {
-	if u == nil {
-		return authenticationv1.UserInfo{}
-	}
-	extra := map[string]authenticationv1.ExtraValue{}
-	for key, values := range u.GetExtra() {
-		extra[key] = values
-	}
-	return authenticationv1.UserInfo{Username: u.GetName(), UID: u.GetUID(), Groups: u.GetGroups(), Extra: extra}
 }
