@@ -26,7 +26,7 @@ func decided(c *format.LoadedCase, at string, record decision.Record) []reports.
 		if m := rules.Owner(c.Manifests, rules.Place{Kind: step.Plugin, Name: step.Configuration}); m != nil {
 			where := m.Position
 			if len(d.Expressions) > 0 {
-				where = format.PositionOf(m, d.Expressions[0])
+				where = m.LocateField(d.Expressions[0])
 			}
 			d.File, d.Line = where.File, where.Line
 		}

@@ -218,7 +218,7 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 		case isTested.Has(m):
 		case !r.CRDs && rules.IsOrphan(m, all):
 			result.Add(bindingRule(), reports.Finding{
-				Key: item.Name, Item: item, Position: format.PositionOf(m, "spec.policyName"),
+				Key: item.Name, Item: item, Position: m.LocateField("spec.policyName"),
 				Message: describeOrphan(m, all),
 			})
 		case !installed.Has(m):

@@ -76,7 +76,7 @@ func newWarning(f rules.Finding, owner *manifest.Object) warning {
 		rule: f.Rule, expression: rules.Text(owner, f.Place.Path), causePart: f.CausePart,
 		Finding: reports.Finding{
 			Key: f.Place.Name + " " + f.Key, Level: f.Level, Item: manifestItem(owner),
-			Position: format.PositionOf(owner, f.Place.Path),
+			Position: owner.LocateField(f.Place.Path),
 			Message:  f.Message, Fix: f.Fix,
 		},
 	}

@@ -92,7 +92,6 @@ func (l *locator) byChartName(directories []string) map[string][]string {
 var (
 	// fieldPath matches a path as API servers write it in their messages, or a name in quotes.
 	fieldPath = regexp.MustCompile(`"\w+"|\.\w+:|\w+(\.[\w-]+|\[[^\]]*\])+`)
-	pathStep  = regexp.MustCompile(`[\w-]+|\[[^\]]*\]`)
 	// itemKey matches a key by which server-side apply names an item, such as name="web".
 	itemKey = regexp.MustCompile(`(\w+)="?([^",\]]*)`)
 )
@@ -109,7 +108,7 @@ func fieldOf(o manifest.Object, f finding) (longest []string) {
 		start, _ = workloads.TemplatePath(o.ID().GroupKind)
 	}
 	for _, text := range texts {
-		steps := pathStep.FindAllString(text, -1)
+		steps := manifest.SplitField(strings.Trim(text, `":`))
 		path := follow(o.Object, slices.Concat(start, steps))
 		if len(path) <= len(start) {
 			path = follow(o.Object, steps)
@@ -131,7 +130,7 @@ func follow(value any, steps []string) []string {
 		return followItems(items, steps)
 	}
 	fields, _ := value.(map[string]any)
-	name := strings.Trim(steps[0], "[]")
+	name := steps[0]
 	if inner, exists := fields[name]; exists {
 		return append([]string{name}, follow(inner, steps[1:])...)
 	}
@@ -144,13 +143,13 @@ func follow(value any, steps []string) []string {
 // followItems is like follow for a list. Without an index or a key, it takes the first item that
 // has the field.
 func followItems(items []any, steps []string) []string {
-	name := strings.Trim(steps[0], "[]")
+	name := steps[0]
 	for i, item := range items {
 		index := strconv.Itoa(i)
 		if name == index || hasKeys(item, name) {
 			return append([]string{index}, follow(item, steps[1:])...)
 		}
-		if rest := follow(item, steps); name == steps[0] && rest != nil {
+		if rest := follow(item, steps); rest != nil {
 			return append([]string{index}, rest...)
 		}
 	}

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 const policyManifest = `# a comment
@@ -141,7 +139,7 @@ func TestManifestPositions(t *testing.T) {
 		positions[name] = m.Position.String()
 		for _, path := range []string{"metadata.name", "spec.validations[0].expression",
 			"spec.validations[0].messageExpression"} {
-			positions[name+" "+path] = format.PositionOf(m, path).String()
+			positions[name+" "+path] = m.LocateField(path).String()
 		}
 	}
 	for path, want := range map[string]string{

@@ -4,12 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Path names a field. Each step is the key of a map or the result of [Index], so the key "80" is
@@ -151,15 +152,11 @@ func Leaves(value any) (paths []Path) {
 	return paths
 }
 
-// fieldNames matches the names in the path of a field as API servers write it, such as spec.rules[0].
-var fieldNames = regexp.MustCompile(`\[([^]]*)\]|([^.[]+)`)
-
 // ParseField parses a field path from an API server's error about an object, such as
 // spec.ports[0].name. In that notation, [0] can be a list index or a map key, so ParseField looks
 // at the object to decide.
 func ParseField(object any, field string) (path Path) {
-	for _, match := range fieldNames.FindAllStringSubmatch(field, -1) {
-		step := match[1] + match[2]
+	for _, step := range manifest.SplitField(field) {
 		_, isInMap := path.Get(object).(Object)
 		if i, err := strconv.ParseUint(step, 10, 31); err == nil && !isInMap {
 			step = Index(int(i))

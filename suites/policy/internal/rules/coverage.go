@@ -5,7 +5,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -28,7 +27,7 @@ func NewCoverage(manifests []*manifest.Object) *Coverage {
 			all = rulesOf(m)
 		} else {
 			for _, x := range Expressions(m) {
-				all = append(all, locatedExpr{Expression: x, line: format.PositionOf(m, x.Path).Line})
+				all = append(all, locatedExpr{Expression: x, line: m.LocateField(x.Path).Line})
 			}
 		}
 		expressions := []reports.ExpressionCoverage{}

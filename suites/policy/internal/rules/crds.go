@@ -17,7 +17,6 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // locatedExpr is an expression with its line in the manifest and, in a CRD, its estimated cost.
@@ -97,7 +96,7 @@ func (l *ruleList) addExpression(path string, text string, cost uint64) {
 	place := [2]string{inSchema, x.Text}
 	l.first[place] = cmp.Or(l.first[place], path)
 	x.First = l.first[place]
-	l.rules = append(l.rules, locatedExpr{x, format.PositionOf(l.manifest, path).Line, cost})
+	l.rules = append(l.rules, locatedExpr{x, l.manifest.LocateField(path).Line, cost})
 }
 
 // ruleCosts returns the estimated costs of a schema's CRD validation rules and of their

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -72,18 +71,6 @@ func newExpression(m *manifest.Object, path, text string) Expression {
 
 // Text returns the text at a path in a manifest, or "" if the field is not a string.
 func Text(m *manifest.Object, path string) string {
-	text, _ := pathOf(path).Get(m.Object).(string)
+	text, _ := edit.ParseField(m.Object, path).Get(m.Object).(string)
 	return strings.TrimSpace(text)
-}
-
-// pathOf parses a field path such as spec.validations[0].expression.
-func pathOf(text string) (path edit.Path) {
-	steps, _ := tree.ParsePath(text) // an invalid path names no field
-	for _, step := range steps {
-		if i, isIndex := step.(int); isIndex {
-			step = edit.Index(i)
-		}
-		path = append(path, fmt.Sprint(step))
-	}
-	return path
 }
