@@ -307,7 +307,7 @@ func (r *run) addCoverage(result *reports.Result) {
 			if e.Missing() == "" || slices.ContainsFunc(result.Gaps, hasItem) {
 				continue
 			}
-			text := rules.Brief(e.Expression, maxLength)
+			text := reports.Shorten(reports.OneLine(e.Expression), maxLength)
 			result.Add(coverageRule(), reports.Finding{
 				Key: p.Name + " " + e.Path, Position: format.Position{File: p.File, Line: e.Line},
 				Message: fmt.Sprintf("%s: %s %s: %s", e.Missing(), p.Name, reports.ShortPath(e.Path), text),

@@ -87,7 +87,7 @@ func newWarning(f rules.Finding, owner *manifest.Object) warning {
 	}
 	if f.Place.IsCEL() {
 		const limit = 120
-		w.Message += "; the expression: " + rules.Brief(w.expression, limit)
+		w.Message += "; the expression: " + reports.Shorten(reports.OneLine(w.expression), limit)
 	}
 	if f.Level == reports.LevelNote { // a note is printed on one line, which fits only the position
 		w.Item = reports.Item{}

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -26,15 +25,7 @@ func prettyBody(body string) string {
 			body = string(data)
 		}
 	}
-	body = strings.TrimRight(layout.Clean(body), "\n")
-	if len(body) <= bodyLimit {
-		return body
-	}
-	end := bodyLimit
-	for end > 0 && !slices.Contains([]byte("\n }"), body[end]) {
-		end--
-	}
-	return strings.ToValidUTF8(body[:end], "") + fmt.Sprintf("\n... %d more bytes", len(body)-end)
+	return reports.ShortenWithCount(strings.TrimRight(layout.Clean(body), "\n"), bodyLimit)
 }
 
 // readable returns the value without managed fields, with long strings such as a caBundle

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // Clean returns text that is safe to show, whatever bytes a server sent. The result is valid UTF-8
@@ -55,7 +57,7 @@ func cleanRune(r rune) rune {
 
 // Line returns the cleaned text on one line. Each run of white space, including newlines, becomes
 // one space.
-func Line(s string) string { return strings.Join(strings.Fields(Clean(s)), " ") }
+func Line(s string) string { return reports.OneLine(Clean(s)) }
 
 const ellipsis = "…"
 

@@ -403,8 +403,8 @@ func excerpt(text string, maxLines int) string {
 		lines = slices.Replace(lines, first, first+omitted, fmt.Sprintf("... %d lines", omitted))
 	}
 	for i, line := range lines {
-		if characters := []rune(line); len(characters) > maxLength && maxLines < AllLines {
-			lines[i] = string(characters[:maxLength]) + " ..."
+		if maxLines < AllLines {
+			lines[i] = reports.Shorten(line, maxLength)
 		}
 	}
 	return strings.Join(lines, "\n")

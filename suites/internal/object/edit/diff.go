@@ -43,8 +43,9 @@ func (c Change) String() string {
 	case c.New == nil:
 		return fmt.Sprintf("%s is removed: %s", c.Path, Brief(c.Old))
 	}
-	from, to := reports.TrimCommonStart(jsonText(c.Old), jsonText(c.New), briefLimit, ellipsis)
-	return fmt.Sprintf("%s changes from %s to %s", c.Path, shorten(from), shorten(to))
+	from, to := reports.TrimCommonStart(jsonText(c.Old), jsonText(c.New), briefLimit, "...")
+	return fmt.Sprintf("%s changes from %s to %s", c.Path,
+		reports.Shorten(from, briefLimit), reports.Shorten(to, briefLimit))
 }
 
 // Diff returns the changes from one object to another. It uses the schema, which may be nil, to

@@ -14,6 +14,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // Object is a Kubernetes object, or an object inside of it, as decoded JSON. Integers are int64.
@@ -79,14 +81,11 @@ func (e Edit) String() string {
 	}
 }
 
-// A shortened value has at most briefLimit characters, and an ellipsis in place of the omitted text.
-const (
-	briefLimit = 70
-	ellipsis   = "..."
-)
+// briefLimit is the number of characters that a shortened value keeps.
+const briefLimit = 67
 
 // Brief returns a value as JSON. It shortens a long one.
-func Brief(value any) string { return shorten(jsonText(value)) }
+func Brief(value any) string { return reports.Shorten(jsonText(value), briefLimit) }
 
 func jsonText(value any) string {
 	data, _ := json.Marshal(value) // no error for decoded JSON
@@ -97,13 +96,6 @@ func jsonText(value any) string {
 // JSON.
 func Unescape(text string) string {
 	return strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&").Replace(text)
-}
-
-func shorten(text string) string {
-	if characters := []rune(text); len(characters) > briefLimit {
-		return string(characters[:briefLimit-len(ellipsis)]) + ellipsis
-	}
-	return text
 }
 
 // apply returns value with the edit at path. It may change value.

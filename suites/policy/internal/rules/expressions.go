@@ -22,15 +22,6 @@ type Expression struct {
 // IsBoolean reports whether the expression must be true or false.
 func (x Expression) IsBoolean() bool { return x.IsValidation() || x.IsCondition() }
 
-// Brief returns the beginning of an expression, on one line.
-func Brief(text string, limit int) string {
-	characters := []rune(strings.Join(strings.Fields(text), " "))
-	if len(characters) > limit {
-		return string(characters[:limit]) + "..."
-	}
-	return string(characters)
-}
-
 // policyFields says where the spec of a policy contains expressions: each list, and the fields of
 // its items. The lists are in the order of evaluation.
 var policyFields = []struct {

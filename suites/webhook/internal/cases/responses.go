@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -84,5 +85,5 @@ func describeCall(r *check.Result, c *check.Call) string {
 	for _, warning := range c.Warnings() {
 		text += "; warning: " + warning
 	}
-	return strings.Join(strings.Fields(text), " ")
+	return reports.OneLine(text)
 }

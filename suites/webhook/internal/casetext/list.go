@@ -22,11 +22,8 @@ type List struct {
 // Comment adds a comment on one line.
 func (l *List) Comment(format string, args ...any) {
 	const limit = 200
-	text := []rune(strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " "))
-	if len(text) > limit {
-		text = append(text[:limit], []rune("...")...)
-	}
-	fmt.Fprintf(l, "# %s\n", output.Escape(string(text))) // YAML allows no control characters, even here
+	text := reports.Shorten(reports.OneLine(fmt.Sprintf(format, args...)), limit)
+	fmt.Fprintf(l, "# %s\n", output.Escape(text)) // YAML allows no control characters, even here
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)

@@ -59,12 +59,7 @@ type parent struct {
 const maxEntries, maxText = 200, 1000
 
 // Cut shortens a text of a webhook to the length that reports show.
-func Cut(text string) string {
-	if short := fmt.Sprintf("%.*s", maxText, text); short != text {
-		return fmt.Sprintf("%s... (%d more bytes)", short, len(text)-len(short))
-	}
-	return text
-}
+func Cut(text string) string { return reports.ShortenWithCount(text, maxText) }
 
 // Add records the denial or the changes of a webhook call, which must have a valid response.
 func (all Responses) Add(c *check.Call, origin Origin) {

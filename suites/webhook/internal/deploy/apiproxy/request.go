@@ -3,7 +3,6 @@ package apiproxy
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -18,6 +17,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // Request is a request from the webhook to the API server.
@@ -48,7 +48,7 @@ func NewRequest(r *http.Request) *Request {
 }
 
 // String returns the method and the path, or their first 1000 characters.
-func (r Request) String() string { return fmt.Sprintf("%.1000s", r.Method+" "+r.Path) }
+func (r Request) String() string { return reports.Shorten(r.Method+" "+r.Path, 1000) }
 
 // IsWrite reports whether the request changes an object. It ignores access and token reviews and requests for tokens,
 // which change nothing, and leases, which leader election renews all the time.
