@@ -19,8 +19,8 @@ func TestPrettyBody(t *testing.T) {
 		"a field named patch":  {`{"patch":"W10="}`, "{\n  \"patch\": \"W10=\"\n}"},
 		"a long string": {`{"caBundle":"` + strings.Repeat("a", 300) + `"}`,
 			"{\n  \"caBundle\": \"" + strings.Repeat("a", 197) + "… (300 bytes)\"\n}"},
-		"a very long body": {strings.Repeat("x\n", 40_000), strings.Repeat("x\n", 32_768)[:65_535] +
-			"\n... 14464 more bytes"},
+		"a very long body": {strings.Repeat("x\n", 40_000), strings.Repeat("x\n", 32_768) +
+			"... (14463 more bytes)"},
 		"control characters": {"\x1b[31m", "\u241b[31m"},
 	} {
 		t.Run(name, func(t *testing.T) {

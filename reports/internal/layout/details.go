@@ -123,11 +123,8 @@ func (t *Text) addBody(indent int, name, body string, limit int) {
 	if body == "" || limit == 0 {
 		return
 	}
-	if len(body) > limit {
-		body = body[:limit] + fmt.Sprintf("\n... %d more bytes", len(body)-limit)
-	}
 	t.Add(Faint, indent, "%s:", name)
-	t.Add(Faint, indent+2, "%s", body)
+	t.Add(Faint, indent+2, "%s", reports.ShortenWithCount(body, limit))
 }
 
 // SkippedSteps lists the skipped steps.
