@@ -11,7 +11,7 @@ func OneLine(text string) string { return strings.Join(strings.Fields(text), " "
 // Shorten returns the first limit characters of a text, and "..." if there are more. The mark
 // follows without a space, which lets redaction recognize the beginning of a Secret's value.
 func Shorten(text string, limit int) string {
-	if start := fmt.Sprintf("%.*s", limit, text); start != text {
+	if start := firstCharacters(text, limit); len(start) < len(text) {
 		return start + "..."
 	}
 	return text
@@ -19,8 +19,18 @@ func Shorten(text string, limit int) string {
 
 // ShortenWithCount is like [Shorten], and also says how many bytes it left out.
 func ShortenWithCount(text string, limit int) string {
-	if start := fmt.Sprintf("%.*s", limit, text); start != text {
+	if start := firstCharacters(text, limit); len(start) < len(text) {
 		return fmt.Sprintf("%s... (%s)", start, Count(len(text)-len(start), "more byte"))
+	}
+	return text
+}
+
+func firstCharacters(text string, count int) string {
+	for offset := range text {
+		if count == 0 {
+			return text[:offset]
+		}
+		count--
 	}
 	return text
 }

@@ -157,7 +157,7 @@ func (in *interpreter) changesIn(s *submission, p problem) (changes []string) {
 		}
 		// Some messages, such as the one for a StatefulSet, list the fields that may change. Show
 		// changes of these fields only if there are no others.
-		if name := pathStep.FindString(inside); name != "" && strings.Contains(p.message, "'"+name+"'") {
+		if steps := manifest.SplitField(inside); len(steps) > 0 && strings.Contains(p.message, "'"+steps[0]+"'") {
 			others = append(others, change.String())
 		} else {
 			changes = append(changes, change.String())

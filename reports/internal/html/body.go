@@ -10,7 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// The maximum size in bytes of a body on the page, and of a string within it.
+// The maximum characters of a body on the page, and the maximum bytes of a string within it.
 const (
 	bodyLimit   = 64 << 10
 	stringLimit = 200

@@ -91,7 +91,7 @@ func RequestLine(s reports.Step) string {
 const maxRepeatedCalls = 3
 
 // AddEvents adds what happened during a step: its request and response bodies, warnings, webhook
-// calls and admission decision. Each body is cut off after limit bytes; 0 omits the bodies.
+// calls and admission decision. Each body is cut off after limit characters; 0 omits them.
 func (t *Text) AddEvents(indent int, s reports.Step, limit int) {
 	t.addBody(indent, "sent", s.Body, limit)
 	t.addBody(indent, "received", s.Response, limit)
