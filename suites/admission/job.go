@@ -24,6 +24,7 @@ type job struct {
 	Options
 	set      *format.Set
 	selected []*format.LoadedCase
+	baseline *driver.Baseline
 	// listen opens the ports of the webhook servers.
 	listen func(network, address string) (net.Listener, error)
 	// credentials are those for an existing cluster.
@@ -59,7 +60,8 @@ func (j *job) read() error {
 		return errors.New("the cases decide on Isolated, Reachable, NoHistory and CredentialsPort: leave them unset")
 	}
 	selector, selectorErr := newSelector(j.Selection)
-	_, baselineErr := driver.ReadBaseline(j.Baseline, j.WriteBaseline)
+	baseline, baselineErr := driver.ReadBaseline(j.Baseline, j.WriteBaseline)
+	j.baseline = baseline
 	err := cmp.Or(j.Target.Check(), selectorErr, baselineErr)
 	if err != nil {
 		return err

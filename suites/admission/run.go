@@ -15,7 +15,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 )
 
@@ -77,7 +76,7 @@ func (j *job) run(ctx context.Context) outcome {
 		mu.Lock()
 		defer mu.Unlock()
 		o.results[c.ID] = result
-		if result.Outcome == reports.Fail && driver.Accepts(j.Reporting, result.Key()) {
+		if result.Outcome == reports.Fail && j.baseline.Accepts(result.Key()) {
 			shown.Accepted()
 		} else {
 			shown.Finished(result)

@@ -110,7 +110,7 @@ func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
 		ginkgo.AbortSuite(output.Escape(fatal.Error()))
 	case result.Outcome == reports.NotRun, result.Outcome == reports.KnownFault, result.Outcome == reports.Optional:
 		ginkgo.Skip(output.Escape(result.Reason))
-	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result.Key()):
+	case result.Outcome == reports.Fail && s.baseline.Accepts(result.Key()):
 		ginkgo.Skip("the baseline accepts the failure")
 	}
 	havePassed := gcustom.MakeMatcher(matchers.HavePassed().Match).WithTemplate("{{call .Data .Actual}}", s.describe)

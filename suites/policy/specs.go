@@ -35,6 +35,7 @@ func Specs(o Options) bool {
 // addTables adds a spec for each selected case.
 func (r *run) addTables() {
 	s := r.newInstaller()
+	baseline, _ := driver.ReadBaseline(r.Baseline, r.WriteBaseline) // the verdict reports the error
 	expect := gomega.NewGomega(ginkgo.Fail).Expect
 	ginkgo.AfterAll(func() { expect(s.Stop()).To(gomega.Succeed()) })
 	runCase := func(ctx context.Context, g *group, c *format.LoadedCase) {
@@ -45,7 +46,7 @@ func (r *run) addTables() {
 		switch {
 		case result.Outcome == reports.NotRun:
 			ginkgo.Skip(output.Escape(result.NotRunReason()))
-		case result.Outcome == reports.Fail && driver.Accepts(r.Reporting, result.Key()):
+		case result.Outcome == reports.Fail && baseline.Accepts(result.Key()):
 			ginkgo.Skip("the baseline accepts the failure")
 		}
 		expect(result).To(matchers.HavePassed())

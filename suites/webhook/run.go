@@ -86,8 +86,9 @@ func (s *suite) tests(assert func(testing.TB, reports.Report)) (all []test) {
 		verdict.labels = append(verdict.labels, "case", "rule") // so that no filter hides the error
 		return []test{verdict}
 	}
+	baseline, _ := driver.ReadBaseline(s.Baseline, s.WriteBaseline) // the verdict reports the error
 	for _, c := range s.cases {
-		run := func(ctx context.Context, t testing.TB) { s.assertCase(ctx, t, c) }
+		run := func(ctx context.Context, t testing.TB) { s.assertCase(ctx, t, c, baseline) }
 		all = append(all, test{c.ID, c.Title, ginkgo.Label("case"), run})
 	}
 	for _, c := range s.run.Checks {
@@ -118,7 +119,7 @@ func (s *suite) close(t testing.TB) {
 
 // assertCase runs a case, and fails t unless the case passes. It skips t if the baseline accepts its
 // failure or its gap.
-func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCase) {
+func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCase, baseline *driver.Baseline) {
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))
 	}
@@ -129,8 +130,8 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
 		gap := s.gapOf(c)
 		key := reports.GapRule().ID + " " + result.Item().String()
-		endUnchecked(t, cmp.Or(gap.Reason, result.NotRunReason()), gap.IsNote || driver.Accepts(s.Reporting, key))
-	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result.Key()):
+		endUnchecked(t, cmp.Or(gap.Reason, result.NotRunReason()), gap.IsNote || baseline.Accepts(key))
+	case result.Outcome == reports.Fail && baseline.Accepts(result.Key()):
 		t.Skip("the baseline accepts the failure")
 	case result.Outcome != reports.Pass:
 		s.failedCases = append(s.failedCases, c.ID)

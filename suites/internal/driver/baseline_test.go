@@ -84,6 +84,24 @@ func TestBaselineAccepts(t *testing.T) {
 	}
 }
 
+func TestBaselineAcceptsKeysWithoutItsFile(t *testing.T) {
+	for _, isWritten := range []bool{false, true} {
+		path := writeBaseline(t, "[{key: lasting}, {key: future, expires: 9999-01-01}, {key: past, expires: 2000-01-01}]")
+		baseline, err := driver.ReadBaseline(path, isWritten)
+		if err := errors.Join(err, os.Remove(path)); err != nil {
+			t.Fatal(err)
+		}
+		for key, want := range map[string]bool{"lasting": true, "future": true, "past": isWritten, "new": isWritten} {
+			if got := baseline.Accepts(key); got != want {
+				t.Errorf("with isWritten=%t: Accepts(%q) = %t, want %t", isWritten, key, got, want)
+			}
+		}
+	}
+	if (*driver.Baseline)(nil).Accepts("new") {
+		t.Error("a run without a baseline accepts a key")
+	}
+}
+
 func TestBaselineWithoutEntries(t *testing.T) {
 	for _, text := range []string{"", "[]", "# none\n\n  # - key: a", "---\r\n# none\r\n"} {
 		if _, err := driver.ReadBaseline(writeBaseline(t, text), false); err != nil {
