@@ -165,7 +165,7 @@ func TestOperationsAgreeWithTheWholePatch(t *testing.T) {
 
 		whole := c.Request.Object.Raw
 		for i, got := range (&Result{Calls: []*Call{c}}).Operations() {
-			patched, err := applyPatch(patch[:i+1], []byte(document))
+			patched, err := manifest.ApplyPatch(patch[:i+1], []byte(document))
 			var before, after Object
 			_, _ = utiljson.Unmarshal(whole, &before), utiljson.Unmarshal(patched, &after)
 			if (err == nil) != (got.Err == nil) ||
