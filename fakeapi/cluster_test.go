@@ -74,6 +74,32 @@ func TestTokens(t *testing.T) {
 	})
 }
 
+func TestUsedTokenIsValidatedAgain(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fakeapi.Options{}, func(s script) {
+		const reviews, accepted = "POST /apis/authentication.k8s.io/v1/tokenreviews", `"authenticated":true`
+		accounts := clientFor(s, s.server.RESTConfig()).CoreV1().ServiceAccounts("default")
+		tokens := map[string]string{}
+		for _, name := range []string{"deleted", "expired"} {
+			s.must("POST /api/v1/namespaces/default/serviceaccounts", "metadata: {name: "+name+"}")
+			issued, err := accounts.CreateToken(s.Context(), name, &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
+			if err != nil {
+				s.Fatal(err)
+			}
+			tokens[name] = issued.Status.Token
+			for range 2 {
+				s.expect(reviews, "spec: {token: "+tokens[name]+"}", accepted, ":default:"+name,
+					`"audiences":\["https://kubernetes.default.svc"\]`)
+				s.expect(reviews, "spec: {token: "+tokens[name]+", audiences: [other]}", "!"+accepted)
+			}
+		}
+		s.must("DELETE /api/v1/namespaces/default/serviceaccounts/deleted", "")
+		s.expect(reviews, "spec: {token: "+tokens["deleted"]+"}", "!"+accepted, "not found")
+		time.Sleep(2 * time.Hour)
+		s.expect(reviews, "spec: {token: "+tokens["expired"]+"}", "!"+accepted, "has expired")
+	})
+}
+
 func TestTokenOfWebSocket(t *testing.T) {
 	t.Parallel()
 	config := start(t, fakeapi.Options{}).RESTConfig()

@@ -84,8 +84,7 @@ func (r *Registry) TokenAuthenticator() (authenticator.Token, error) {
 	return tokenunion.New(
 		serviceaccount.JWTTokenAuthenticator([]string{serviceaccount.LegacyIssuer}, tokens.keys, tokens.audiences,
 			inSecret),
-		serviceaccount.JWTTokenAuthenticator(tokens.issuers, tokens.keys, tokens.audiences,
-			serviceaccount.NewValidator(objects)),
+		verifyingOnce(tokens, serviceaccount.NewValidator(objects)),
 	), nil
 }
 
