@@ -27,6 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Object is a Kubernetes object as decoded JSON.
@@ -213,6 +214,18 @@ func (p *Program) newServer(ctx context.Context) (*deploy.Endpoint, error) {
 func (p *Program) Follow() func() string {
 	output := p.endpoint.Follow()
 	return func() string { return p.project.Redactor().Text(output()) }
+}
+
+// FollowCrashes is like Follow, but its function returns "" while the output has no stack trace. That
+// saves the time to redact a log each time that it is searched.
+func (p *Program) FollowCrashes() func() string {
+	output := p.endpoint.Follow()
+	return func() string {
+		if text := output(); stacktrace.HasCrash(text) {
+			return p.project.Redactor().Text(text)
+		}
+		return ""
+	}
 }
 
 // LastOutput returns the redacted end of what the current server has printed since it was ready.
