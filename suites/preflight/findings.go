@@ -256,7 +256,7 @@ func lintWebhooks(submissions []*submission, redactor secrets.Redactor) error {
 		return err
 	}
 	for _, f := range lint.Check(set, time.Now()) {
-		configurations[f.Position].add(finding{
+		configurations[f.Object].add(finding{
 			rule: f.Rule, keyPart: f.Path, field: f.Path, level: reports.LevelWarning,
 			message: f.Path + ": " + redactor.ServerText(f.Message),
 		})

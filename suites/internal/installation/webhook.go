@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Webhook is one webhook of a webhook configuration, or a conversion webhook.
@@ -33,8 +33,10 @@ type Webhook struct {
 	Version string
 	// Annotations are those of the configuration.
 	Annotations map[string]string
-	// Position is the position of the configuration.
-	Position tree.Position
+	// Object is the manifest of the configuration or the CRD.
+	Object manifest.Object
+	// Position is the position of the webhook in that manifest.
+	Position manifest.Position
 	// IsConversion is true for a conversion webhook, which has only a name and a clientConfig.
 	IsConversion bool
 	// Origin says whether the manifests or the running program defined the webhook, and whether it
@@ -124,6 +126,20 @@ func (h *Webhook) Field() string {
 		return "spec.conversion.webhook"
 	}
 	return fmt.Sprintf("webhooks[%d]", h.Index)
+}
+
+// IsIn reports whether o is the manifest that defines the webhook.
+func (h *Webhook) IsIn(o manifest.Object) bool {
+	return o.Position == h.Object.Position && o.ID() == h.Object.ID()
+}
+
+// Locate returns the position of a field of the webhook, such as rules[0].apiGroups. If the running
+// program rewrote the field, the manifest has another value, so it returns that of the webhook.
+func (h *Webhook) Locate(field string) manifest.Position {
+	if steps := manifest.SplitField(field); len(steps) == 0 || slices.Contains(h.Rewritten, steps[0]) {
+		return h.Position
+	}
+	return Locate(h.Object, h.Field()+"."+field)
 }
 
 // Timeout returns timeoutSeconds or its default, which depends on the version.

@@ -163,10 +163,12 @@ func (c *checker) requestedCertificate() {
 // servingCertificate checks a certificate that the webhook's server presents.
 func (c *checker) servingCertificate(secret installation.Secret) {
 	problem := c.servingProblem(valueOf(secret, corev1.TLSCertKey))
-	isReported := slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Position == secret.Position })
+	isReported := slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Object == secret.Object.Position })
 	if problem != "" && !isReported {
+		const path = "data[tls.crt]"
 		c.findings = append(c.findings, Finding{
-			Rule: prefix + "certificate-names", Position: secret.Position, Path: "data[tls.crt]",
+			Rule: prefix + "certificate-names", Path: path,
+			Object: secret.Object.Position, Position: installation.Locate(secret.Object, path),
 			Message: fmt.Sprintf("Secret %s/%s: %s", secret.Namespace, secret.Name, problem),
 		})
 	}
