@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // Get returns the field of a value at a path, or nil.
@@ -27,12 +29,16 @@ func UIDOf(object Object) string {
 	return uid
 }
 
-// IsSameAs returns a function that reports whether an object has the kind, the namespace and the
-// name of a.
+// IsSameAs returns a function that reports whether an object has the API group, the kind, the
+// namespace and the name of a.
 func IsSameAs(a Object) func(Object) bool {
 	return func(b Object) bool {
-		return a["kind"] == b["kind"] && NamespaceOf(a) == NamespaceOf(b) && NameOf(a) == NameOf(b)
+		return NameOf(a) == NameOf(b) && NamespaceOf(a) == NamespaceOf(b) && kindOf(a) == kindOf(b)
 	}
+}
+
+func kindOf(object Object) schema.GroupKind {
+	return (&unstructured.Unstructured{Object: object}).GroupVersionKind().GroupKind()
 }
 
 // NewNamespace returns a Namespace. labels may be nil.
