@@ -185,18 +185,25 @@ func MatchesRules(
 	rules []admissionregistrationv1.RuleWithOperations, isExact bool, r schema.GroupVersionResource,
 	operations ...admissionregistrationv1.OperationType,
 ) bool {
-	contains := func(list []string, word string) bool {
-		return slices.Contains(list, "*") || slices.Contains(list, word)
-	}
 	return slices.ContainsFunc(rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
 		hasOperation := len(operations) == 0 || slices.ContainsFunc(rule.Operations,
 			func(o admissionregistrationv1.OperationType) bool {
 				return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
 			})
-		return hasOperation && contains(rule.APIGroups, r.Group) &&
-			(!isExact || contains(rule.APIVersions, r.Version)) &&
+		return hasOperation && Includes(rule.APIGroups, r.Group) &&
+			(!isExact || Includes(rule.APIVersions, r.Version)) &&
 			slices.ContainsFunc(rule.Resources, func(pattern string) bool { return MatchesPattern(pattern, r.Resource) })
 	})
+}
+
+// Includes reports whether a list in a webhook rule or an RBAC rule has a word or the wildcard *.
+func Includes(list []string, word string) bool {
+	return slices.Contains(list, "*") || slices.Contains(list, word)
+}
+
+// MatchesEntry reports whether a result of ResourcesIn matches a resource or subresource.
+func MatchesEntry(entry, r schema.GroupResource) bool {
+	return Includes([]string{entry.Group}, r.Group) && MatchesPattern(entry.Resource, r.Resource)
 }
 
 // MatchesPattern reports whether a pattern in rules[].resources matches a resource or subresource. The pattern pods/*

@@ -48,8 +48,7 @@ func matchesCRD(rule webhookRule, crd *apiextensionsv1.CustomResourceDefinition,
 	matchesVersion := func(version apiextensionsv1.CustomResourceDefinitionVersion) bool {
 		defined := ptr.Deref(version.Subresources, apiextensionsv1.CustomResourceSubresources{})
 		has := map[string]bool{"": true, "*": true, "status": defined.Status != nil, "scale": defined.Scale != nil}
-		isListed := slices.Contains(rule.APIVersions, "*") || slices.Contains(rule.APIVersions, version.Name)
-		return version.Served && isListed && has[subresource]
+		return version.Served && Includes(rule.APIVersions, version.Name) && has[subresource]
 	}
 	scope := ptr.Deref(rule.Scope, admissionregistrationv1.AllScopes)
 	hasScope := scope == admissionregistrationv1.AllScopes || string(scope) == string(crd.Spec.Scope)

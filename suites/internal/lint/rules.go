@@ -47,7 +47,7 @@ func (c *checker) busyResources() {
 			case "endpointslices", "endpoints":
 				isExcluded = !c.matchesNamespace(c.ownNamespace())
 			}
-			if isExcluded || !contains(rule.APIGroups, busy.group) || !matchesResource(rule, busy.resource) ||
+			if isExcluded || !installation.Includes(rule.APIGroups, busy.group) || !matchesResource(rule, busy.resource) ||
 				!matchesScope(rule, scope) || c.webhook.RequiresLabels() ||
 				!includes(rule, admissionregistrationv1.Create, admissionregistrationv1.Update) {
 				continue
@@ -180,7 +180,7 @@ func (c *checker) otherOperations() {
 // resource.
 func (c *checker) matches(group, resource string, operations ...admissionregistrationv1.OperationType) bool {
 	return slices.ContainsFunc(c.webhook.Rules, func(rule webhookRule) bool {
-		return includes(rule, operations...) && contains(rule.APIGroups, group) && !isClusterScoped(rule) &&
+		return includes(rule, operations...) && installation.Includes(rule.APIGroups, group) && !isClusterScoped(rule) &&
 			matchesResource(rule, resource)
 	})
 }
@@ -213,9 +213,4 @@ func isClusterScoped(rule webhookRule) bool {
 		parent, _, _ := strings.Cut(r, "/")
 		return !slices.Contains(clusterResources, parent)
 	})
-}
-
-// contains reports whether list contains word or the wildcard *.
-func contains(list []string, word string) bool {
-	return slices.Contains(list, "*") || slices.Contains(list, word)
 }

@@ -241,19 +241,17 @@ func (l *Linter) checkResources(m *manifest.Object) (findings []Finding) {
 // resource. It returns "" if it matches one, or if it may name a custom resource whose CRD is not
 // among the manifests.
 func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, pattern string) string {
-	has := func(list []string, name string) bool {
-		return slices.Contains(list, "*") || slices.Contains(list, name)
-	}
 	elsewhere, others := sets.New[string](), sets.New[string]()
 	for _, r := range served {
+		hasGroup := installation.Includes(rule.APIGroups, r.Group)
 		for _, subresource := range append([]string{""}, r.Subresources...) {
 			name := strings.TrimSuffix(r.Resource+"/"+subresource, "/")
 			switch isMatched := installation.MatchesPattern(pattern, name); {
-			case isMatched && has(rule.APIGroups, r.Group) && has(rule.APIVersions, r.Version):
+			case isMatched && hasGroup && installation.Includes(rule.APIVersions, r.Version):
 				return ""
 			case isMatched:
 				elsewhere.Insert(fmt.Sprintf("group %q, version %s", r.Group, r.Version))
-			case has(rule.APIGroups, r.Group):
+			case hasGroup:
 				others.Insert(name)
 			}
 		}

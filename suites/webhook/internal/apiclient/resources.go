@@ -95,10 +95,10 @@ func (c *Client) SchemaOf(object Object) *edit.Schema {
 func (c *Client) Serves(named schema.GroupResource) bool {
 	return slices.ContainsFunc(c.Resources(), func(r *check.Resource) bool {
 		matches := func(subresource string) bool {
-			return installation.MatchesPattern(named.Resource, path.Join(r.Resource, subresource))
+			return installation.MatchesEntry(named,
+				schema.GroupResource{Group: r.Group, Resource: path.Join(r.Resource, subresource)})
 		}
-		isInGroup := named.Group == "*" || named.Group == r.Group
-		return isInGroup && (matches("") || slices.ContainsFunc(r.Subresources, matches))
+		return matches("") || slices.ContainsFunc(r.Subresources, matches)
 	})
 }
 

@@ -191,8 +191,7 @@ func (n *Counts) Calls(h *installation.Webhook) int { return n.calls[h] }
 // and the name may be patterns.
 func (n *Counts) CallsFor(h *installation.Webhook, named schema.GroupResource) (sum int) {
 	for called, count := range n.resources[h] {
-		isInGroup := named.Group == "*" || named.Group == called.Group
-		if isInGroup && installation.MatchesPattern(named.Resource, called.Resource) {
+		if installation.MatchesEntry(named, called) {
 			sum += count
 		}
 	}

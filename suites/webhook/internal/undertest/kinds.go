@@ -101,8 +101,8 @@ func (w *Webhook) FatalStatuses() []*sender.FatalStatus {
 func (w *Webhook) gapsOfKinds(h *installation.Webhook, entries ...schema.GroupResource) (gaps []reports.Gap) {
 	for _, r := range w.API.Resources() {
 		isEntry := func(entry schema.GroupResource) bool {
-			parent, _, _ := strings.Cut(entry.Resource, "/")
-			return (entry.Group == "*" || entry.Group == r.Group) && installation.MatchesPattern(parent, r.Resource)
+			entry.Resource, _, _ = strings.Cut(entry.Resource, "/")
+			return installation.MatchesEntry(entry, r.GroupResource())
 		}
 		switch kind := w.unusable[r.GroupVersionResource]; {
 		case !slices.ContainsFunc(entries, isEntry) || !(project.Selection{Webhook: h}).Names(r):
