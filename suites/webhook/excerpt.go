@@ -9,6 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
@@ -27,7 +28,7 @@ func (j *job) excerptOf(f check.Finding, isRepeated bool) []reports.Evidence {
 	add := func(title, text string) {
 		excerpt = append(excerpt, reports.Evidence{Title: title, Text: shorten(strings.TrimRight(text, "\n"))})
 	}
-	if last := lastLines(r.LastOutput); last != "" && f.Place() == "" {
+	if last := program.LastLines(r.LastOutput); last != "" && f.Place() == "" {
 		add("its last output", last)
 	}
 	if f.Operation != nil {
@@ -85,13 +86,6 @@ var htmlPage = regexp.MustCompile(`(?is)<(!doctype )?html\b.*`)
 // headline returns a redacted message without an HTML page, and without JSON's escapes for HTML.
 func headline(message string) string {
 	return htmlPage.ReplaceAllString(edit.Unescape(message), "(an HTML page)")
-}
-
-// lastLines returns the end of a program's output.
-func lastLines(output string) string {
-	const maxLines = 5
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	return strings.Join(lines[max(len(lines)-maxLines, 0):], "\n")
 }
 
 // briefObject returns an object of a finding as YAML, without what the title says and what Gatehouse

@@ -2,6 +2,7 @@ package installation
 
 import (
 	"fmt"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -326,6 +327,9 @@ func ServerName(config admissionregistrationv1.WebhookClientConfig) string {
 
 // ServiceHost returns the name by which API servers call a Service.
 func ServiceHost(name, namespace string) string { return name + "." + namespace + ".svc" }
+
+// IsLoopback reports whether a host is localhost or a loopback address.
+func IsLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // conversionWebhook returns the conversion webhook of a custom resource, or nil.
 func conversionWebhook(crd *apiextensionsv1.CustomResourceDefinition) *Webhook {

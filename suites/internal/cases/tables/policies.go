@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apiextensions-apiserver/pkg/apihelpers"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -81,7 +82,7 @@ func missingCRDs(manifests []*manifest.Object) []*manifest.Object {
 	var missing []*manifest.Object
 	for _, policy := range manifests {
 		param := paramKind(policy)
-		isCustom := strings.Contains(param.Group, ".") && !strings.HasSuffix(param.Group, ".k8s.io")
+		isCustom := manifest.CanHaveCRDs(param.Group) && !apihelpers.IsProtectedCommunityGroup(param.Group)
 		if !policy.IsPolicy() || !isCustom || defined[param.GroupKind()] {
 			continue
 		}

@@ -152,7 +152,7 @@ func (p *Program) causeInSetup(output string) string {
 	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
 		return ""
 	}
-	end := lastLines(output)
+	end := LastLines(output)
 	signs := []string{pod.ServiceAccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
 	for _, m := range p.info.Container.Mounts {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
@@ -170,7 +170,7 @@ func (p *Program) causeInName(output string) string {
 	const cause = "the name " + name + " does not resolve here: "
 	const useVariables = "make the program use KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT"
 	switch {
-	case !strings.Contains(lastLines(output), name):
+	case !strings.Contains(LastLines(output), name):
 		return ""
 	case p.info.Images != nil:
 		return cause + useVariables + ", or run it as a local program, which gets KUBECONFIG and no token file"
@@ -180,8 +180,8 @@ func (p *Program) causeInName(output string) string {
 	return cause + "make the program use KUBECONFIG"
 }
 
-// lastLines returns the lines in which a program says why it fails. Earlier ones may be warnings.
-func lastLines(output string) string {
+// LastLines returns the lines in which a program says why it fails. Earlier ones may be warnings.
+func LastLines(output string) string {
 	const count = 5
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	return strings.Join(lines[max(len(lines)-count, 0):], "\n")

@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"net"
 	"path"
 	"path/filepath"
 	"slices"
@@ -32,7 +31,7 @@ func (p *Project) calledHost() string {
 	if p.Manifests.ServerWorkload() != nil {
 		h = served[max(slices.IndexFunc(served, p.Manifests.LeadsToServer), 0)]
 	}
-	if host := h.ServerName(); host != "" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+	if host := h.ServerName(); host != "" && !installation.IsLoopback(host) {
 		return host
 	}
 	return h.Configuration
