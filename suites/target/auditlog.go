@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 )
 
@@ -23,16 +25,16 @@ const auditWait = 10 * time.Second
 func waitForLastEvent(ctx context.Context, auditID string, read func() []auditv1.Event) ([]auditv1.Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, auditWait)
 	defer cancel()
-	for pause := time.Millisecond; ; pause *= 2 {
-		if events := read(); slices.ContainsFunc(events, isLast) {
-			return events, nil
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return nil, fmt.Errorf("audit events of request %s: the last event is missing: %w", auditID, ctx.Err())
-		}
+	var events []auditv1.Event
+	pauses := wait.Backoff{Duration: time.Millisecond, Factor: 2, Steps: math.MaxInt}.DelayFunc()
+	err := pauses.Until(ctx, true, true, func(context.Context) (bool, error) {
+		events = read()
+		return slices.ContainsFunc(events, isLast), nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("audit events of request %s: the last event is missing: %w", auditID, err)
 	}
+	return events, nil
 }
 
 func isLast(e auditv1.Event) bool {

@@ -134,21 +134,11 @@ func (p *writer) kinds(kinds []reports.KindCounts) {
 	if !p.All {
 		kinds = layout.JoinWildcards(kinds)
 	}
-	rows, width := layout.KindTable(kinds), 0
-	for _, row := range rows {
-		width = max(width, utf8.RuneCountInString(row[0]))
+	rows := layout.KindTable(kinds)
+	for i, title := range rows[0] {
+		rows[0][i] = strings.ToUpper(title)
 	}
-	align := func(row []string) string {
-		line := fmt.Sprintf("%-*s", width, row[0])
-		for i := 1; i < len(row); i++ {
-			line += fmt.Sprintf("  %*s", len(rows[0][i]), row[i])
-		}
-		return line
-	}
-	p.Line(p.Paint(layout.SGRBold, strings.ToUpper(align(rows[0]))))
-	for _, row := range rows[1:] {
-		p.Line(align(row))
-	}
+	p.columns(rows)
 	p.Line("")
 }
 

@@ -4,7 +4,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/cert"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 )
@@ -209,11 +209,11 @@ func (c *checker) whyRejected(certificate *x509.Certificate) string {
 
 // parseFirst returns the first certificate in PEM data.
 func parseFirst(data []byte) (*x509.Certificate, error) {
-	block, _ := pem.Decode(data)
-	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, errors.New("use a certificate in PEM format")
+	certificates, err := cert.ParseCertsPEM(data) // with an error, it returns those before the broken one
+	if len(certificates) == 0 {
+		return nil, fmt.Errorf("use a certificate in PEM format: %w", err)
 	}
-	return x509.ParseCertificate(block.Bytes)
+	return certificates[0], nil
 }
 
 // ValidityProblem describes why a certificate is not valid at the time now, or that it expires

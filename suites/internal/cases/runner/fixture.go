@@ -12,6 +12,7 @@ import (
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -152,17 +153,16 @@ func (f *fixture) exchange(ctx context.Context, a *action) (*client.Response, Re
 // doWhenKindIsKnown sends a request, and repeats it while it gets a 503 because one of the
 // cluster's own mutating policies does not know the schema of a new CRD yet. kube-apiserver looks
 // for new schemas only every five seconds.
-func doWhenKindIsKnown(ctx context.Context, s *Runner, request *client.Request) (*client.Response, error) {
-	deadline := time.Now().Add(eventuallyTimeout)
-	for {
-		got, err := s.client.Do(cluster.SendOnce(ctx), request)
+func doWhenKindIsKnown(ctx context.Context, s *Runner, request *client.Request) (got *client.Response, err error) {
+	isFinal := func(context.Context) (bool, error) {
+		got, err = s.client.Do(cluster.SendOnce(ctx), request)
 		isEarly := err == nil && got.Code == http.StatusServiceUnavailable &&
 			strings.Contains(got.Problem(), cluster.UnknownKind)
-		if !isEarly || len(s.target.Info().Cluster.Mutating) == 0 || time.Now().After(deadline) {
-			return got, err
-		}
-		time.Sleep(eventuallyInterval) // the next request ends if ctx is done
+		return !isEarly || len(s.target.Info().Cluster.Mutating) == 0, nil
 	}
+	// After a timeout, the last response counts. If ctx is done, the next request returns its error.
+	_ = wait.PollUntilContextTimeout(context.WithoutCancel(ctx), eventuallyInterval, eventuallyTimeout, true, isFinal)
+	return got, err
 }
 
 func (f *fixture) assertedIn(value any) any { return f.owner.WithoutKeys(value, f.run.vars) }

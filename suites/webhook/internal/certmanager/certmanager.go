@@ -22,6 +22,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/client-go/util/keyutil"
 	kjson "sigs.k8s.io/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -111,19 +112,12 @@ func (k privateKey) generate() (crypto.Signer, error) {
 
 // encode returns the content of tls.key. The default encoding, PKCS1, means the algorithm's own
 // format. Ed25519 has none.
-func (k privateKey) encode(key crypto.Signer) (block pem.Block, err error) {
-	switch {
-	case k.Encoding == "PKCS8" || k.Algorithm == "Ed25519":
-		block.Type = "PRIVATE KEY"
-		block.Bytes, err = x509.MarshalPKCS8PrivateKey(key)
-	case k.Algorithm == "ECDSA":
-		block.Type = "EC PRIVATE KEY"
-		block.Bytes, err = x509.MarshalECPrivateKey(key.(*ecdsa.PrivateKey))
-	default:
-		block.Type = "RSA PRIVATE KEY"
-		block.Bytes = x509.MarshalPKCS1PrivateKey(key.(*rsa.PrivateKey))
+func (k privateKey) encode(key crypto.Signer) ([]byte, error) {
+	if k.Encoding != "PKCS8" && k.Algorithm != "Ed25519" {
+		return keyutil.MarshalPrivateKeyToPEM(key)
 	}
-	return block, err
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: keyutil.PrivateKeyBlockType, Bytes: der}), err
 }
 
 // Secret is the content of a Certificate's Secret.
@@ -147,7 +141,7 @@ func (s *Spec) Issue(
 	if err != nil {
 		return nil, fmt.Errorf("generate a key: %w", err)
 	}
-	block, err := s.PrivateKey.encode(key)
+	keyPEM, err := s.PrivateKey.encode(key)
 	if err != nil {
 		return nil, fmt.Errorf("encode the key: %w", err)
 	}
@@ -155,12 +149,12 @@ func (s *Spec) Issue(
 	if err != nil {
 		return nil, err
 	}
-	keyPEM := pem.EncodeToMemory(&block)
 	certificatePEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Leaf.Raw})
 	secret := &Secret{Data: map[string][]byte{"tls.key": keyPEM, "tls.crt": certificatePEM, "ca.crt": authority.PEM()}}
 	for _, format := range s.AdditionalOutputFormats {
 		switch format.Type {
 		case "DER":
+			block, _ := pem.Decode(keyPEM)
 			secret.Data["key.der"] = block.Bytes
 		case "CombinedPEM":
 			secret.Data["tls-combined.pem"] = bytes.Join([][]byte{keyPEM, certificatePEM}, []byte("\n"))

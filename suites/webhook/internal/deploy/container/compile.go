@@ -2,16 +2,18 @@ package container
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"embed"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // agentFiles holds the source of the agent. In a release, it also holds the compiled agents, as
@@ -37,8 +39,11 @@ func (e *Engine) agentFor(ctx context.Context, arch string) ([]byte, error) {
 		return nil, fmt.Errorf("compile Gatehouse's helper program for containers: %w: "+
 			"install Go, or use a release of Gatehouse", err)
 	}
-	if noCache == nil {
-		keep(cached, program)
+	if noCache == nil { // if the write fails, the next run compiles the agent again
+		_ = reports.WriteBelow(filepath.Dir(cached), filepath.Base(cached), 0o600, func(w io.Writer) error {
+			_, err := w.Write(program)
+			return err
+		})
 	}
 	return program, nil
 }
@@ -71,13 +76,4 @@ func compileAgent(ctx context.Context, arch string) ([]byte, error) {
 		return nil, err
 	}
 	return os.ReadFile(filepath.Join(dir, "program"))
-}
-
-// keep writes a file of the cache atomically. If that fails, the next run compiles the agent again.
-func keep(path string, content []byte) {
-	temporary := path + "." + rand.Text()
-	defer os.Remove(temporary)
-	if os.MkdirAll(filepath.Dir(path), 0o700) == nil && os.WriteFile(temporary, content, 0o600) == nil {
-		_ = os.Rename(temporary, path)
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
@@ -172,17 +173,12 @@ func (w tunnelWriter) Close() error {
 // accept waits for the next connection that the program opens to wire.APIPort. It retries after an
 // error, which can be temporary, such as too many open files.
 func (c *Container) accept() (inside net.Conn, err error) {
-	for pause := 10 * time.Millisecond; ; pause *= 2 {
-		inside, err = c.tunnel(c.lifetime, wire.Accept)
-		if err == nil || pause > pingTimeout {
-			return inside, err
-		}
-		select {
-		case <-c.lifetime.Done():
-			return nil, err
-		case <-time.After(pause):
-		}
-	}
+	pauses := wait.Backoff{Duration: 10 * time.Millisecond, Factor: 2, Steps: 11} // 10 seconds in all
+	stopped := wait.ExponentialBackoffWithContext(c.lifetime, pauses, func(ctx context.Context) (bool, error) {
+		inside, err = c.tunnel(ctx, wire.Accept)
+		return err == nil, nil
+	})
+	return inside, cmp.Or(err, stopped)
 }
 
 // offerAPI makes the API server reachable from the container. It forwards each connection to
