@@ -4,15 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
-
-	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -230,96 +225,6 @@ func (v *variator) withinLimit(path edit.Path, value any) edit.Edits {
 	return edits
 }
 
-// largeNumber exceeds the upper bounds that most webhooks enforce, for example on replicas.
-const largeNumber = 100
-
-// everyday returns realistic alternatives for the value like: a large number for a number, a larger
-// amount and other units for a quantity, and both forms for an int-or-string. It returns nil for
-// other values.
-func everyday(like any, schema *Schema) []any {
-	text := fmt.Sprint(like)
-	quantity, err := resource.ParseQuantity(text)
-	_, isNumber := like.(int64)
-	_, isFraction := like.(float64)
-	isString := func(alternative Schema) bool { return alternative.Type == "string" }
-	switch {
-	case len(schema.Enum) > 0:
-		return nil
-	case err == nil && (edit.IsQuantity(schema) || quantity.Format == resource.BinarySI):
-		return otherQuantities(quantity)
-	case schema.XIntOrString || slices.ContainsFunc(schema.OneOf, isString):
-		return []any{int64(largeNumber), "25%", Word}
-	case !isNumber && !isFraction:
-		return nil
-	}
-	return []any{largerThan(quantity.AsApproximateFloat64(), schema)}
-}
-
-// largerThan returns a large number that a schema allows.
-func largerThan(number float64, schema *Schema) int64 {
-	large, limit := float64(largeNumber), ptr.Deref(schema.Maximum, 1<<53)
-	if number >= largeNumber {
-		large = 5 * number
-	}
-	if schema.ExclusiveMaximum {
-		limit = math.Ceil(limit) - 1
-	}
-	step := max(ptr.Deref(schema.MultipleOf, 1), 1)
-	return int64(step * min(math.Ceil(large/step), math.Floor(limit/step)))
-}
-
-// otherQuantities returns a much larger quantity than q, and some quantities in other units. All
-// are in canonical form, so API servers do not rewrite them.
-func otherQuantities(q resource.Quantity) []any {
-	units := []string{"4", "1500m"}
-	if q.CmpInt64(1000) >= 0 { // probably bytes, not CPUs
-		units = []string{"4Gi", "1536Mi", "2G"}
-	}
-	unitOf := func(text string) string { return strings.TrimLeft(text, "-.0123456789") }
-	own := unitOf(q.String())
-	if q.IsZero() {
-		q.Set(1)
-	}
-	q.Mul(largeNumber)
-	values := []any{q.String()}
-	for _, other := range units {
-		if unitOf(other) != own {
-			values = append(values, other)
-		}
-	}
-	return values
-}
-
-// scalars returns values to try in the named field, of the same type as like. If the schema lists
-// the allowed values, it returns those. Otherwise it returns well-known, zero and boundary values.
-func scalars(name string, like any, schema *Schema) []any {
-	if listed := alternatives(schema); len(listed) > 0 {
-		return listed
-	}
-	if schema.XIntOrString && schema.Pattern == "" { // programs often decode only one of the two types
-		return []any{int64(0), int64(-1), int64(1), "25%", Word}
-	}
-	switch like.(type) {
-	case bool:
-		return []any{true, false}
-	case string:
-		if values := formats[schema.Format]; values != nil {
-			return values
-		}
-		return slices.Concat(wellKnown(name), []any{"", stringOf(schema)})
-	}
-	values := []any{int64(0), int64(-1), int64(1)}
-	if strings.HasSuffix(strings.ToLower(name), "replicas") { // webhooks may require an odd number
-		values = append(values, int64(2))
-	}
-	for _, bound := range []*float64{schema.Minimum, schema.Maximum} {
-		if bound != nil && *bound > 1 && *bound < 1<<53 {
-			values = append(values, int64(*bound))
-		}
-	}
-	return values
-}
-
 // comparedType extracts the condition type from a CRD validation rule such as
 // conditions.exists(c, c.type == 'Ready').
 var comparedType = regexp.MustCompile(`conditions\.\w+\(\w+,\s*\w+\.type\s*==\s*['"](\w+)`)
@@ -386,108 +291,4 @@ func renamed(item any) any {
 		}
 	}
 	return fields
-}
-
-// InMutatedFields returns variations in which the user has already set the fields that the mutating
-// webhooks add, to test how the webhooks merge. For example, the list already contains another
-// item, or the same item with another value, or a struct has only some of its defaults. mutated is
-// object after admission.
-func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
-	v := &variator{}
-	addItem := func(list edit.Path, item any) {
-		v.add(0, edit.Append, list, renamed(item))
-		fields, _ := item.(Object)
-		if _, hasValue := fields["value"].(string); hasValue || fields["valueFrom"] != nil {
-			// Not just Word, which the webhook's value can contain, as a part of the namespace.
-			v.add(0, edit.Append, list, edit.With(edit.Without(fields, "valueFrom"), Word+"-value", "value"))
-		}
-	}
-	for _, change := range edit.Diff(schema, object, mutated) {
-		for _, list := range []edit.Path{change.Path, change.Path[:len(change.Path)-1]} {
-			if first, hasTexts := list.Child(edit.Index(0)).Get(mutated).(string); hasTexts {
-				items, _ := list.Get(mutated).([]any)
-				v.add(0, edit.Set, list, append([]any{copyPrefix + first}, items...))
-			}
-		}
-		if change.Old != nil || !isContent(change.Path) {
-			continue
-		}
-		last := len(change.Path) - 1
-		if edit.IsIndex(change.Path[last]) {
-			addItem(change.Path[:last], change.New)
-			continue
-		}
-		switch added := change.New.(type) {
-		case []any:
-			for _, item := range added {
-				addItem(change.Path, item)
-			}
-		case Object:
-			for _, name := range sortedKeys(added) {
-				v.add(0, edit.Set, change.Path, edit.Without(added, name))
-			}
-		}
-	}
-	return v.sorted()
-}
-
-// ValuesOf returns variations that copy values from other to object: one for each label, annotation
-// and field of the spec that differs, and one with all differences.
-func ValuesOf(object, other Object) []edit.Edits {
-	var all edit.Edits
-	add := func(path edit.Path) {
-		if value := path.Get(other); value == nil && path.Get(object) != nil {
-			all = append(all, edit.Edit{Op: edit.Remove, Path: path})
-		} else if !reflect.DeepEqual(value, path.Get(object)) {
-			all = append(all, edit.Edit{Op: edit.Set, Path: path, Value: value})
-		}
-	}
-	parents := []edit.Path{{"metadata", "labels"}, {"metadata", "annotations"}}
-	for _, name := range sets.List(sets.KeySet(object).Union(sets.KeySet(other))) {
-		if name != "status" && isContent(edit.Path{name}) {
-			parents = append(parents, edit.Path{name})
-		}
-	}
-	for _, parent := range parents {
-		own, _ := parent.Get(object).(Object)
-		others, _ := parent.Get(other).(Object)
-		if own == nil && others == nil {
-			add(parent)
-		}
-		for _, name := range sets.List(sets.KeySet(own).Union(sets.KeySet(others))) {
-			add(parent.Child(name))
-		}
-	}
-	var each []edit.Edits
-	for _, e := range all {
-		each = append(each, edit.Edits{e})
-	}
-	if len(all) > 1 {
-		each = append(each, all)
-	}
-	return each
-}
-
-// Fields returns the fields of a schema that an object has, or all of them if the object is nil.
-func Fields(schema *Schema, object any) []string {
-	var found []string
-	list, _ := object.([]any)
-	for _, item := range list {
-		if item != nil {
-			found = append(found, Fields(edit.Items(schema), item)...)
-		}
-	}
-	if object == nil && schema.Type == "array" {
-		return Fields(edit.Items(schema), nil)
-	}
-	fields, _ := object.(Object)
-	for name, property := range schema.Properties {
-		if object == nil || fields[name] != nil {
-			found = append(found, name)
-			for _, inner := range Fields(&property, fields[name]) {
-				found = append(found, name+"."+inner)
-			}
-		}
-	}
-	return found
 }
