@@ -24,7 +24,8 @@ import (
 func withOutput(result cases.Result) reports.Case {
 	last, n := result.Last(), len(result.Transcript)
 	result.Transcript, result.Failures = slices.Clone(result.Transcript), slices.Clone(result.Failures)
-	if printed := cmp.Or(last.Output, program.LastLines(last.LastOutput)); n > 0 && last.Broken != nil && printed != "" {
+	printed := cmp.Or(last.Output, program.LastLines(last.LastOutput))
+	if n > 0 && last.Broken != nil && printed != "" {
 		output := stacktrace.WithOwnFrames(cmp.Or(last.Broken.StackTraces.String(), printed))
 		output = shorten(strings.TrimRight(output, "\n"))
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")

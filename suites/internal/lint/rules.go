@@ -47,7 +47,8 @@ func (c *checker) busyResources() {
 			case "endpointslices", "endpoints":
 				isExcluded = !c.matchesNamespace(c.ownNamespace())
 			}
-			if isExcluded || !installation.Includes(rule.APIGroups, busy.group) || !matchesResource(rule, busy.resource) ||
+			if isExcluded || !installation.Includes(rule.APIGroups, busy.group) ||
+				!matchesResource(rule, busy.resource) ||
 				!matchesScope(rule, scope) || c.webhook.RequiresLabels() ||
 				!includes(rule, admissionregistrationv1.Create, admissionregistrationv1.Update) {
 				continue
@@ -180,8 +181,8 @@ func (c *checker) otherOperations() {
 // resource.
 func (c *checker) matches(group, resource string, operations ...admissionregistrationv1.OperationType) bool {
 	return slices.ContainsFunc(c.webhook.Rules, func(rule webhookRule) bool {
-		return includes(rule, operations...) && installation.Includes(rule.APIGroups, group) && !isClusterScoped(rule) &&
-			matchesResource(rule, resource)
+		return includes(rule, operations...) && installation.Includes(rule.APIGroups, group) &&
+			!isClusterScoped(rule) && matchesResource(rule, resource)
 	})
 }
 
