@@ -418,8 +418,13 @@ func TestFirstStart(t *testing.T) {
 			serviceAccount, emptySecret + role + serviceAccount, "cluster-admin", "own",
 		}},
 		"a Secret for its own service account": {stillEmpty, []string{serviceAccount, emptySecret + serviceAccount}},
-		"an optional Secret": {stillEmpty, []string{
-			serviceAccount, role + serviceAccount, "cluster-admin", "own", "{secretName: certs}", "{secretName: certs, optional: true}",
+		"an optional Secret that a role may change": {stillEmpty, []string{
+			serviceAccount, strings.Replace(role, "[other]", "[certs]", 1) + serviceAccount, "cluster-admin", "own",
+			"{secretName: certs}", "{secretName: certs, optional: true}",
+		}},
+		"an optional Secret and a role for another": {"put a certificate into the Secret certs", []string{
+			serviceAccount, role + serviceAccount, "cluster-admin", "own",
+			"{secretName: certs}", "{secretName: certs, optional: true}",
 		}},
 		"two servers": {"another container serves the webhook: operator/second", []string{
 			"      volumes:", "      - {name: second, image: a, ports: [{containerPort: 444}]}\n      volumes:",

@@ -137,7 +137,7 @@ func TestReadFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(set.Webhooks) != 2 || set.Webhooks[0].Position.String() != filepath.Join(dir, "webhook.yaml")+":28" {
+	if len(set.Webhooks) != 2 || set.Webhooks[0].Position.String() != filepath.Join(dir, "webhook.yaml")+":32:3" {
 		t.Errorf("webhooks at %s", set.Webhooks[0].Position)
 	}
 }
@@ -208,6 +208,16 @@ func TestHandler(t *testing.T) {
 	} {
 		if got := newWebhook("/", "pods").Handler() == other.Handler(); got != want {
 			t.Errorf("%s: got %t, want %t", other.Handler(), got, want)
+		}
+	}
+}
+
+func TestIsLoopback(t *testing.T) {
+	for host, want := range map[string]bool{
+		"localhost": true, "127.0.0.1": true, "::1": true, "": false, "example.com": false, "192.0.2.1": false,
+	} {
+		if got := installation.IsLoopback(host); got != want {
+			t.Errorf("%q: got %t", host, got)
 		}
 	}
 }

@@ -353,7 +353,7 @@ spec: {template: {metadata: {labels: {unguarded: "yes"}}, spec: {containers: [{n
 			var got []string
 			for _, f := range lint.Check(parse(t, text), time.Now()) {
 				got = append(got, strings.TrimPrefix(f.Rule, "contract.registration.")+": "+f.Path)
-				if f.Position.String() != "test.yaml:2" || f.Message == "" {
+				if f.Object.String() != "test.yaml:2" || f.Position.Line < f.Webhook.Position.Line || f.Message == "" {
 					t.Errorf("%+v", f)
 				}
 			}

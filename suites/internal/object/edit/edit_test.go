@@ -174,3 +174,21 @@ func TestSortAdded(t *testing.T) {
 		}
 	}
 }
+
+func TestIsSameAs(t *testing.T) {
+	object := func(apiVersion, kind, namespace, name string) Object {
+		return Object{"apiVersion": apiVersion, "kind": kind, "metadata": Object{"namespace": namespace, "name": name}}
+	}
+	isSame := IsSameAs(object("example.com/v1", "Service", "", "a"))
+	if !isSame(object("example.com/v2", "Service", "default", "a")) {
+		t.Error("another version in the default namespace is not the same object")
+	}
+	for _, other := range []Object{
+		nil, object("v1", "Service", "", "a"), object("example.com/v1", "Route", "", "a"),
+		object("example.com/v1", "Service", "shop", "a"), object("example.com/v1", "Service", "", "b"),
+	} {
+		if isSame(other) {
+			t.Errorf("%v is the same object", other)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// json-patch panics for this patch. The API server has to answer it, also for a pod with a token.
+func TestInvalidPatchForAPod(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"test.yaml": `cases:
+- name: no-value
+  setup: [{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: web}]}}]
+  patch: {apiVersion: v1, kind: Pod, metadata: {name: web}}
+  json: [{op: replace, path: ""}]
+  expect: allowed`})
+	o.Inputs = webhook.NoInputs
+	report := check(t, o)
+	if got := text(report); report.Verdict != reports.VerdictFailed || !strings.Contains(got, "failed with code 500") {
+		t.Errorf("want the API server's error:\n%s", got)
+	}
+}
+
+func TestSampleOfAPatchWithANamesake(t *testing.T) {
+	t.Parallel()
+	const settings = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}"
+	for target, want := range map[string][2]string{ // the keys of the right sample, and of the wrong one
+		settings:                               {"added own", "added other"},
+		settings + "\n    namespace: platform": {"added other", "added own"},
+		strings.Replace(settings, "settings", "settings, namespace: platform", 1): {"added other", "added own"},
+	} {
+		o := project(t, nil, map[string]string{"test.yaml": `cases:
+- name: patched
+  setup:
+  - {apiVersion: v1, kind: Namespace, metadata: {name: platform}}
+  - {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: platform}, data: {other: a}}
+  - {apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {own: a}}
+  steps:
+  - merge: {data: {added: a}}
+    expect: allowed
+    patch: ` + target})
+		var mu sync.Mutex
+		created := sets.New[string]()
+		o.Focus, o.Inputs = "patched|samples", 1
+		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
+			var object corev1.ConfigMap
+			if r.Operation == "CREATE" && json.Unmarshal(r.Object.Raw, &object) == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				created.Insert(strings.Join(slices.Sorted(maps.Keys(object.Data)), " "))
+			}
+			return admission.Allowed("")
+		})
+		check(t, o)
+		if !created.Has(want[0]) || created.Has(want[1]) {
+			t.Errorf("patch %s: got the keys %q, want %q and not %q", target, sets.List(created), want[0], want[1])
+		}
+	}
+}
