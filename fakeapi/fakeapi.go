@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync/atomic"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -279,10 +278,10 @@ func (s *Server) Decisions(auditID string) []decision.Record { return s.decision
 // "" for a cluster-scoped object. With generateName, name is the generated one, or "" if the
 // request was rejected before it had one. Package matchers has Gomega matchers for the result.
 func (s *Server) DecisionsOn(kind, namespace, name string) []decision.Record {
-	return slices.DeleteFunc(s.decisions.All(), func(r decision.Record) bool {
+	return s.decisions.Select(func(r *decision.Request) bool {
 		// In a request for a Namespace, the namespace field holds the name of the object itself.
-		hasNamespace := r.Request.Namespace == namespace || kind == "Namespace"
-		return r.Request.Kind.Kind != kind || r.Request.Name != name || !hasNamespace
+		hasNamespace := r.Namespace == namespace || kind == "Namespace"
+		return r.Kind.Kind == kind && r.Name == name && hasNamespace
 	})
 }
 

@@ -123,6 +123,24 @@ func TestRolesWithoutControllerManager(t *testing.T) {
 	s.get("/apis/rbac.authorization.k8s.io/v1/clusterroles/admin", `"rules":null`)
 }
 
+func TestDecisionsOnOneOfSeveralObjects(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fakeapi.Options{}, func(s script) {
+		const path = "/api/v1/namespaces/default/configmaps"
+		for _, name := range []string{"a", "b", "c"} {
+			s.must("POST "+path, "metadata: {name: "+name+"}")
+		}
+		s.must("PATCH "+path+"/b", "data: {a: b}")
+		var got []string
+		for _, r := range s.server.DecisionsOn("ConfigMap", "default", "b") {
+			got = append(got, fmt.Sprint(r.Request.Operation, " ", r.Request.Name))
+		}
+		if want := []string{"CREATE b", "UPDATE b"}; !slices.Equal(got, want) {
+			s.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
 func TestDecisionsOnAGeneratedName(t *testing.T) {
 	t.Parallel()
 	server := start(t, fakeapi.Options{})

@@ -92,7 +92,7 @@ func (l *Log[V]) All() []V {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var values []V
+	values := make([]V, 0, len(l.keys))
 	for _, key := range l.keys {
 		values = append(values, l.entries[key].values...)
 	}

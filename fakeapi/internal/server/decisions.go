@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 
 	"k8s.io/apiserver/pkg/audit"
@@ -36,8 +37,12 @@ func NewDecisions(requests int, explain io.Writer) *Decisions {
 // deletecollection request deletes. It returns none if the request did not reach admission.
 func (d *Decisions) Records(auditID string) []decision.Record { return recordsOf(d.logs.Get(auditID)) }
 
-// All returns the decisions on all stored requests, the oldest first.
-func (d *Decisions) All() []decision.Record { return recordsOf(d.logs.All()) }
+// Select returns the decisions on the stored requests for which isWanted is true, the oldest first. It
+// copies only the records of these requests, because a test can call it after each of its own.
+func (d *Decisions) Select(isWanted func(*decision.Request) bool) []decision.Record {
+	logs := slices.DeleteFunc(d.logs.All(), func(log *record.Log) bool { return !log.HasRequest(isWanted) })
+	return slices.DeleteFunc(recordsOf(logs), func(r decision.Record) bool { return !isWanted(&r.Request) })
+}
 
 func recordsOf(logs []*record.Log) []decision.Record {
 	var records []decision.Record

@@ -90,6 +90,13 @@ func (l *Log) Records() []decision.Record {
 	return records
 }
 
+// HasRequest reports whether isWanted is true for the request of any record. It copies no record.
+func (l *Log) HasRequest(isWanted func(*decision.Request) bool) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.entries, func(e *entry) bool { return isWanted(&e.record.Request) })
+}
+
 // Finish must be called when the request ends. It keeps only the response status of the audit
 // event, so that the event can be freed. It returns the estimated size of the log in bytes.
 func (l *Log) Finish() int {
