@@ -27,6 +27,8 @@ type job struct {
 
 var jobs = []job{
 	{name: "gatehouse conformance", arguments: fixed("conformance")},
+	{name: "gatehouse behaviors ID", arguments: fixed("behaviors", "webhook.rules.operation.create"),
+		isOnlyFake: true, showsWallTime: true},
 	{name: "a webhook check, with the Python example",
 		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml",
 			"--tests", "suites/webhook/example/test.yaml"), status: 1},
