@@ -119,8 +119,8 @@ func TestFindingIsInTheFileOfAKustomization(t *testing.T) {
 	})
 	o.Focus = "contract.answers"
 	f := check(t, o).Findings[0]
-	if f.Level != reports.LevelFailure || filepath.Base(f.Position.File) != "webhook.yaml" || f.Position.Line != 2 {
-		t.Errorf("got the %s at %s, want a failure at config/webhook.yaml:2", f.Level, f.Position)
+	if f.Level != reports.LevelFailure || filepath.Base(f.Position.File) != "webhook.yaml" || f.Position.Line != 6 {
+		t.Errorf("got the %s at %s, want a failure at config/webhook.yaml:6", f.Level, f.Position)
 	}
 }
 
