@@ -66,7 +66,7 @@ func FuzzParse(f *testing.F) {
 		}
 		objects, err := Parse(path, data)
 		isDropped := strings.Contains(fmt.Sprint(err), droppedText) || strings.Contains(fmt.Sprint(err), droppedObject)
-		if errors.As(err, new(*AliasError)) || isDropped {
+		if errors.As(err, new(*AliasError)) || errors.As(err, new(*TooDeepError)) || isDropped {
 			return // see Parse
 		}
 		want, wantErr := readAsKubectl(path)

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
+	"maps"
 	"os"
+	"slices"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 )
@@ -20,6 +23,10 @@ const (
 	MaxExpansion = 32 << 20
 )
 
+// MaxDepth is the limit for the levels of mappings and lists in a document. Some work grows with the
+// square of the depth.
+const MaxDepth = 200
+
 // ValueSize is the estimated memory overhead of one decoded value, in bytes. A value counts toward
 // MaxExpansion with ValueSize plus the length of its text.
 const ValueSize = 128
@@ -33,6 +40,37 @@ type TooLargeError int
 
 func (e TooLargeError) Error() string {
 	return fmt.Sprintf("the content is larger than the limit of %d MiB", int(e)>>20)
+}
+
+// TooDeepError means that the document at a position has more than MaxDepth levels.
+type TooDeepError struct{ Position Position }
+
+func (e *TooDeepError) Error() string { return fmt.Sprintf("%s: %s", e.Position, tooDeep()) }
+
+func tooDeep() string {
+	return fmt.Sprintf("the values are nested too deeply: want at most %d levels", MaxDepth)
+}
+
+// isDeeperThan reports whether a decoded value has more levels of mappings and lists than a limit.
+func isDeeperThan(value any, limit int) bool {
+	var children iter.Seq[any]
+	switch value := value.(type) {
+	case map[string]any:
+		children = maps.Values(value)
+	case []any:
+		children = slices.Values(value)
+	default:
+		return false
+	}
+	if limit == 0 {
+		return true
+	}
+	for child := range children {
+		if isDeeperThan(child, limit-1) {
+			return true
+		}
+	}
+	return false
 }
 
 // ReadAll is like io.ReadAll, but returns a TooLargeError if r has more than limit bytes.
@@ -50,7 +88,7 @@ func ReadFile(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readAndClose(name, file)
+	return ReadAndClose(name, file)
 }
 
 // ReadFS is like ReadFile for a file in fsys.
@@ -59,14 +97,19 @@ func ReadFS(fsys fs.FS, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readAndClose(name, file)
+	return ReadAndClose(name, file)
 }
 
-func readAndClose(name string, file fs.File) ([]byte, error) {
+// ReadAndClose is like ReadFile for an open file. It does not read a file whose size is too large.
+func ReadAndClose(name string, file fs.File) ([]byte, error) {
 	defer file.Close() // the file is only read
-	data, err := ReadAll(file, MaxFile)
+	tooLarge := &fs.PathError{Op: "read", Path: name, Err: TooLargeError(MaxFile)}
+	if info, err := file.Stat(); err == nil && info.Size() > MaxFile {
+		return nil, tooLarge
+	}
+	data, err := ReadAll(file, MaxFile) // a pipe has no size
 	if err == TooLargeError(MaxFile) {
-		err = &fs.PathError{Op: "read", Path: name, Err: err}
+		return nil, tooLarge
 	}
 	return data, err
 }

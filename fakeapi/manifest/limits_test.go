@@ -2,6 +2,7 @@ package manifest_test
 
 import (
 	"fmt"
+	"io/fs"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -44,5 +45,35 @@ func TestCheckYAML(t *testing.T) {
 		if got := fmt.Sprint(manifest.CheckYAML("f.yaml", []byte(test.text))); got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
+	}
+}
+
+func TestLimitOfDepth(t *testing.T) {
+	const tooDeep = "the values are nested too deeply: want at most 200 levels"
+	for _, start := range []string{`{"apiVersion": "v1", "kind": "A", "a": `, "{apiVersion: v1, kind: A, a: "} {
+		for _, depth := range []int{manifest.MaxDepth, manifest.MaxDepth + 1, 20_000} {
+			_, err := manifest.Parse("f", []byte(start+strings.Repeat("[", depth-1)+strings.Repeat("]", depth-1)+"}"))
+			if strings.Contains(fmt.Sprint(err), tooDeep) != (depth > manifest.MaxDepth) {
+				t.Errorf("%d levels: got the error %v", depth, err)
+			}
+		}
+	}
+}
+
+// hugeFile fails if it is read.
+type hugeFile struct {
+	fs.File
+	fs.FileInfo
+}
+
+func (f hugeFile) Stat() (fs.FileInfo, error) { return f, nil }
+func (hugeFile) Size() int64                  { return manifest.MaxFile + 1 }
+func (hugeFile) Close() error                 { return nil }
+func (hugeFile) Read([]byte) (int, error)     { return 0, fs.ErrInvalid }
+
+func TestLargeFileIsNotRead(t *testing.T) {
+	_, err := manifest.ReadAndClose("f", hugeFile{})
+	if want := "read f: the content is larger than the limit of 256 MiB"; fmt.Sprint(err) != want {
+		t.Errorf("got the error %v, want %s", err, want)
 	}
 }

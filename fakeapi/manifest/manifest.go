@@ -17,7 +17,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -28,7 +27,7 @@ import (
 type Object struct {
 	*unstructured.Unstructured
 	// Position is the first line of the document, without blank lines and comments before it. For an item
-	// of a List in the style of kubectl, it is the first line of the item.
+	// of a List, it is the first line of the item.
 	Position
 	// Document is the number of the document in the file, from 1. Documents without content do not count.
 	Document int
@@ -42,7 +41,9 @@ type Object struct {
 	IsReplaced bool
 
 	source *document
-	item   int // the number in a List, from 1, or 0
+	// inside is the path of the object in its document, with a slash after each step, such as
+	// "items/0/". It is not a slice, so that objects are comparable.
+	inside string
 }
 
 // Origin describes the input from which a tool generated an object, such as a kustomization.
@@ -62,10 +63,20 @@ func (o Object) Locate(path ...string) Position {
 	if o.source == nil {
 		return o.Position
 	}
-	if o.item > 0 {
-		path = append([]string{"items", strconv.Itoa(o.item - 1)}, path...)
+	inside := strings.FieldsFunc(o.inside, func(r rune) bool { return r == '/' })
+	return o.source.locate(append(inside, path...))
+}
+
+// Part returns an object that stands at a path inside of o, or that was made from what stands there.
+// fields is its content. The steps of the path must not contain slashes.
+func (o Object) Part(fields map[string]any, path ...string) Object {
+	part := *o.WithFields(fields)
+	if o.source != nil {
+		part.Position = o.Locate(path...)
+		part.Column = 0
 	}
-	return o.source.locate(path)
+	part.inside += strings.Join(path, "/") + "/"
+	return part
 }
 
 // WithFields returns a copy of the object that has fields as its content, and keeps its position in
@@ -95,9 +106,9 @@ func (o Object) IsWebhookConfiguration() bool {
 func (o Object) IsCRD() bool { return o.GetKind() == "CustomResourceDefinition" }
 
 // RepeatedKeys returns the duplicate mapping keys in the document that contains the object. If the
-// document is a List, only its first item returns them, so that they are reported once.
+// document has several objects, only the first returns them, so that they are reported once.
 func (o Object) RepeatedKeys() []Repetition {
-	if o.source == nil || o.item > 1 {
+	if o.source == nil || o.inside != o.source.first {
 		return nil
 	}
 	return o.source.repeated
@@ -114,7 +125,8 @@ func HasExtension(path string) bool {
 // not a Kubernetes object.
 //
 // Parse accepts what kubectl accepts, except YAML aliases that expand to more than MaxExpansion
-// bytes, and text after the end of a document, which kubectl drops silently.
+// bytes, values with more than MaxDepth levels, and text after the end of a document, which kubectl
+// drops silently.
 func Parse(name string, data []byte) ([]Object, error) {
 	file := Parser{}.Parse(name, data)
 	return file.Objects, file.Err
@@ -125,6 +137,10 @@ type Parser struct {
 	// OmitsSchemas allows Parse to skip the OpenAPI schemas of CRDs, which are slow to parse.
 	// Object.WithSchemas parses them on demand.
 	OmitsSchemas bool
+	// ReadsArrays makes Parse treat an array of objects like a List. kubectl rejects it.
+	ReadsArrays bool
+	// OpensReviews makes Parse replace an AdmissionReview by the object of its request.
+	OpensReviews bool
 }
 
 // File is the result of parsing one file.
@@ -149,7 +165,10 @@ func (p Parser) Parse(name string, data []byte) File {
 			err.Line += d.line - 1
 			return File{Err: fmt.Errorf("%s:%w", name, err)}
 		}
-		objects, err := d.objects()
+		objects, err := d.objects(p)
+		if _, isTooDeep := errors.AsType[*TooDeepError](err); isTooDeep {
+			return File{Err: err}
+		}
 		file.Objects, problems = append(file.Objects, objects...), append(problems, err)
 		file.IsForeign = file.IsForeign && d.isForeign(objects, err)
 	}

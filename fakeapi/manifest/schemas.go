@@ -32,14 +32,14 @@ func (d *document) omitSchemas() {
 // objects unchanged.
 func (o Object) WithSchemas() (Object, error) {
 	d := o.source
-	if d == nil || d.whole == "" || o.item > 0 {
+	if d == nil || d.whole == "" || o.inside != "" {
 		return o, nil
 	}
 	if err := CheckYAML(o.File, []byte(d.whole)); err != nil {
 		return o, err
 	}
 	o.source = &document{file: d.file, number: d.number, text: d.whole, line: d.line, firstContent: d.firstContent}
-	objects, err := o.source.objects()
+	objects, err := o.source.objects(Parser{})
 	if len(objects) > 0 {
 		o.Unstructured = objects[0].Unstructured
 	}

@@ -26,13 +26,18 @@ type splitter struct {
 	preamble  strings.Builder // the comments and separators before the next document
 }
 
+// Text returns the content of a file in UTF-8, without a byte order mark. The file is in UTF-16 if
+// such a mark says so. Invalid bytes become U+FFFD.
+func Text(data []byte) string {
+	text, _, _ := transform.Bytes(textunicode.BOMOverride(textunicode.UTF8.NewDecoder()), data) // it cannot fail
+	return string(text)
+}
+
 // split returns the documents of a file that have content.
 func split(file string, data []byte) []*document {
 	const peeked = 4096 // the number of bytes that kubectl reads to detect JSON
-	// The decoder replaces invalid bytes with U+FFFD, so it returns no error.
-	data, _, _ = transform.Bytes(textunicode.BOMOverride(textunicode.UTF8.NewDecoder()), data)
-	s, rest := &splitter{file: file, line: 1}, string(data)
-	if utilyaml.IsJSONBuffer(data[:min(len(data), peeked)]) {
+	s, rest := &splitter{file: file, line: 1}, Text(data)
+	if utilyaml.IsJSONBuffer([]byte(rest[:min(len(rest), peeked)])) {
 		rest = s.addJSON(rest)
 	}
 	s.addYAML(rest)

@@ -39,7 +39,8 @@ var syntaxErrorPatterns = sync.OnceValue(func() []errorPattern {
 		{like(`UTF-|control characters|Unicode`), "the text has a control character, or is not UTF-8"},
 		{like(`map merge`), "the value of << is not a mapping or a list of mappings"},
 		{like(`unsupported value`), "JSON does not support infinity or NaN: the value needs quotes"},
-		{like(`excessive aliasing|max depth`), "the values are nested too deeply, or have too many aliases"},
+		{like(`excessive aliasing`), "the values have too many aliases"},
+		{like(`max depth`), tooDeep()},
 		{like(``), "a value may need quotes"},
 	}
 })

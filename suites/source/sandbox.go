@@ -227,12 +227,7 @@ func (s *Sandbox) ReadFile(name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	defer file.Close() // it is only read
-	data, err := manifest.ReadAll(file, manifest.MaxFile)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
-	}
-	return data, nil
+	return manifest.ReadAndClose(name, file)
 }
 
 func (s *Sandbox) isDirectory(path string) bool {
