@@ -36,6 +36,9 @@ case that still fails; the exit status is then 1.`,
 		Args: onlyProgram,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			warnOfOwnFlags(cmd, args)
+			if !cmd.Flags().Changed("config") {
+				o.ConfigFile = webhook.ConfigIn(".")
+			}
 			return confined.run(cmd.Context(), o.Paths(), func(sandbox *source.Sandbox) error {
 				announceConfig(cmd, o.ConfigFile)
 				o.Program, o.Sandbox = args, sandbox

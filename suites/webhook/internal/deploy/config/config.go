@@ -63,7 +63,7 @@ type User struct {
 // args, env and dir, Gatehouse replaces these placeholders: ${certDir} is a directory with tls.crt, tls.key
 // and ca.crt, ${port} is the port on which to serve, ${kubeconfig} is a kubeconfig file for the API server
 // with the webhook's service account, ${configDir} is the directory of gatehouse.yaml, and ${env:NAME} is
-// the environment variable NAME, such as one with a credential.
+// the environment variable NAME, such as one with a credential. $${ is a literal ${.
 type Run struct {
 	// Image runs the image that the manifests name, with docker or podman. Set either image or command. In an
 	// image, only the placeholders ${certDir} and ${port} exist.
