@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
 
@@ -149,7 +150,7 @@ func (l *loader) expandCases(table *tree.Node) (cases []*tree.Node) {
 			entries[i] = withName(entry, r.samples[0].name)
 		}
 		if name := entries[i].Get("name"); name != nil {
-			names[name.Text] = 1
+			names[format.KeyOf(name.Text)] = 1
 		}
 	}
 	for i, r := range requests {
@@ -195,7 +196,7 @@ func (l *loader) casesOf(entry *tree.Node, r request, claimed claims, names case
 			continue
 		}
 		one := &tree.Node{Kind: tree.Map, Pos: s.Position, Fields: entry.Fields}
-		one = one.With(r.verb, tree.Place(s.value(), one))
+		one = one.With(r.verb, tree.Place(s.asRequest(entry).value(), one))
 		if !l.dialect.Grow(r.path, one.Size()) {
 			return nil
 		}
