@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
@@ -21,11 +23,33 @@ func (s *Sandbox) Walk(dir string, enter func(dir string) bool, visit func(file 
 		return err
 	}
 	w := &walker{sandbox: s, enter: enter, visit: visit, entered: map[string]bool{}}
-	w.walk(dir, true)
-	for i := 0; i < len(w.links); i++ { // walk adds more
-		w.walk(w.links[i], false)
-	}
+	w.walkAll(dir)
 	return errors.Join(w.problems...)
+}
+
+// FilesBelow returns the files at and below some paths, each once, except for some others. Unlike Walk, it
+// takes files with any name, and enters each directory but .git. It leaves out what Walk reports as an error.
+func (s *Sandbox) FilesBelow(paths, except []string) (files []string) {
+	known := sets.New[string]()
+	for _, file := range except {
+		known.Insert(identityOf(file))
+	}
+	add := func(file string) {
+		if identity := identityOf(file); !known.Has(identity) {
+			known.Insert(identity)
+			files = append(files, file)
+		}
+	}
+	enterAll := func(string) bool { return true }
+	w := &walker{sandbox: s, enter: enterAll, visit: add, entered: map[string]bool{}, isWhole: true}
+	for _, path := range paths {
+		if s.isDirectory(path) {
+			w.walkAll(path)
+		} else if info, err := s.Stat(path); err == nil && info.Mode().IsRegular() {
+			add(path)
+		}
+	}
+	return files
 }
 
 // maxDepth limits how many directories a path can have. The time to check a path for links grows with the
@@ -37,10 +61,20 @@ type walker struct {
 	sandbox *Sandbox
 	enter   func(dir string) bool
 	visit   func(file string)
+	// isWhole means that no name is skipped, except for .git.
+	isWhole bool
 
 	entered  map[string]bool // the keys are paths with symbolic links resolved
 	links    []string        // to directories
 	problems []error
+}
+
+// walkAll walks a directory, and then the links to directories in it.
+func (w *walker) walkAll(dir string) {
+	w.walk(dir, true)
+	for ; len(w.links) > 0; w.links = w.links[1:] { // walk adds more
+		w.walk(w.links[0], false)
+	}
 }
 
 func (w *walker) walk(dir string, isFirst bool) {
@@ -81,12 +115,12 @@ func (w *walker) handle(path string, entry fs.DirEntry) {
 	}
 	isDir := err == nil && target.IsDir()
 	switch {
-	case isDir && strings.HasPrefix(entry.Name(), "."):
+	case entry.Name() == ".git", isDir && strings.HasPrefix(entry.Name(), ".") && !w.isWhole:
 	case entry.IsDir():
 		w.walk(path, false)
 	case isDir:
 		w.links = append(w.links, path)
-	case !manifest.HasExtension(path):
+	case !manifest.HasExtension(path) && !w.isWhole:
 	case w.sandbox.Check(path) != nil:
 		w.problems = append(w.problems, w.sandbox.Check(path))
 	case err != nil:

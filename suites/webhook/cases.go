@@ -10,7 +10,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
@@ -89,34 +88,4 @@ func (j *job) gapOf(c *format.LoadedCase) reports.Gap {
 		Fix: "--explain says why. Correct the case, for example with namespace: {labels: ...}. If no webhook " +
 			"must be called, write expect: skipped.",
 	}
-}
-
-// listTables reports the content of the test directories that no case covers: tables without cases,
-// objects that nothing uses, and files that were skipped or not recognized.
-func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
-	set := j.webhook.Tables
-	for _, table := range set.Tables {
-		if len(table.Cases) == 0 {
-			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Fix: "Add a case."})
-		}
-	}
-	for _, m := range set.Manifests {
-		isUsed := slices.ContainsFunc(set.Tables, func(t *tables.Table) bool { return slices.Contains(t.Manifests, m) })
-		isSample := slices.ContainsFunc(j.webhook.Written, func(s *check.Sample) bool {
-			return filepath.Clean(s.Position.File) == filepath.Clean(m.Position.File)
-		})
-		switch {
-		case isUsed || isSample || j.webhook.Manifests.Has(m.Object):
-		case m.IsAdmissionConfiguration():
-			driver.AddUnused(result, objectItem(m),
-				"Gatehouse does not install this object, because the cases must test only the webhook")
-		default:
-			driver.AddUnused(result, objectItem(m), "no table uses it")
-		}
-	}
-	for _, file := range set.Foreign {
-		driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
-	}
-	driver.AddRepeated(result, set.Repeated...)
-	driver.ListSkipped(list, set.Skipped...)
 }

@@ -106,6 +106,25 @@ func (p *Program) MayWriteWebhooks(ctx context.Context) bool {
 	})
 }
 
+// MayRegister reports whether the program could register a webhook that the manifests lack: in a webhook
+// configuration, in a CRD, or after it has granted itself the permission. Without manifests, it is an
+// administrator.
+func (p *Program) MayRegister(ctx context.Context) bool {
+	crds := []string{""}
+	for _, crd := range p.project.Manifests.CRDs {
+		crds = append(crds, crd.Name)
+	}
+	mayConvert := func(name string) bool {
+		crd := Object{
+			"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": Object{"name": name},
+		}
+		return p.hasAnyVerb(ctx, crd, "", "create", "update", "patch")
+	}
+	role := Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole"}
+	return len(p.project.Config.Manifests) == 0 || p.MayWriteWebhooks(ctx) || slices.ContainsFunc(crds, mayConvert) ||
+		p.hasAnyVerb(ctx, role, "", "bind", "escalate")
+}
+
 func (p *Program) hasAnyVerb(ctx context.Context, object Object, subresource string, verbs ...string) bool {
 	r := p.api.ResourceOf(object)
 	namespace, _ := edit.Get(object, "metadata", "namespace").(string)

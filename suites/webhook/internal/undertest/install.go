@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/permissions"
@@ -55,11 +56,32 @@ func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Ob
 	return postponed, w.API.WaitUntilInEffect(ctx)
 }
 
+// checkHasWebhook returns an error if the manifests have no webhook, and no program could register one.
+func (w *Webhook) checkHasWebhook(ctx context.Context) error {
+	const advice = "add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration"
+	var err error
+	switch account := w.Manifests.WebhookServiceAccount(); {
+	case len(w.Manifests.AllWebhooks()) > 0:
+		return nil
+	case w.Config.URL != "":
+		err = errors.New("found no webhook in the manifests: " + advice)
+	case w.Program.MayRegister(ctx):
+		return nil
+	default:
+		err = fmt.Errorf("found no webhook in the manifests, and no role lets the service account %s/%s register "+
+			"one: %s", account.Namespace, account.Name, advice)
+	}
+	for _, skipped := range w.Skipped {
+		err = errors.Join(err, skipped)
+	}
+	return &reports.InputError{Err: err}
+}
+
 func (w *Webhook) installManifest(ctx context.Context, o manifest.Object) error {
 	if !w.API.IsInstallable(o.Object) {
 		return fmt.Errorf("it does not serve the kind %s of %s", o.GetKind(), o.GetAPIVersion())
 	}
-	return w.API.Install(ctx, w.API.InNamespace(check.AsWritten(o.Object), w.Manifests.Namespace))
+	return w.API.Install(ctx, w.API.InNamespace(o.Object, w.Manifests.Namespace))
 }
 
 // installPostponed creates the rest of the manifests, now that the webhook runs. These requests
@@ -79,8 +101,7 @@ func (w *Webhook) installPostponed(ctx context.Context, postponed []manifest.Obj
 			w.Undefined = append(w.Undefined, o)
 			continue
 		}
-		if err := w.API.CreateAsUser(ctx, w.API.InNamespace(check.AsWritten(o.Object),
-			w.Manifests.Namespace)); err != nil {
+		if err := w.API.CreateAsUser(ctx, w.API.InNamespace(o.Object, w.Manifests.Namespace)); err != nil {
 			rejected, other := manifest.Extract[*manifest.InvalidError](w.API.Rejection(w.Redactor(), o.Object,
 				o.Position, err))
 			if other != nil {

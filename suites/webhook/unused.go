@@ -1,0 +1,70 @@
+package webhook
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// This file reports the files and the objects that the run has not used. One that may be a sample, a
+// case or a webhook is a gap. The others are notes.
+
+// listTables reports the tables without cases, and the objects beside tables that nothing uses.
+func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
+	set := j.webhook.Tables
+	for _, table := range set.Tables {
+		if len(table.Cases) == 0 {
+			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Fix: "Add a case."})
+		}
+	}
+	for _, o := range j.webhook.Unsent {
+		r, isTest := j.webhook.API.ResourceOf(o.Object), j.webhook.IsAmongTests(o.File)
+		switch {
+		case isTest && project.HasOtherWebhook(*o, j.webhook.Manifests.All):
+			list.Skip(objectItem(o), reports.Gap{
+				Reason: "the object has a webhook, but it is among the tests",
+				Fix:    "If you deploy it, add it to the manifests. Otherwise, move it to a directory testdata.",
+			})
+		case o.IsAdmissionConfiguration():
+			driver.AddUnused(result, objectItem(o),
+				"Gatehouse does not install this object, because the cases must test only the webhook")
+		case isTest && r != nil && j.webhook.Names(r):
+			list.Skip(objectItem(o), reports.Gap{
+				Reason: "a webhook rule matches the kind of the object, but no case uses it",
+				Fix:    "Use it in a case, or name its file in --samples. Otherwise, move it to a directory testdata.",
+			})
+		default:
+			driver.AddUnused(result, objectItem(o), "no table uses it")
+		}
+	}
+	driver.ListSkipped(list, set.Skipped...)
+}
+
+// listUnused reports the objects that are not installed, and the files that nothing has read.
+func (j *job) listUnused(result *reports.Result, list *reports.Checklist) {
+	const maxNames, maxListed = 3, 200
+	for _, o := range j.webhook.Omitted {
+		if !o.HasWebhook {
+			driver.AddUnused(result, objectItem(&o.Object), o.Reason)
+			continue
+		}
+		item := objectItem(&o.Object)
+		list.Skip(item, reports.Gap{
+			Key: item.String() + " " + driver.FileItem(o.File).Name, Reason: "the object has a webhook, but " + o.Reason,
+			Fix: "Name only the manifests that you deploy together, such as one overlay, and check each in its own run.",
+		})
+	}
+	driver.AddRepeated(result, j.webhook.Repeated...)
+	driver.ListSkipped(list, j.webhook.Skipped...)
+	if files := slices.Sorted(slices.Values(j.webhook.OtherFiles)); len(files) > 0 {
+		result.Add(reports.UnusedRule(), reports.Finding{
+			Key: "files",
+			Message: fmt.Sprintf("Gatehouse did not use %s, such as patches or files of other tools: %s",
+				reports.Count(len(files), reports.KindFile), reports.Some(files, maxNames)),
+			Evidence: []reports.Evidence{{Title: "the files", Text: reports.Some(files, maxListed)}},
+		})
+	}
+}

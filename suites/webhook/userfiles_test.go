@@ -1,0 +1,340 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// This file tests that the files of users work as they are: as samples, in cases, and as manifests.
+
+// received runs a check of only the cases and the samples. It returns the report, and the objects that the
+// webhook has got in creations, by their names.
+func received(t *testing.T, files map[string]string) (reports.Report, map[string]any) {
+	t.Helper()
+	var mu sync.Mutex
+	objects := map[string]any{}
+	o := project(t, nil, files)
+	o.Inputs, o.Handler = webhook.NoInputs, reviewing(func(_ context.Context, r admission.Request) admission.Response {
+		mu.Lock()
+		defer mu.Unlock()
+		var object map[string]any
+		if r.Operation == "CREATE" && json.Unmarshal(r.Object.Raw, &object) == nil && !generated.MatchString(r.Name) {
+			metadata := object["metadata"].(map[string]any)
+			delete(metadata, "managedFields")
+			delete(metadata, "creationTimestamp")
+			objects[r.Name] = object
+		}
+		return admission.ValidationResponse(r.Name != "fire", "not red")
+	})
+	return checkWithClock(t, o, newFakeClock()), objects
+}
+
+// saveFromServer returns what kubectl get prints for some objects after kubectl apply, on a server with
+// another range of addresses.
+func saveFromServer(t *testing.T, text string) string {
+	t.Helper()
+	server, err := fakeapi.Start(t.Context(), fakeapi.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Stop()
+	client, _ := rest.HTTPClientFor(server.RESTConfig())
+	loader, loaderErr := manifest.NewLoader(server.RESTConfig(), client)
+	objects, err := manifest.Parse("file.yaml", []byte(text))
+	if err := errors.Join(loaderErr, err); err != nil {
+		t.Fatal(err)
+	}
+	loader.Method = manifest.ClientSide
+	var items []json.RawMessage
+	for _, o := range objects {
+		result, err := loader.Load(t.Context(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		items = append(items, result.JSON)
+	}
+	list, _ := yaml.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
+	return strings.ReplaceAll(string(list), "10.0.0.", "172.20.14.")
+}
+
+func TestSavedObjectsGiveTheResultOfTheirFiles(t *testing.T) {
+	t.Parallel()
+	const pod = `{restartPolicy: Never, containers: [{name: a, image: "a:v1"}]}`
+	objects := func(name string) string {
+		return strings.ReplaceAll(`{apiVersion: v1, kind: Service, metadata: {name: NAME-a, namespace: default}, spec: {ports: [{port: 1}]}}
+---
+{apiVersion: batch/v1, kind: Job, metadata: {name: NAME-b, namespace: default}, spec: {template: {spec: `+pod+`}}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: NAME-c, namespace: default}, spec: `+pod+`}
+`, "NAME", name)
+	}
+	rules := strings.NewReplacer(`[""]`, `["", batch]`, "configmaps", "configmaps, services, jobs, pods")
+	written := map[string]string{
+		"colors.yaml": objects("manifest") + "---\n" + rules.Replace(colors),
+		"blue.yaml":   objects("sample"), "objects.yaml": objects("case"),
+	}
+	saved := map[string]string{}
+	for name, text := range written {
+		saved[name] = saveFromServer(t, text)
+	}
+	var results []string
+	for _, files := range []map[string]string{written, saved} {
+		files["test.yaml"] = "{cases: [{create: red.yaml, expect: denied}, {create: objects.yaml, expect: allowed}]}"
+		report, got := received(t, files)
+		if report.Verdict != reports.VerdictPassed {
+			t.Errorf("the run does not pass:\n%s", text(report))
+		}
+		delete(got, "fire") // its namespace is random
+		sent, _ := yaml.Marshal(got)
+		results = append(results, allocated.ReplaceAllString(string(sent), "allocated"))
+	}
+	if diff := cmp.Diff(results[0], results[1]); diff != "" || !strings.Contains(results[0], "sample-c:") {
+		t.Errorf("the webhook gets other objects (-files +saved):\n%s", diff)
+	}
+}
+
+var (
+	allocated = regexp.MustCompile(`10\.0\.0\.\d+|[0-9a-f]{8}-[0-9a-f-]{27}`)
+	generated = regexp.MustCompile(`-b-\w{5}$`) // the name of a Job's pod
+)
+
+// TestNoFileIsLost puts objects below the paths of the samples, the tests and the manifests, in random
+// places and forms. Each must reach the webhook, or a gap must name its file.
+func TestNoFileIsLost(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	for range 4 {
+		files := map[string]string{
+			"gatehouse.yaml": "{manifests: [manifests], samples: [samples], tests: [tests]}",
+			"tests/t.yaml":   "{cases: [{create: ../red.yaml, expect: denied}]}",
+		}
+		for root, content := range map[string]string{"manifests": colors, "samples": configMapNamed("listed")} {
+			dir := root + pick("/", "/nested/")
+			files[dir+"listed.yaml"], files[dir+"kustomization.yaml"] = content, "resources: [listed.yaml]"
+		}
+		paths := map[string]string{}
+		for i := range 30 {
+			name, root := fmt.Sprint("n", i), pick("manifests", "samples", "tests")
+			object := configMapNamed(name)
+			if root == "manifests" {
+				data, _ := yaml.YAMLToJSON([]byte(strings.ReplaceAll(colors, "colors", name)))
+				object = string(data)
+			}
+			forms := []string{object, "[" + object + "]", `{"apiVersion": "v1", "kind": "List", "items": [` + object + "]}"}
+			if root != "manifests" {
+				forms = append(forms, `{"kind": "AdmissionReview", "request": {"object": `+object+"}}")
+			}
+			dir := pick("/", "/nested/", "/other/deep/", "/denied-/", "/.hidden/")
+			if root == "tests" && dir == "/.hidden/" { // a documented way to leave files out
+				dir = "/"
+			}
+			paths[name] = root + dir + name + pick(".yaml", ".yml", ".json", ".YAML", ".yaml.tmpl", "")
+			files[paths[name]] = pick(forms...)
+		}
+		report, got := received(t, files)
+		named := sets.New[string]()
+		for _, gap := range report.Gaps {
+			for _, item := range gap.Items {
+				named.Insert(filepath.Base(item.Position.File))
+			}
+		}
+		for _, d := range report.Decisions {
+			got[strings.Split(d.Webhook, ".")[0]] = d
+		}
+		for _, name := range slices.Sorted(maps.Keys(paths)) {
+			if got[name] == nil && !named.Has(filepath.Base(paths[name])) {
+				t.Errorf("%s is neither used nor a gap: %s", paths[name], files[paths[name]])
+			}
+		}
+	}
+}
+
+func configMapNamed(name string) string {
+	return `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "` + name + `"}}`
+}
+
+func TestUnusedFiles(t *testing.T) {
+	t.Parallel()
+	const inSamples, kustomization = "{manifests: [colors.yaml], samples: [s], tests: [test.yaml]}", "resources: [a.yaml]"
+	overlay := func(path string) string { return strings.Replace(colors, `example.com/"`, `example.com/`+path+`"`, 1) }
+	for name, test := range map[string]struct {
+		files map[string]string
+		want  map[string]int
+	}{
+		"patches and other files are counted": {
+			map[string]string{
+				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
+				"s/a_patch.yaml": configMapNamed("a"), "s/ops.yaml": "[{op: add, path: /a}]", "s/values.yaml": "a: b",
+				"s/README.md": "apiVersion: v1\nkind: Pod",
+			},
+			map[string]int{"^passed": 1, "did not use 4 files": 1},
+		},
+		"a variant with the name of a sample is not a patch": {
+			map[string]string{
+				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
+				"s/dispatch.yaml": configMapNamed("a"),
+			},
+			map[string]int{"^partial: 1 gap": 1, "does not list it": 1},
+		},
+		"a case uses the unlisted sample": {
+			map[string]string{
+				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
+				"s/b.yaml": configMapNamed("fire"), "test.yaml": "cases: [{create: s/b.yaml, expect: denied}]",
+			},
+			map[string]int{"^passed": 1, "did not use": 0},
+		},
+		"a case uses one object of a file": {
+			map[string]string{
+				"gatehouse.yaml": "{manifests: [colors.yaml], tests: [t]}",
+				"t/red.yaml":     configMapNamed("fire") + configMapNamed("other"), "t/testdata/a.yaml": configMapNamed("a"),
+				"t/test.yaml": "cases: [{create: red.yaml#fire, expect: denied}]",
+			},
+			map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap other": 1},
+		},
+		"files that were meant to be samples": {
+			map[string]string{
+				"gatehouse.yaml": inSamples, "s/a.yaml": configMapNamed("a"), "s/b.yaml": "metadata: {name: b}",
+				"s/c.json": `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"subResource": "scale", "object": {}}}`,
+				"s/d.yaml": "cases: [{create: a.yaml}]",
+			},
+			map[string]int{"^partial: 3 gaps": 1},
+		},
+		"two overlays differ in a webhook": {
+			map[string]string{
+				"gatehouse.yaml":         "{manifests: [m], tests: [test.yaml]}",
+				"m/a/kustomization.yaml": kustomization, "m/a/a.yaml": overlay("a"),
+				"m/b/kustomization.yaml": kustomization, "m/b/a.yaml": overlay("b"),
+			},
+			map[string]int{"^partial: 1 gap": 1},
+		},
+		"two overlays differ in a sample": {
+			map[string]string{
+				"gatehouse.yaml":         inSamples,
+				"s/a/kustomization.yaml": kustomization, "s/a/a.yaml": configMapNamed("fire"),
+				"s/b/kustomization.yaml": kustomization + "\ncommonAnnotations: {a: b}", "s/b/a.yaml": configMapNamed("fire"),
+			},
+			map[string]int{`^ConfigMap v1 +2 `: 1},
+		},
+		"a sample repeats a key": {
+			map[string]string{"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, name: b}}"},
+			map[string]int{`the key "name" is repeated`: 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			report, _ := received(t, test.files)
+			wantMatches(t, strings.ReplaceAll(allText(report), "\n    ", " "), test.want)
+		})
+	}
+}
+
+// TestBrokenFileIsReportedWithItsCause tries each slip in each kind of file.
+func TestBrokenFileIsReportedWithItsCause(t *testing.T) {
+	t.Parallel()
+	for broken, want := range map[string]string{
+		"apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: a\n data: {}\n":   "broken.yaml:5: document 1: YAML syntax",
+		"apiVersion: v1\nmetadata: {name: a}\n":                                "broken.yaml:1: document 1: not a Kubernetes object: it has no kind",
+		"# a\nkind: ConfigMap\nmetadata: {name: a}\n":                          "broken.yaml:2: document 1: not a Kubernetes object: it has no apiVersion",
+		"metadata: {name: a}\n":                                                "broken.yaml:1: document 1: not a Kubernetes object",
+		"apiVersion: v1\nkind: ConfigMap\nmetadata:\n  labels: {version: 2}\n": "broken.yaml:4: document 1: metadata.labels",
+	} {
+		for _, files := range []map[string]string{
+			{"gatehouse.yaml": "{manifests: [colors.yaml], samples: [broken.yaml]}"},
+			{"gatehouse.yaml": "{manifests: [broken.yaml], samples: [blue.yaml]}"},
+			{"test.yaml": "cases: [{create: broken.yaml}]"},
+			{"test.yaml": "cases: [{setup: [broken.yaml], create: red.yaml}]"},
+			{"gatehouse.yaml": "{manifests: [colors.yaml], samples: [broken.yaml], tests: [test.yaml]}", "test.yaml": "cases: 1"},
+		} {
+			files["broken.yaml"] = broken
+			o := project(t, nil, files)
+			o.Inputs = webhook.NoInputs
+			report, err := webhook.Check(t.Context(), o)
+			got := fmt.Sprint(err)
+			if err == nil {
+				first := report.Findings[0]
+				got = fmt.Sprint(first.Position, ": ", first.Message)
+			}
+			if firstLine, _, _ := strings.Cut(got, "\n"); !strings.Contains(firstLine, want) {
+				t.Errorf("%v: got %s, want %s", files, got, want)
+			}
+		}
+	}
+}
+
+const bundle = `apiVersion: operators.coreos.com/v1alpha1
+kind: ClusterServiceVersion
+metadata: {name: colors.v1, namespace: placeholder}
+spec:
+  installModes: [{type: AllNamespaces, supported: true}]
+  install:
+    spec:
+      deployments:
+      - name: colors
+        spec:
+          selector: {matchLabels: {app: colors}}
+          template: {metadata: {labels: {app: colors}}, spec: {containers: [{name: manager, image: "colors:v1"}]}}
+  webhookdefinitions:
+  - type: ValidatingAdmissionWebhook
+    generateName: colors.example.com
+    deploymentName: colors
+    targetPort: 9443
+    rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+    sideEffects: None
+    admissionReviewVersions: [v1]
+`
+
+func TestWebhooksOfABundle(t *testing.T) {
+	t.Parallel()
+	report, got := received(t, map[string]string{"colors.yaml": bundle})
+	if report.Verdict != reports.VerdictPassed || got["sky"] == nil {
+		t.Errorf("want a run that passes and sends the sample:\n%s", text(report))
+	}
+	o := project(t, nil, map[string]string{"colors.yaml": strings.Replace(bundle, "[configmaps]", "[configmap]", 1)})
+	o.Focus = "contract.registration.(rules-match|ca-bundle|service)"
+	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL": 1, `colors.yaml:1[48]:`: 1})
+}
+
+func TestManifestsWithoutAWebhook(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"colors.yaml": configMapNamed("a")})
+	_, err := webhook.Check(t.Context(), o)
+	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), "no role lets the service account") {
+		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestConfigurationEndsInYML(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, nil)
+	dir := filepath.Dir(o.ConfigFile)
+	if err := os.Rename(o.ConfigFile, filepath.Join(dir, "gatehouse.yml")); err != nil {
+		t.Fatal(err)
+	}
+	o.ConfigFile, o.Inputs = dir, webhook.NoInputs
+	if report := check(t, o); report.Verdict != reports.VerdictPassed {
+		t.Errorf("the run does not pass:\n%s", text(report))
+	}
+}
