@@ -67,7 +67,7 @@ func mayImport(path, imported string) bool {
 	// Each part of the webhook check imports only those before it.
 	order := []string{
 		"check", "project", "crash", "apiclient", "program", "forwarder", "registration", "reach", "sender",
-		"samples", "cases", "footprint", "undertest",
+		"samples", "cases", "footprint", "undertest", "report",
 	}
 	indexOf := func(path string) int {
 		return slices.IndexFunc(order, func(part string) bool { return path == webhook+part })

@@ -133,6 +133,13 @@ func (l *Checklist) Check(item Item) {
 	e.requests += item.Requests
 }
 
+// Append puts the items of another list at the end. The lists must not share an item.
+func (l *Checklist) Append(other Checklist) {
+	for _, item := range other.order {
+		*l.entryOf(item) = *other.entries[item]
+	}
+}
+
 // AddCases puts the selected cases on the list. A case is checked if it was executed.
 func (l *Checklist) AddCases(cases []Case) {
 	const fix = "Fix what kept the case from completing, and run it again."

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
@@ -70,7 +69,7 @@ func (j *job) describeSession(s *Session, dir string) error {
 		err = errors.Join(err, os.WriteFile(authority, to.CABundle, 0o600))
 		s.Resend = append(s.Resend, []string{
 			"curl", "--noproxy", "127.0.0.1", "--cacert", authority, *to.URL + "#" + h.Name,
-			"--data-binary", "@" + cmp.Or(j.savedReviews[h], "review.json"),
+			"--data-binary", "@" + cmp.Or(j.requests.FirstReviews[h], "review.json"),
 		})
 	}
 	return err
@@ -84,15 +83,3 @@ func (j *job) awaitControllers(ctx context.Context) {
 
 // suitsDebugging reports whether a check neither stops the program nor measures its time.
 func suitsDebugging(c *check.Check) bool { return !c.IsAboutSpeed && c.ID != check.StartsRule }
-
-// noteDebugging marks the result of Debug, and names the rules that it has left out.
-func (j *job) noteDebugging(result *reports.Result) {
-	result.Debug = j.webhook.Debugging != nil
-	if len(j.leftOut) > 0 {
-		result.Add(podRule(), reports.Finding{
-			Key: "debug", Fix: "To check them, run the command without --debug.",
-			Message: "--debug leaves out the rules that stop the program or measure time: " +
-				reports.Some(slices.Sorted(slices.Values(j.leftOut)), len(j.leftOut)),
-		})
-	}
-}

@@ -1,14 +1,13 @@
 package webhook
 
 import (
+	"slices"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/report"
 )
-
-// checks returns all checks, for reading their ids and descriptions. They are not bound to a
-// webhook, so they cannot run.
-func checks() []*check.Check { return contract.Checks(nil) }
 
 // Rules returns the rules that [Check] evaluates.
 func Rules() []reports.Rule {
@@ -16,61 +15,13 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, podRule(), raceRule(), storedRule(), orderRule(), stackTracesRule(), remoteRule(),
-		check.InputsRule(), check.CallsRule())
+	return append(rules, report.Rules()...)
 }
 
-func podRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
-		Statement: "The webhook runs as it does in its pod, and gets the requests that it gets in a cluster.",
-		Effect:    "The run does not test code that depends on the difference.",
-	}
-}
+// checks returns all checks, for reading their ids and descriptions. They are not bound to a
+// webhook, so they cannot run.
+func checks() []*check.Check { return contract.Checks(nil) }
 
-func remoteRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.side-effects", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
-		Statement: "A webhook at a URL that declares side effects gets only dry runs, except for the steps of your cases.",
-		Effect: "The run does not test what the webhook does for other real requests. The side effects of your " +
-			"cases stay, because their cleanup is a dry run too.",
-	}
-}
-
-func storedRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.stored", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
-		Statement: "The manifests show the configuration that a cluster uses.",
-		Effect:    "A program can change its own configuration. Once it runs, the check uses what it has stored.",
-	}
-}
-
-func raceRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
-		Statement: "Gatehouse can reproduce each finding.",
-		Effect: "A wrong response that does not occur again is a gap, unless the webhook's process has changed " +
-			"the object in the meantime. This note shows the request.",
-	}
-}
-
-func orderRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
-		Statement: "Each sample comes after the samples that it needs.",
-		Effect:    "The first kubectl apply of the samples fails.",
-		Fix: "Put the sample after the samples that it refers to. The files of a directory are read in the " +
-			"order of their names.",
-	}
-}
-
-func stackTracesRule() reports.Rule {
-	return reports.Rule{
-		ID: check.TracesRule, Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md",
-		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
-		Effect:    "Some objects may never be reconciled.",
-		Fix: "Look for the reason in the stack trace. During the check, some objects are stored without admission, " +
-			"like those that are older than the webhook. If only such an object causes the crash, and no cluster " +
-			"has one, accept the warning in a baseline.",
-	}
+func isRule(id string) bool {
+	return slices.ContainsFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/report"
 )
 
 // Run checks a webhook in a Go test and returns the report. The test fails exactly when the command
@@ -102,7 +103,7 @@ func (s *suite) tests(assert func(testing.TB, reports.Report)) (all []test) {
 // error, the first calling test fails and later ones are skipped.
 func (s *suite) finish(ctx context.Context, t testing.TB) reports.Report {
 	if s.err != nil {
-		t.Skip(endedEarly)
+		t.Skip(report.EndedEarly)
 	}
 	s.once.Do(func() { s.result, s.err = s.report(ctx) })
 	if s.err != nil {
@@ -126,9 +127,9 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	if first := s.webhook.Cases.Run(ctx, c); s.result.Verdict == "" && s.webhook.Cases.MayWithdraw(ctx, first) {
 		s.finish(ctx, t)
 	}
-	switch result := withOutput(s.webhook.Cases.ResultOf(c.ID)); {
-	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
-		gap := s.gapOf(c)
+	switch result := report.CaseOf(s.webhook.Cases.ResultOf(c.ID)); {
+	case result.Outcome == reports.NotRun || report.GapOf(s.webhook, c).Reason != "":
+		gap := report.GapOf(s.webhook, c)
 		key := reports.GapRule().ID + " " + result.Item().String()
 		endUnchecked(t, cmp.Or(gap.Reason, result.NotRunReason()), gap.IsNote || baseline.Accepts(key))
 	case result.Outcome == reports.Fail && baseline.Accepts(result.Key()):

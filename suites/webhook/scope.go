@@ -36,7 +36,8 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	c := checks()[i]
 	// A check with Observe evaluates the requests of other checks, which --focus may leave out.
 	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
-	return hasAllInputs && j.finished.Has(id)
+	hasFinished := func(summary check.Summary) bool { return summary.Check.ID == id && summary.IsComplete() }
+	return hasAllInputs && slices.ContainsFunc(j.summaries, hasFinished)
 }
 
 // tested returns the webhooks and the samples that the run has used. The result does not list them in a

@@ -84,10 +84,10 @@ func findTable(o Options) (file string, content []byte, _ error) {
 		dirs = append(dirs, defaultTests)
 	}
 	for _, dir := range dirs {
-		if filepath.Base(dir) == tableName {
+		if filepath.Base(dir) == casetext.TableName {
 			dir = filepath.Dir(dir)
 		}
-		file = filepath.Join(dir, tableName)
+		file = filepath.Join(dir, casetext.TableName)
 		if exists(file) {
 			if err := files.Check(file); err != nil {
 				return "", nil, err
@@ -97,7 +97,7 @@ func findTable(o Options) (file string, content []byte, _ error) {
 		}
 	}
 	return "", nil, fmt.Errorf("%s does not exist: name its directory with --tests, or remove --update",
-		filepath.Join(dirs[0], tableName))
+		filepath.Join(dirs[0], casetext.TableName))
 }
 
 // update returns the updated text of the table in a file.
@@ -179,7 +179,7 @@ func whyKept(c cases.Result, file string, table casetext.Document) string {
 	head := fmt.Sprintf("FAIL %s (%s:%d)", name, file, c.Line)
 	isGenerated := func(e casetext.Entry) bool { return e.Name == name && table.IsGenerated(e) }
 	switch {
-	case !hasOtherMessage(c):
+	case !c.HasOtherMessage():
 		return head + " has another outcome than it expects: " + cmp.Or(c.Finding().Message, c.Reason)
 	case slices.ContainsFunc(table.Entries(), isGenerated):
 		return head + " keeps its message, because the new one varies or has a secret value: " + c.Last().Reason()

@@ -302,3 +302,8 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) 
 	}
 	return result
 }
+
+// HasOtherMessage reports whether the case got the denial that it expects, but with another text.
+func (c Result) HasOtherMessage() bool {
+	return c.Last().Denied() && len(c.Failures) > 0 && c.Failures[0].Path == "expect.denied"
+}

@@ -63,3 +63,6 @@ func CreateFile(path, text string) error {
 	}
 	return nil
 }
+
+// TableName is the name of the file in which init writes its table.
+const TableName = "webhook.yaml"

@@ -68,10 +68,10 @@ func (w *Webhook) reviewedResource(sample Object) *check.Resource {
 	return r
 }
 
-// ListKinds puts the kinds that a webhook rule names on the checklist, if they have no allowed
+// listKinds puts the kinds that a webhook rule names on the checklist, if they have no allowed
 // sample, or if a request was answered. For the others, their resource or their webhook is the gap. It
 // also adds the kinds whose made-up statuses were skipped.
-func (w *Webhook) ListKinds(list *reports.Checklist) {
+func (w *Webhook) listKinds(list *reports.Checklist) {
 	for _, r := range w.API.Resources() {
 		listed := w.listedAs(r)
 		if kind := w.unusable[r.GroupVersionResource]; kind != nil {

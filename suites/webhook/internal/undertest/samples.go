@@ -15,9 +15,9 @@ import (
 
 // This file says what happened to each of the author's samples.
 
-// ListSamples puts the author's samples on the checklist, and marks those that reached a webhook as
+// listSamples puts the author's samples on the checklist, and marks those that reached a webhook as
 // checked.
-func (w *Webhook) ListSamples(list *reports.Checklist) {
+func (w *Webhook) listSamples(list *reports.Checklist) {
 	for _, s := range w.Samples().Written {
 		if gap := w.whyUnmatched(s); gap.Reason != "" {
 			list.Add(s.Item(), gap)
@@ -66,9 +66,9 @@ func (w *Webhook) whyUnmatched(s samples.Written) reports.Gap {
 	}
 }
 
-// ListForeignSamples puts the samples of other projects on the checklist, as one gap. Its key has
+// listForeignSamples puts the samples of other projects on the checklist, as one gap. Its key has
 // their API groups, so that a baseline does not accept a misspelled one.
-func (w *Webhook) ListForeignSamples(list *reports.Checklist) {
+func (w *Webhook) listForeignSamples(list *reports.Checklist) {
 	foreign := slices.DeleteFunc(slices.Clone(w.Samples().Written), func(s samples.Written) bool {
 		return s.Role != samples.Foreign
 	})

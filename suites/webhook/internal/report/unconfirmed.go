@@ -1,4 +1,4 @@
-package webhook
+package report
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 
 // addUnconfirmed adds the findings of a check that were not reproducible. Crashes share one key for
 // each webhook, because they hit another request in each run. So do timeouts.
-func (j *job) addUnconfirmed(result *reports.Result, o check.Summary) {
+func (b *builder) addUnconfirmed(result *reports.Result, o check.Summary) {
 	var crashes []check.Finding
 	for _, f := range o.Unconfirmed {
 		switch f.Weight() {
@@ -23,7 +23,7 @@ func (j *job) addUnconfirmed(result *reports.Result, o check.Summary) {
 		case check.Late:
 			f.Key, f.Level = webhookOf(f)+" unconfirmed timeout", reports.LevelWarning
 		default:
-			j.noteUnconfirmed(result, f)
+			b.noteUnconfirmed(result, f)
 			continue
 		}
 		if !slices.ContainsFunc(crashes, func(other check.Finding) bool { return other.Covers(f) }) {
@@ -31,8 +31,8 @@ func (j *job) addUnconfirmed(result *reports.Result, o check.Summary) {
 		}
 	}
 	for _, f := range crashes {
-		finding := j.newFinding(f)
-		finding.Evidence, finding.Excerpt, finding.IsSporadic = j.evidenceOf(f), j.excerptOf(f, false), true
+		finding := newFinding(b.Webhook, f)
+		finding.Evidence, finding.Excerpt, finding.IsSporadic = evidenceOf(b.Webhook, f), excerptOf(b.Webhook, f, false), true
 		if f.Place() == "" { // nothing shows that it is one of the confirmed crashes
 			finding.Cause = ""
 		}
@@ -40,7 +40,7 @@ func (j *job) addUnconfirmed(result *reports.Result, o check.Summary) {
 		if o.UnconfirmedFix != "" {
 			finding.Fix = cmp.Or(finding.Fix, f.Check.Fix) + " " + o.UnconfirmedFix
 		}
-		j.addWithRequest(result, f.Check.Documented(), finding, f)
+		b.addWithRequest(result, f.Check.Documented(), finding, f)
 	}
 	for _, f := range o.Races {
 		result.Add(raceRule(), reports.Finding{
@@ -63,13 +63,13 @@ func webhookOf(f check.Finding) string {
 }
 
 // noteUnconfirmed adds a note with the evidence of a finding that is a gap, or that is harmless.
-func (j *job) noteUnconfirmed(result *reports.Result, f check.Finding) {
+func (b *builder) noteUnconfirmed(result *reports.Result, f check.Finding) {
 	note := reports.Finding{
-		Key: f.Check.ID + " " + f.Key, Item: check.RuleItem(f.Check.ID), Evidence: j.evidenceOf(f),
+		Key: f.Check.ID + " " + f.Key, Item: check.RuleItem(f.Check.ID), Evidence: evidenceOf(b.Webhook, f),
 		Message: fmt.Sprintf("a finding of %s did not occur again: %s", f.Check.ID, strings.TrimSpace(f.Message)),
 	}
 	if f.Weight() == check.Inconclusive {
-		j.addWithRequest(result, raceRule(), note, f)
+		b.addWithRequest(result, raceRule(), note, f)
 	} else {
 		result.Add(raceRule(), note)
 	}

@@ -1,4 +1,4 @@
-package webhook
+package report
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // This file chooses the evidence that a terminal shows.
@@ -19,7 +20,7 @@ import (
 // excerptOf returns the essential evidence of a finding: where the webhook crashed, the faulty patch
 // operation, the request, and for a failure its object. isRepeated means that the request has caused
 // the finding more than once.
-func (j *job) excerptOf(f check.Finding, isRepeated bool) []reports.Evidence {
+func excerptOf(w *undertest.Webhook, f check.Finding, isRepeated bool) []reports.Evidence {
 	r, level := f.Result, cmp.Or(f.Level, f.Check.Level)
 	if r == nil || level == reports.LevelNote {
 		return nil
@@ -48,15 +49,15 @@ func (j *job) excerptOf(f check.Finding, isRepeated bool) []reports.Evidence {
 		add(titleOf(f), "")
 	case r.IsForReader() && f.Input.Sample != nil:
 		add(titleOf(f), "")
-		add(otherObject, j.objects(check.Creation(f.Input.Object()), brief))
+		add(otherObject, yamlOf(w, check.Creation(f.Input.Object()), brief))
 	default:
-		add(titleOf(f), j.objects(r.Step, brief))
+		add(titleOf(f), yamlOf(w, r.Step, brief))
 	}
 	if f.ShowsCase {
 		add("if that is deliberate, add the case that --all shows", "")
 	}
 	if f.ShowsRegression {
-		add(regressionTitle, j.webhook.RegressionCase(f))
+		add(regressionTitle, w.RegressionCase(f))
 	}
 	if f.IsCrash() && isBypassed(f) {
 		add("with failurePolicy Ignore, a cluster admits the request without the webhook", "")

@@ -1,4 +1,4 @@
-package webhook
+package report
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 // This file has the notes that say how a run differs from a cluster.
 
 // noteProcessDifferences adds a note for each way in which the webhook did not run as in its pod.
-func (j *job) noteProcessDifferences(result *reports.Result) {
-	info := j.webhook.Program.Info()
+func (b *builder) noteProcessDifferences(result *reports.Result) {
+	info := b.Webhook.Program.Info()
 	if info.HasExitedOnce {
 		result.Add(podRule(), reports.Finding{
 			Key:     "restart",
@@ -20,17 +20,17 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 			Fix:     "Nothing, if it exits after it has written its certificate: a kubelet starts it again too.",
 		})
 	}
-	needsProcess := func(c *check.Check) bool { return c.Needs == check.NeedProcess }
-	if j.Handler != nil && slices.ContainsFunc(j.run.Checks, needsProcess) {
+	needsProcess := func(o check.Summary) bool { return o.Check.Needs == check.NeedProcess }
+	if b.Webhook.Handler != nil && slices.ContainsFunc(b.Summaries, needsProcess) {
 		result.Add(podRule(), reports.Finding{
 			Key: "handler", Message: "the rules about the webhook's process do not apply to Options.Handler",
 			Fix: "Nothing. To check the process too, run the program with gatehouse webhook.",
 		})
 	}
-	if info.CommandLine == nil || j.webhook.Manifests.ServerWorkload() == nil {
+	if info.CommandLine == nil || b.Webhook.Manifests.ServerWorkload() == nil {
 		return
 	}
-	item := objectItem(&j.webhook.Manifests.ServerWorkload().Object)
+	item := objectItem(&b.Webhook.Manifests.ServerWorkload().Object)
 	for _, omitted := range info.Container.Omitted {
 		result.Add(podRule(), reports.Finding{
 			Key: omitted, Item: item, Position: item.Position, Message: omitted,
@@ -41,24 +41,24 @@ func (j *job) noteProcessDifferences(result *reports.Result) {
 }
 
 // noteRequestDifferences adds a note for each way in which the webhook was not called as in a cluster.
-func (j *job) noteRequestDifferences(result *reports.Result) {
+func (b *builder) noteRequestDifferences(result *reports.Result) {
 	const maxNames = 2
-	for _, o := range j.webhook.Manifests.Placeholders {
+	for _, o := range b.Webhook.Manifests.Placeholders {
 		result.Add(podRule(), reports.Finding{
 			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
 			Message: "Gatehouse replaced a placeholder in caBundle; in a cluster, another program must replace it",
 			Fix:     "Nothing, if a script or a program replaces it in a cluster.",
 		})
 	}
-	if added := j.webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
+	if added := b.Webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "token-mount",
 			Message: "unlike in a cluster, the containers that a webhook added got no service account token mount: " +
-				j.webhook.Redactor().Text(reports.Some(added, maxNames)),
+				b.Webhook.Redactor().Text(reports.Some(added, maxNames)),
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
 	}
-	if unserved := j.webhook.Samples().Unserved; len(unserved) > 0 {
+	if unserved := b.Webhook.Samples().Unserved; len(unserved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "setup",
 			Message: "Gatehouse checked the properties without these setup objects of your cases, because the " +
@@ -67,7 +67,7 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 				"that object first.",
 		})
 	}
-	if unvaried := j.webhook.Samples().Unvaried; len(unvaried) > 0 && j.Inputs != NoInputs {
+	if unvaried := b.Webhook.Samples().Unvaried; len(unvaried) > 0 && !result.Selection.OnlyCases {
 		result.Add(check.InputsRule(), reports.Finding{
 			Key: "patches",
 			Message: "Gatehouse did not vary the patched objects of these cases, because only the API server knows " +
@@ -78,12 +78,12 @@ func (j *job) noteRequestDifferences(result *reports.Result) {
 }
 
 // noteSideEffects says what a webhook with side effects at a URL did not get, and what it may have kept.
-func (j *job) noteSideEffects(result *reports.Result) {
+func (b *builder) noteSideEffects(result *reports.Result) {
 	const maxNames = 5
-	if !j.webhook.HasRemoteSideEffects() || j.webhook.Counts.Requests() == 0 {
+	if !b.Webhook.HasRemoteSideEffects() || b.Webhook.Counts.Requests() == 0 {
 		return
 	}
-	if steps := j.webhook.Forwarder.RealRequests(); len(steps) > 0 {
+	if steps := b.Webhook.Forwarder.RealRequests(); len(steps) > 0 {
 		count := reports.Count(len(steps), "step")
 		result.Add(remoteRule(), reports.Finding{
 			Key: "real", Message: "the side effects of " + count + " may remain: " + reports.Some(steps, maxNames),
@@ -97,4 +97,16 @@ func (j *job) noteSideEffects(result *reports.Result) {
 			"with real requests",
 		Fix: "To check real requests too, name the program after -- in place of the URL.",
 	})
+}
+
+// noteDebugging marks the result of Debug, and names the rules that it has left out.
+func (b *builder) noteDebugging(result *reports.Result) {
+	result.Debug = b.Webhook.Debugging != nil
+	if len(b.LeftOut) > 0 {
+		result.Add(podRule(), reports.Finding{
+			Key: "debug", Fix: "To check them, run the command without --debug.",
+			Message: "--debug leaves out the rules that stop the program or measure time: " +
+				reports.Some(slices.Sorted(slices.Values(b.LeftOut)), len(b.LeftOut)),
+		})
+	}
 }

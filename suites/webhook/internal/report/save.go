@@ -1,4 +1,4 @@
-package webhook
+package report
 
 import (
 	"cmp"
@@ -11,22 +11,39 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // maxSaved limits how many findings are saved for each rule.
 const maxSaved = 20
 
-// save writes the requests of failures, warnings and inconclusive findings to disk, if SaveFindings is set. It
-// saves one finding for each cause, and skips the findings that the baseline accepts.
-func (j *job) save(result *reports.Result) (err error) {
-	root, counts, causes := j.Failures, map[string]int{}, sets.New[string]()
+// Requests has the requests of the findings in a result.
+type Requests struct {
+	// FirstReviews has the path of the first review that Save has written for each webhook.
+	FirstReviews map[*installation.Webhook]string
+
+	webhook *undertest.Webhook
+	// byFinding has the findings of checks, by their indexes in the result.
+	byFinding map[int]check.Finding
+}
+
+func newRequests(w *undertest.Webhook) *Requests {
+	return &Requests{FirstReviews: map[*installation.Webhook]string{}, webhook: w, byFinding: map[int]check.Finding{}}
+}
+
+// Save writes the requests of failures, warnings and inconclusive findings below root, or if that is "",
+// below a new temporary directory. It saves one finding for each cause, and skips those that the
+// baseline accepts.
+func (q *Requests) Save(result *reports.Result, root string) (err error) {
+	counts, causes := map[string]int{}, sets.New[string]()
 	for i, finding := range result.Findings {
-		found, isOfCheck := j.withRequests[i]
+		found, isOfCheck := q.byFinding[i]
 		hasRequests := isOfCheck || finding.Case != ""
 		isRead := finding.Accepted == "" && (finding.Level != reports.LevelNote || finding.Rule == raceRule().ID) &&
 			(finding.Cause == "" || !causes.Has(finding.Rule+finding.Cause))
-		if !j.SaveFindings || !hasRequests || !isRead || counts[finding.Rule] == maxSaved {
+		if !hasRequests || !isRead || counts[finding.Rule] == maxSaved {
 			continue
 		}
 		if root == "" {
@@ -40,9 +57,9 @@ func (j *job) save(result *reports.Result) (err error) {
 		if c := result.Case(finding.Case); c != nil {
 			c.Saved = result.Findings[i].Saved
 		}
-		bundle := output.Bundle{Review: j.reviewOf(result.Findings[i], decidingCall(found))}
+		bundle := output.Bundle{Review: q.reviewOf(result.Findings[i], decidingCall(found))}
 		if isOfCheck {
-			bundle.Case = tableOf(j.webhook.RegressionCase(found))
+			bundle.Case = tableOf(q.webhook.RegressionCase(found))
 		}
 		err = errors.Join(err, bundle.Save(*result, result.Findings[i]))
 	}
@@ -51,13 +68,13 @@ func (j *job) save(result *reports.Result) (err error) {
 
 // reviewOf returns the body of the review that reproduces a finding. It returns "" for a finding
 // without a review. call may be nil.
-func (j *job) reviewOf(finding reports.Finding, call *check.Call) string {
-	deciding := cmp.Or(call, j.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
+func (q *Requests) reviewOf(finding reports.Finding, call *check.Call) string {
+	deciding := cmp.Or(call, q.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
 	if deciding == nil {
 		return ""
 	}
-	if j.savedReviews[deciding.Webhook] == "" {
-		j.savedReviews[deciding.Webhook] = filepath.Join(finding.Saved.Dir(), output.ReviewFile)
+	if q.FirstReviews[deciding.Webhook] == "" {
+		q.FirstReviews[deciding.Webhook] = filepath.Join(finding.Saved.Dir(), output.ReviewFile)
 	}
 	return deciding.Evidence().Review
 }

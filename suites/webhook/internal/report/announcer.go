@@ -1,4 +1,4 @@
-package webhook
+package report
 
 import (
 	"slices"
@@ -8,38 +8,45 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// announcer prints a line for each failure as soon as it is confirmed, because the report can come
+// Announcer prints a line for each failure as soon as it is confirmed, because the report can come
 // minutes later. Failures with one cause share a line, as they share an entry in the report.
-type announcer struct {
-	print  func(line string)
-	redact func(string) string
+type Announcer struct {
+	webhook *undertest.Webhook
+	print   func(line string)
+	redact  func(string) string
 	// accepted are the keys that the baseline accepts.
 	accepted  []string
 	announced []reports.Finding
 }
 
-// announceFailures passes the results of the cases and of the checks to an announcer.
-func (j *job) announceFailures(a *announcer) {
-	j.webhook.Cases.OnResult = func(c cases.Result) {
+// NewAnnouncer returns an Announcer that leaves out the failures with some keys.
+func NewAnnouncer(w *undertest.Webhook, accepted []string, print func(line string)) *Announcer {
+	return &Announcer{webhook: w, print: print, redact: w.Redactor().Text, accepted: accepted}
+}
+
+// Case announces the failure of a case, if it has one.
+func (a *Announcer) Case(c cases.Result) {
+	var result reports.Result
+	result.AddCases([]reports.Case{CaseOf(c)})
+	a.announce(result.Findings)
+}
+
+// Finding announces a confirmed finding, if it is a failure.
+func (a *Announcer) Finding(f check.Finding) {
+	// The key is final only after the last input, so any entry of the rule may accept it.
+	isOfRule := func(key string) bool { return strings.HasPrefix(key+" ", f.Check.ID+" ") }
+	if !slices.ContainsFunc(a.accepted, isOfRule) {
 		var result reports.Result
-		result.AddCases([]reports.Case{withOutput(c)})
+		result.Add(f.Check.Documented(), newFinding(a.webhook, f))
 		a.announce(result.Findings)
-	}
-	j.run.OnConfirmed = func(f check.Finding) {
-		// The key is final only after the last input, so any entry of the rule may accept it.
-		isOfRule := func(key string) bool { return strings.HasPrefix(key+" ", f.Check.ID+" ") }
-		if !slices.ContainsFunc(a.accepted, isOfRule) {
-			var result reports.Result
-			result.Add(f.Check.Documented(), j.newFinding(f))
-			a.announce(result.Findings)
-		}
 	}
 }
 
 // announce prints the new failures among some findings.
-func (a *announcer) announce(findings []reports.Finding) {
+func (a *Announcer) announce(findings []reports.Finding) {
 	for _, f := range findings {
 		isNew := !slices.Contains(a.accepted, f.Key) && !slices.ContainsFunc(a.announced, isSameFailure(f))
 		if f.Level == reports.LevelFailure && isNew {
@@ -51,7 +58,7 @@ func (a *announcer) announce(findings []reports.Finding) {
 
 // withdraw prints a correction for each failure that was announced but is not among the final
 // findings.
-func (a *announcer) withdraw(final []reports.Finding) {
+func (a *Announcer) withdraw(final []reports.Finding) {
 	for _, f := range a.announced {
 		if !slices.ContainsFunc(final, isSameFailure(f)) {
 			a.print("withdrawn: " + a.brief(f.Key) + ": it is no longer a failure, for example because the program " +
@@ -61,7 +68,7 @@ func (a *announcer) withdraw(final []reports.Finding) {
 }
 
 // brief returns the beginning of a text, redacted and in one line.
-func (a *announcer) brief(text string) string { return driver.Brief(a.redact(text)) }
+func (a *Announcer) brief(text string) string { return driver.Brief(a.redact(text)) }
 
 func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 	return func(other reports.Finding) bool {
