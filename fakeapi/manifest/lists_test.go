@@ -27,8 +27,8 @@ func TestObjectsInsideADocument(t *testing.T) {
 		review(`"object": null, "oldObject": ` + object("a")): "Pod a 2 3; ",
 		"[" + review(`"object": `+object("a")) + "]":          "Pod a 2 3; ",
 		review(`"subResource": "scale", "object": {}`):        "AdmissionReview  1 1; ",
-		`{"request": {"kind": {"group": "apps", "version": "v1", "kind": "Deployment"}, "namespace": "n", "name": "a", ` +
-			`"object": {}}}`: "Deployment n/a 1 1; ",
+		`{"request": {"kind": {"group": "apps", "version": "v1", "kind": "Deployment"}, ` +
+			`"namespace": "n", "name": "a", "object": {}}}`: "Deployment n/a 1 1; ",
 	} {
 		file := manifest.Parser{ReadsArrays: true, OpensReviews: true}.Parse("f", []byte(text))
 		var got strings.Builder

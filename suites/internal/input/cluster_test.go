@@ -79,9 +79,9 @@ func startCluster(t *testing.T, manager string) client.Client {
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	must(t, os.WriteFile(path, kubeconfig, 0o600))
 	command := exec.CommandContext(t.Context(), manager, "--kubeconfig="+path, "--leader-elect=false", "--secure-port=0",
-		"--allocate-node-cidrs", "--cluster-cidr=10.244.0.0/16", "--kube-api-qps=500", "--flex-volume-plugin-dir="+t.TempDir(),
+		"--allocate-node-cidrs", "--cluster-cidr=10.244.0.0/16", "--kube-api-qps=500",
 		"--service-account-private-key-file="+filepath.Join(server.CertDir, "sa-signer.key"),
-		"--horizontal-pod-autoscaler-sync-period=1s")
+		"--horizontal-pod-autoscaler-sync-period=1s", "--flex-volume-plugin-dir="+t.TempDir())
 	must(t, command.Start())
 	t.Cleanup(func() { _ = command.Wait() })
 	cluster, err := client.New(config, client.Options{})
@@ -97,7 +97,8 @@ func save(t *testing.T, cluster client.Client, file manifest.Object) edit.Object
 		value, _, _ := unstructured.NestedFieldNoCopy(stored.Object, manifest.SplitField(awaited)...)
 		return !edit.IsZero(value), err
 	}
-	if err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, 3*time.Minute, true, isComplete); err != nil {
+	err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, 3*time.Minute, true, isComplete)
+	if err != nil {
 		t.Fatalf("%s: wait for %s: %v", file.ID(), awaited, err)
 	}
 	return stored.Object

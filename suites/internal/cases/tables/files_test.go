@@ -51,7 +51,8 @@ func TestStatusOfASavedObject(t *testing.T) {
 		t.Fatal(err)
 	}
 	created, stored := loaded.Cases[0].KnownSteps()[0], loaded.Cases[1]
-	if created.Create["status"] != nil || stored.Created[0]["status"] == nil || stored.KnownSteps()[0].Update["status"] == nil {
+	isStored := stored.Created[0]["status"] != nil && stored.KnownSteps()[0].Update["status"] != nil
+	if created.Create["status"] != nil || !isStored {
 		t.Errorf("got the creation %v, the setup %v and the steps %v", created.Create, stored.Created, stored.KnownSteps())
 	}
 }

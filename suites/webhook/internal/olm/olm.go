@@ -8,7 +8,6 @@ package olm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -78,7 +77,7 @@ func Expand(objects []manifest.Object) ([]manifest.Object, error) {
 }
 
 func (c *serviceVersion) invalid(at manifest.Position, err error) error {
-	return &manifest.InvalidError{Position: at, Object: fmt.Sprint(c.source.GetKind(), " ", c.source.GetName()), Err: err}
+	return &manifest.InvalidError{Position: at, Object: c.source.GetKind() + " " + c.source.GetName(), Err: err}
 }
 
 // place is the position of an item in a list of the ClusterServiceVersion, as a path.

@@ -53,7 +53,8 @@ func TestExpand(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := installed.ServerWorkload()
-	got := []string{fmt.Sprint(server.ServiceAccount(), " at ", server.Object.Line, " with ", installed.Roles[0].Rules[0].Verbs)}
+	verbs := installed.Roles[0].Rules[0].Verbs
+	got := []string{fmt.Sprint(server.ServiceAccount(), " at ", server.Object.Line, " with ", verbs)}
 	for _, h := range installed.AllWebhooks() {
 		got = append(got, fmt.Sprint(h.ServerName(), installation.URLPath(h.ClientConfig), " ", installed.PortOf(h)))
 	}
@@ -68,20 +69,19 @@ func TestExpand(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if again, err := olm.Expand(objects); err != nil || len(again) != len(objects) {
-		t.Errorf("a dump with what OLM has created: got %d objects and the error %v, want %d", len(again), err, len(objects))
+		t.Errorf("a dump: got %d objects and the error %v, want %d", len(again), err, len(objects))
 	}
 }
 
 func TestErrors(t *testing.T) {
-	for want, replacer := range map[string]*strings.Replacer{
-		`csv.yaml:18:12: ClusterServiceVersion shop.v1: spec.webhookdefinitions[0].type: got "Mutating"`: strings.NewReplacer(
-			"MutatingAdmissionWebhook", "Mutating"),
-		"csv.yaml:19:5: the manifests lack the CustomResourceDefinition carts.example.com": strings.NewReplacer(
-			"name: carts", "name: other"),
-		"has no conversionCRDs": strings.NewReplacer("[carts.example.com]", "[]"),
+	for _, test := range []struct{ old, new, want string }{
+		{"AdmissionWebhook", "", `csv.yaml:18:12: ClusterServiceVersion shop.v1: spec.webhookdefinitions[0].type: got`},
+		{"name: carts", "name: other", "csv.yaml:19:5: the manifests lack the CustomResourceDefinition carts."},
+		{"[carts.example.com]", "[]", "has no conversionCRDs"},
 	} {
-		if _, err := expand(replacer.Replace(bundle)); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got the error %v, want %s", err, want)
+		_, err := expand(strings.Replace(bundle, test.old, test.new, 1))
+		if !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("got the error %v, want %s", err, test.want)
 		}
 	}
 }

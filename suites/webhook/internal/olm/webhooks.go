@@ -44,11 +44,12 @@ func (c *serviceVersion) register(objects []manifest.Object) (configurations []m
 			}
 		case "MutatingAdmissionWebhook", "ValidatingAdmissionWebhook":
 			kind := strings.Replace(h.Type, "AdmissionWebhook", "WebhookConfiguration", 1)
-			if slices.ContainsFunc(objects, func(o manifest.Object) bool { return o.GetKind() == kind && c.isIn(o, h) }) {
-				continue
+			hasWebhook := func(o manifest.Object) bool { return o.GetKind() == kind && c.isIn(o, h) }
+			if !slices.ContainsFunc(objects, hasWebhook) {
+				fields := object{"webhooks": []any{c.entryFor(h, i)}}
+				created := c.newObject(at, "admissionregistration.k8s.io/v1", kind, "", h.Name, fields)
+				configurations = append(configurations, created)
 			}
-			fields := object{"webhooks": []any{c.entryFor(h, i)}}
-			configurations = append(configurations, c.newObject(at, "admissionregistration.k8s.io/v1", kind, "", h.Name, fields))
 		default:
 			return nil, c.invalid(c.source.Locate(append(at, "type")...), fmt.Errorf("spec.webhookdefinitions[%d].type: "+
 				"got %q, want ValidatingAdmissionWebhook, MutatingAdmissionWebhook or ConversionWebhook", i, h.Type))

@@ -36,11 +36,12 @@ func (c *serviceVersion) roles() (objects []manifest.Object) {
 				known.Insert(p.ServiceAccount)
 				objects = append(objects, c.newObject(at, "v1", "ServiceAccount", c.namespace, p.ServiceAccount, nil))
 			}
+			subject := object{"kind": "ServiceAccount", "name": p.ServiceAccount, "namespace": c.namespace}
 			objects = append(objects,
 				c.newObject(at, group+"/v1", "ClusterRole", "", name, object{"rules": p.Rules}),
 				c.newObject(at, group+"/v1", "ClusterRoleBinding", "", name, object{
 					"roleRef":  object{"apiGroup": group, "kind": "ClusterRole", "name": name},
-					"subjects": []any{object{"kind": "ServiceAccount", "name": p.ServiceAccount, "namespace": c.namespace}},
+					"subjects": []any{subject},
 				}))
 		}
 	}
@@ -76,7 +77,8 @@ func (c *serviceVersion) portsOf(d deployment) (ports []any) {
 	for _, h := range c.Spec.Webhooks {
 		if port := h.port(); h.Deployment == d.Name && !known.Has(port) {
 			known.Insert(port)
-			ports = append(ports, object{"name": fmt.Sprint(port), "port": port, "targetPort": cmp.Or[any](h.TargetPort, port)})
+			target := cmp.Or[any](h.TargetPort, port)
+			ports = append(ports, object{"name": fmt.Sprint(port), "port": port, "targetPort": target})
 		}
 	}
 	return ports

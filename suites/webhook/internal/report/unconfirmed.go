@@ -32,7 +32,8 @@ func (b *builder) addUnconfirmed(result *reports.Result, o check.Summary) {
 	}
 	for _, f := range crashes {
 		finding := newFinding(b.Webhook, f)
-		finding.Evidence, finding.Excerpt, finding.IsSporadic = evidenceOf(b.Webhook, f), excerptOf(b.Webhook, f, false), true
+		finding.Evidence, finding.Excerpt = evidenceOf(b.Webhook, f), excerptOf(b.Webhook, f, false)
+		finding.IsSporadic = true
 		if f.Place() == "" { // nothing shows that it is one of the confirmed crashes
 			finding.Cause = ""
 		}
