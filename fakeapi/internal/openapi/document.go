@@ -37,5 +37,5 @@ func (d *Document) JSON() ([]byte, error) { return d.json() }
 // change the result.
 func (d *Document) Protobuf() ([]byte, error) { return d.protobuf() }
 
-// ETag returns a hash of the document. It is the same for JSON and protobuf.
+// ETag returns a hash that identifies the document. It is the same for JSON and protobuf.
 func (d *Document) ETag() (string, error) { return d.etag() }

@@ -174,7 +174,7 @@ func TestInvalidCRD(t *testing.T) {
 			Type: "object", Default: &apiextensionsv1.JSON{Raw: []byte("{")},
 		}},
 	}}
-	custom := append(customResources(t), openapi.NewCustom(definition))
+	custom := append(customResources(t), newCustom(definition))
 	if _, err := new(openapi.CustomV3).Documents(custom)["apis/broken.example.com/v1"].JSON(); err == nil {
 		t.Error("got a document for an invalid definition")
 	}
@@ -209,7 +209,7 @@ func customResources(t *testing.T) []*openapi.Custom {
 		}
 		apiextensionsv1.SetDefaults_CustomResourceDefinitionSpec(&definition.Spec)
 		definition.Status.AcceptedNames = definition.Spec.Names
-		custom = append(custom, openapi.NewCustom(definition))
+		custom = append(custom, newCustom(definition))
 	}
 	return custom
 }
@@ -278,7 +278,7 @@ func TestSchema(t *testing.T) {
 
 // TestSchemaOfCustom checks that each version of a CRD has its own schema.
 func TestSchemaOfCustom(t *testing.T) {
-	custom := openapi.NewCustom(&apiextensionsv1.CustomResourceDefinition{
+	custom := newCustom(&apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: "things.example.com"},
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
 			Group: "example.com", Scope: apiextensionsv1.NamespaceScoped, Names: names,
@@ -327,4 +327,8 @@ func typeAt(s spec.Schema, path []string) string {
 		}
 	}
 	return strings.Join(s.Type, ",")
+}
+
+func newCustom(crd *apiextensionsv1.CustomResourceDefinition) *openapi.Custom {
+	return openapi.NewCustom(crd, func() *apiextensionsv1.CustomResourceDefinition { return crd })
 }

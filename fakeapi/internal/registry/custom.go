@@ -145,7 +145,9 @@ type customHandler interface {
 func (r *Registry) newCustomKind(crd *servedCRD) *customKind {
 	k := &customKind{
 		registry: r, tables: map[string]table{}, validation: &customRules{crd: crd},
-		documents: sync.OnceValue(func() *openapi.Custom { return openapi.NewCustom(crd.withSchemas()) }),
+		documents: sync.OnceValue(func() *openapi.Custom {
+			return openapi.NewCustom(crd.CustomResourceDefinition, crd.withSchemas)
+		}),
 		converter: sync.OnceValue(func() managedfields.TypeConverter {
 			return openapi.CustomTypeConverter(crd.withSchemas())
 		}),

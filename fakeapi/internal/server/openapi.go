@@ -38,7 +38,7 @@ type openAPI struct {
 
 // documents are the OpenAPI documents for one set of resources. They never change.
 type documents struct {
-	v2 *openapi.Document
+	v2 func() (*openapi.Document, error)
 	v3 map[string]*openapi.Document
 }
 
@@ -74,17 +74,13 @@ func (o *openAPI) current() (documents, error) {
 			v3[name] = document
 		}
 	}
-	v2, err := openapi.V2(versions, custom)
-	if err != nil {
-		return documents{}, err
-	}
+	v2 := sync.OnceValues(func() (*openapi.Document, error) { return openapi.V2(versions, custom) })
 	o.resources, o.documents = resources, documents{v2, v3}
 	return o.documents, nil
 }
 
 // serveV2 serves the OpenAPI 2.0 document. It compresses the document if the client supports that.
-// It uses gziphandler, as upstream does. gzhttp, which is faster for lists, would not compress the
-// response to a range request.
+// It uses gziphandler, as upstream does.
 func (o *openAPI) serveV2(w http.ResponseWriter, req *http.Request) {
 	gziphandler.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		current, err := o.current()
@@ -92,7 +88,12 @@ func (o *openAPI) serveV2(w http.ResponseWriter, req *http.Request) {
 			responsewriters.InternalError(w, req, err)
 			return
 		}
-		serveDocument(w, req, current.v2, "v2", nil)
+		document, err := current.v2()
+		if err != nil {
+			responsewriters.InternalError(w, req, err)
+			return
+		}
+		serveDocument(w, req, document, "v2", nil)
 	})).ServeHTTP(w, req)
 }
 
@@ -116,7 +117,7 @@ func (o *openAPI) list() ([]byte, error) {
 	for name, document := range current.v3 {
 		etag, err := document.ETag()
 		if err != nil {
-			continue // list the others; a request for this document returns the error
+			return nil, err
 		}
 		list.Paths[name] = handler3.OpenAPIV3DiscoveryGroupVersion{ServerRelativeURL: documentURL(name, etag)}
 	}
