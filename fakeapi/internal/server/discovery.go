@@ -1,9 +1,6 @@
 package server
 
 import (
-	"crypto/sha512"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -15,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	apidiscoveryconversion "k8s.io/apiserver/pkg/apis/apidiscovery/v2"
-	"k8s.io/apiserver/pkg/endpoints"
 	"k8s.io/apiserver/pkg/endpoints/discovery"
 	"k8s.io/apiserver/pkg/endpoints/discovery/aggregated"
 	"k8s.io/apiserver/pkg/endpoints/handlers/negotiation"
@@ -31,30 +27,29 @@ type discoverer struct {
 	registry  *registry.Registry
 	addresses discovery.Addresses
 
-	// mu guards the fields below. resources are the resources that the aggregated documents
-	// describe.
-	mu         sync.Mutex
-	resources  []*registry.Resource
-	aggregated map[string]aggregatedDocument // by root path: /api or /apis
-}
-
-type aggregatedDocument struct {
-	list *apidiscoveryv2.APIGroupDiscoveryList
-	etag string
+	mu     sync.Mutex // guards latest
+	latest *catalog
 }
 
 func newDiscoverer(reg *registry.Registry, address string) *discoverer {
 	return &discoverer{registry: reg, addresses: discovery.DefaultAddresses{DefaultAddress: address}}
 }
 
-// serves reports whether the group version has resources.
-func (d *discoverer) serves(gv schema.GroupVersion) bool {
-	group, ok := d.group(gv.Group)
-	return ok && slices.Contains(group.Versions, gv.Version)
+// catalog returns the catalog of the current resources. It creates one only if they have changed.
+func (d *discoverer) catalog() *catalog {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if resources := d.registry.Resources(); d.latest == nil || !sameSlice(d.latest.resources, resources) {
+		d.latest = newCatalog(resources, d.registry.Groups(), d.registry.ListedGroups())
+	}
+	return d.latest
 }
 
+// serves reports whether the group version has resources.
+func (d *discoverer) serves(gv schema.GroupVersion) bool { return len(d.catalog().versions[gv]) > 0 }
+
 func (d *discoverer) group(name string) (registry.Group, bool) {
-	groups := d.registry.Groups()
+	groups := d.catalog().groups
 	i := slices.IndexFunc(groups, func(g registry.Group) bool { return g.Name == name })
 	if i < 0 {
 		return registry.Group{}, false
@@ -65,7 +60,7 @@ func (d *discoverer) group(name string) (registry.Group, bool) {
 // paths returns the paths of all groups and versions.
 func (d *discoverer) paths() []string {
 	var paths []string
-	for _, group := range d.registry.Groups() {
+	for _, group := range d.catalog().groups {
 		root := "/api"
 		if group.Name != "" {
 			root = "/apis/" + group.Name
@@ -80,7 +75,7 @@ func (d *discoverer) paths() []string {
 
 // serveVersion handles /api/VERSION and /apis/GROUP/VERSION.
 func (d *discoverer) serveVersion(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
-	resources := discovery.APIResourceListerFunc(func() []metav1.APIResource { return d.apiResources(gv) })
+	resources := discovery.APIResourceListerFunc(func() []metav1.APIResource { return d.catalog().versions[gv] })
 	codecs := metaCodecs()
 	if len(d.registry.BuiltinVersions(gv.Group)) == 0 { // apiextensions-apiserver does not serve discovery as CBOR
 		codecs = scheme.Codecs
@@ -106,7 +101,7 @@ func (d *discoverer) serveLegacyVersions(w http.ResponseWriter, req *http.Reques
 func (d *discoverer) serveGroups(w http.ResponseWriter, req *http.Request) {
 	plain := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		list := &metav1.APIGroupList{}
-		for _, group := range d.registry.ListedGroups() {
+		for _, group := range d.catalog().listed {
 			if group.Name != "" {
 				list.Groups = append(list.Groups, apiGroup(group))
 			}
@@ -129,22 +124,11 @@ func apiGroup(group registry.Group) metav1.APIGroup {
 	return api
 }
 
-// apiResources returns the discovery entries of the resources and subresources in a group version.
-func (d *discoverer) apiResources(gv schema.GroupVersion) []metav1.APIResource {
-	list := []metav1.APIResource{}
-	for _, r := range d.registry.Resources() {
-		if r.GVR.GroupVersion() == gv {
-			list = append(list, r.Discovery)
-		}
-	}
-	return list
-}
-
 // aggregatedHandler serves one document with all groups, versions and resources below /api or
 // /apis.
 func (d *discoverer) aggregatedHandler(root string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		document, err := d.document(root)
+		document, err := d.catalog().aggregated[root]()
 		if err != nil {
 			responsewriters.InternalError(w, req, err)
 			return
@@ -156,49 +140,8 @@ func (d *discoverer) aggregatedHandler(root string) http.Handler {
 		if err == nil && accepted.Convert != nil {
 			version = accepted.Convert.GroupVersion()
 		}
-		// Copy the list: the encoder sets its kind.
-		list := *document.list
-		aggregated.ServeHTTPWithETag(&list, document.etag, version, discoveryCodecs(), w, req)
+		aggregated.ServeHTTPWithETag(document, document.etag, version, discoveryCodecs(), w, req)
 	})
-}
-
-// document returns the aggregated document of a root path. It creates the document only if the
-// resources have changed.
-func (d *discoverer) document(root string) (aggregatedDocument, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	resources := d.registry.Resources()
-	if !sameSlice(d.resources, resources) {
-		d.resources, d.aggregated = resources, map[string]aggregatedDocument{}
-	}
-	if document, ok := d.aggregated[root]; ok {
-		return document, nil
-	}
-	list := &apidiscoveryv2.APIGroupDiscoveryList{Items: []apidiscoveryv2.APIGroupDiscovery{}}
-	for _, group := range d.registry.ListedGroups() {
-		if (group.Name == "") != (root == "/api") {
-			continue
-		}
-		item := apidiscoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: group.Name}}
-		for _, version := range group.Versions {
-			gv := schema.GroupVersion{Group: group.Name, Version: version}
-			resources, err := endpoints.ConvertGroupVersionIntoToDiscovery(d.apiResources(gv))
-			if err != nil {
-				return aggregatedDocument{}, fmt.Errorf("describe %s: %w", gv, err)
-			}
-			item.Versions = append(item.Versions, apidiscoveryv2.APIVersionDiscovery{
-				Version: version, Resources: resources, Freshness: apidiscoveryv2.DiscoveryFreshnessCurrent,
-			})
-		}
-		list.Items = append(list.Items, item)
-	}
-	data, err := json.Marshal(list)
-	if err != nil {
-		return aggregatedDocument{}, fmt.Errorf("encode the discovery document: %w", err)
-	}
-	document := aggregatedDocument{list: list, etag: fmt.Sprintf("%X", sha512.Sum512(data))}
-	d.aggregated[root] = document
-	return document, nil
 }
 
 // sameSlice reports whether two slices have the same length and the same memory.
