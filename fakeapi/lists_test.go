@@ -15,8 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-// The server remembers the JSON form of listed objects. A list in JSON must always have the same content as one in
-// protobuf, which the server encodes each time.
+// The server joins a list from encoded objects. A list in JSON must always have the same content as one in
+// protobuf.
 func TestLists(t *testing.T) {
 	server := start(t, fakeapi.Options{Objects: []runtime.Object{
 		&corev1.Service{

@@ -43,6 +43,11 @@ func TestLargeResponsesAreCompressed(t *testing.T) {
 		{path, "gzip", "gzip"},
 		{path, "identity", ""},
 		{path, "br", ""},
+		{path + "?limit=1&fieldSelector=metadata.name%3Dsmall", "gzip", ""},
+		{path + "?pretty=1", "gzip", "gzip"},
+		// Of the watches, only those that mark the end of their first events are compressed.
+		{path + "?watch=1&timeoutSeconds=1", "gzip", ""},
+		{path + "?watch=1&timeoutSeconds=1&allowWatchBookmarks=1", "gzip", "gzip"},
 	} {
 		// The client decompresses responses only if it sets this header itself.
 		got := do(t, server, "GET", test.path, "", "Accept-Encoding", test.accept)
@@ -51,13 +56,16 @@ func TestLargeResponsesAreCompressed(t *testing.T) {
 				test.want)
 			continue
 		}
+		if vary := got.header.Get("Vary"); (vary == "Accept-Encoding") != (test.want == "gzip") {
+			t.Errorf("GET %s, accepting %s: Vary is %q", test.path, test.accept, vary)
+		}
 		if test.want == "gzip" {
 			reader, err := gzip.NewReader(strings.NewReader(got.body))
 			if err != nil {
 				t.Fatal(err)
 			}
 			content, err := io.ReadAll(reader)
-			if err != nil || !strings.Contains(string(content), `"name":"large"`) {
+			if err != nil || !strings.Contains(string(content), `"large"`) {
 				t.Errorf("GET %s: error %v, content %.100s", test.path, err, content)
 			}
 		}

@@ -122,6 +122,9 @@ type Resource struct {
 	// Custom reports whether a CustomResourceDefinition defines the resource. Registry.Custom
 	// returns its handler.
 	Custom bool
+	// Decorator sets the defaults that the storage adds to each object that it reads, as that of
+	// Services does. It is nil for most resources.
+	Decorator func(runtime.Object)
 
 	storage rest.Storage
 	scope   func() *handlers.RequestScope

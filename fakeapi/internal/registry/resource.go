@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -54,6 +55,7 @@ func (r *Registry) newResource(codecs codecs, gv schema.GroupVersion, path strin
 	}
 	resource := &Resource{
 		GVR: gv.WithResource(name), Subresource: subresource, GVK: kind, storage: storage,
+		Decorator: decoratorOf(storage),
 		Discovery: metav1.APIResource{Name: path, Namespaced: scoper.NamespaceScoped(), Kind: kind.Kind,
 			Verbs: verbs(storage)},
 	}
@@ -75,6 +77,16 @@ func (r *Registry) newResource(codecs codecs, gv schema.GroupVersion, path strin
 		return scope
 	})
 	return resource, nil
+}
+
+// decoratorOf returns the Decorator of a storage that embeds Kubernetes' generic store, or nil. No
+// method returns it.
+func decoratorOf(storage rest.Storage) func(runtime.Object) {
+	value := reflect.Indirect(reflect.ValueOf(storage))
+	if field := value.FieldByName("Decorator"); field.IsValid() {
+		return field.Interface().(func(runtime.Object))
+	}
+	return nil
 }
 
 // describe sets the discovery fields that the storage knows.

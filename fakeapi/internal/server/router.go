@@ -61,7 +61,7 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		// A kube-apiserver passes no request for a built-in group to the handler of custom
 		// resources.
 		if custom != nil && len(r.registry.BuiltinVersions(gv.Group)) == 0 {
-			custom.ServeHTTP(w, req)
+			reader{next: custom, scope: customScope(gv)}.serve(w, req, info)
 		} else {
 			r.notFound(w, req, gv)
 		}
@@ -81,7 +81,7 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			"406: Not Acceptable\n\nAvailable representations: "+strings.Join(route.produces, ", "))
 	default:
 		reportDeprecation(req.Context(), target.resource)
-		route.handle(w, req)
+		reader{route.handle, target.resource.Scope(), target.resource.Decorator}.serve(w, req, info)
 	}
 }
 

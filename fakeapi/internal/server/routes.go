@@ -105,7 +105,7 @@ func (t target) routes(admit admission.Interface) map[string]route {
 	}
 	if lister, ok := storage.(rest.Lister); ok && !t.name {
 		watcher, _ := storage.(rest.Watcher)
-		add(http.MethodGet, listResource(lister, watcher, scope),
+		add(http.MethodGet, handlers.ListResource(lister, watcher, scope, false, minWatchTimeout),
 			append(objects, streams...)...)
 	}
 	// Clients create an object with a POST to the collection, and a subresource with a POST to the

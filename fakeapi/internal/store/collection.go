@@ -90,15 +90,15 @@ func (c *collection) apply(change change) {
 	c.endPauses(change)
 }
 
-// forgetOldest removes the oldest change from the history and returns its size.
-func (c *collection) forgetOldest() int {
+// forgetOldest removes the oldest change from the history and returns it.
+func (c *collection) forgetOldest() change {
 	oldest := c.history[0]
 	c.history[0] = change{}
 	if c.history = c.history[1:]; len(c.history) == 0 {
 		c.history = nil // frees the array
 	}
 	c.forgotten = oldest.revision
-	return oldest.size()
+	return oldest
 }
 
 // pause registers a watch as waiting for the next change in a scope. It returns the pause that all

@@ -2,27 +2,26 @@ package store
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"sync/atomic"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/conversion"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/storage"
 )
 
 // entry is the encoded object at one revision. After it is stored, only the caches decoded and
-// listed change.
+// encodings change.
 type entry struct {
-	key      string
-	data     []byte
-	revision uint64
-	decoded  atomic.Pointer[decoding]
-	listed   atomic.Pointer[encoding]
-}
-
-// encoding caches an object as an encoder wrote it in a list response.
-type encoding struct {
-	encoder runtime.Identifier
-	data    []byte
+	key       string
+	data      []byte
+	revision  uint64
+	decoded   atomic.Pointer[decoding]
+	encodings *encodings // guarded by the lock of the encodingCache
 }
 
 // decoding is an object that a codec decoded from an entry. next has the results of other codecs.
@@ -30,17 +29,43 @@ type encoding struct {
 type decoding struct {
 	codec  runtime.Codec
 	object runtime.Object
-	next   *decoding
+	// attributes are set when a selector first needs them.
+	attributes atomic.Pointer[attributes]
+	next       *decoding
 }
 
-// by returns the object that a codec decoded, or nil.
-func (d *decoding) by(codec runtime.Codec) runtime.Object {
-	for ; d != nil; d = d.next {
-		if d.codec == codec {
-			return d.object
+// attributes are the labels and fields by which clients can select an object.
+type attributes struct {
+	labels labels.Set
+	fields fields.Set
+}
+
+// by returns what a codec decoded, or nil.
+func (d *decoding) by(codec runtime.Codec) *decoding {
+	for d != nil && d.codec != codec {
+		d = d.next
+	}
+	return d
+}
+
+// matches reports whether the object matches a predicate that is not empty. As in a watch cache, all
+// predicates of a resource must have the same GetAttrs.
+func (d *decoding) matches(predicate *storage.SelectionPredicate) bool {
+	if predicate.ShardSelector != nil {
+		if isInShard, err := predicate.MatchesSharding(d.object); err != nil || !isInShard {
+			return false
 		}
 	}
-	return nil
+	known := d.attributes.Load()
+	if known == nil {
+		labels, fields, err := predicate.GetAttrs(d.object)
+		if err != nil {
+			return false // an object without the attributes that the predicate needs does not match
+		}
+		known = &attributes{labels, fields}
+		d.attributes.Store(known)
+	}
+	return predicate.MatchesObjectAttributes(known.labels, known.fields)
 }
 
 // converter is the codec of a Resource that Converted returns. Instead of decoding data, such a
@@ -54,9 +79,18 @@ type converter struct {
 // decode returns the object of an entry. All callers share it and must not change it. Do not hold a
 // lock: the codec may call a conversion webhook.
 func (r *Resource) decode(e *entry) (runtime.Object, error) {
+	decoded, err := r.decoding(e)
+	if err != nil {
+		return nil, err
+	}
+	return decoded.object, nil
+}
+
+// decoding is like decode, but returns the object with its attributes.
+func (r *Resource) decoding(e *entry) (*decoding, error) {
 	codec := r.config.Codec
-	if object := e.decoded.Load().by(codec); object != nil {
-		return object, nil
+	if known := e.decoded.Load().by(codec); known != nil {
+		return known, nil
 	}
 	if c, ok := codec.(*converter); ok {
 		object, err := c.from.decode(e)
@@ -85,9 +119,9 @@ func (r *Resource) decode(e *entry) (runtime.Object, error) {
 	return e.remember(codec, object), nil
 }
 
-// remember adds what a codec decoded to the cache. It returns the object that all callers share:
+// remember adds what a codec decoded to the cache. It returns the decoding that all callers share:
 // another goroutine may have decoded the entry meanwhile.
-func (e *entry) remember(codec runtime.Codec, object runtime.Object) runtime.Object {
+func (e *entry) remember(codec runtime.Codec, object runtime.Object) *decoding {
 	added := &decoding{codec: codec, object: object}
 	for {
 		added.next = e.decoded.Load()
@@ -95,7 +129,7 @@ func (e *entry) remember(codec runtime.Codec, object runtime.Object) runtime.Obj
 			return known
 		}
 		if e.decoded.CompareAndSwap(added.next, added) {
-			return object
+			return added
 		}
 	}
 }
@@ -115,11 +149,15 @@ func copyTo(out, stored runtime.Object) error {
 }
 
 // shallowCopyTo sets out to a copy of a stored object that shares memory with it. The fields of the
-// copy can be changed, but not what they point to. Upstream's watch cache does the same. The content
-// of an unstructured object, even its kind, is behind a pointer, so it is copied completely.
+// copy can be changed, but not what they point to. Upstream's watch cache does the same. Of an
+// unstructured object, it copies the maps that hold the kind and the fields of the metadata.
 func shallowCopyTo(out reflect.Value, stored runtime.Object) {
-	if _, ok := stored.(runtime.Unstructured); ok {
-		stored = stored.DeepCopyObject()
+	if u, ok := stored.(*unstructured.Unstructured); ok {
+		content := maps.Clone(u.Object)
+		if metadata, ok := content["metadata"].(map[string]any); ok {
+			content["metadata"] = maps.Clone(metadata)
+		}
+		stored = &unstructured.Unstructured{Object: content}
 	}
 	out.Set(reflect.ValueOf(stored).Elem())
 }

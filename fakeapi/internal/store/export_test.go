@@ -37,3 +37,9 @@ func (r *Resource) Pauses() int {
 	defer r.store.mu.RUnlock()
 	return len(r.collection.pauses)
 }
+
+// LimitEncodings sets the limit of the encodings in bytes.
+func (s *Store) LimitEncodings(bytes int) { s.encodings.maxBytes = bytes }
+
+// EncodingBytes returns the size of the encodings.
+func (s *Store) EncodingBytes() int { return s.encodings.bytes }

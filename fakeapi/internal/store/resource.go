@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/storage"
@@ -55,7 +56,7 @@ func (r *Resource) latest(key string) (*entry, uint64) {
 }
 
 // Get implements storage.Interface.
-func (r *Resource) Get(_ context.Context, key string, opts storage.GetOptions, out runtime.Object) error {
+func (r *Resource) Get(ctx context.Context, key string, opts storage.GetOptions, out runtime.Object) error {
 	key, err := r.prepareKey(key, false)
 	if err != nil {
 		return err
@@ -73,6 +74,11 @@ func (r *Resource) Get(_ context.Context, key string, opts storage.GetOptions, o
 	object, err := r.read(key, e)
 	if err != nil {
 		return err
+	}
+	// The handlers treat a custom resource with the field items as a list, so they need the object.
+	if reading := r.reading(ctx); reading != nil && !meta.IsListType(object) {
+		reading.set(r.version(e, object))
+		return nil
 	}
 	return copyTo(out, object)
 }

@@ -8,6 +8,9 @@
 // Start reading at Resource. A collection holds the objects of one resource and their history,
 // which is the list of recent changes. As in etcd, each write gets a revision, which clients see as
 // the resource version. A revision is forgotten when its change is dropped from the history.
+//
+// An object never changes at one revision, so the store also keeps it as it was encoded for clients.
+// Get, list and watch share these encodings: see Reading.
 package store
 
 import (
@@ -70,6 +73,8 @@ type Store struct {
 	// element for each change, oldest first: the collection that holds the change.
 	history      []*collection
 	historyBytes int
+
+	encodings encodingCache
 }
 
 // New returns a store with the objects of Options.Snapshot, which usually is empty.
@@ -77,6 +82,7 @@ func New(options Options) *Store {
 	// Even an empty store starts at revision 1, because the resource version 0 means "any" in the
 	// API.
 	s := &Store{options: options, revision: max(options.Snapshot.Revision, 1), collections: map[string]*collection{}}
+	s.encodings.maxBytes = maxEncodingBytes
 	s.loaded, s.forgotten = newCollection(nil, 0), s.revision
 	for _, record := range options.Snapshot.Records {
 		s.loaded.entries.ReplaceOrInsert(&entry{key: record.Key, data: record.Data, revision: record.Revision})
@@ -121,6 +127,7 @@ func (s *Store) Has(prefix, below string) (found bool) {
 // collections. The caller must hold both locks.
 func (s *Store) apply(c *collection, change change) {
 	c.apply(change)
+	s.encodings.forget(change.previous)
 	s.history = append(s.history, c)
 	s.historyBytes += change.size()
 	for s.historyBytes > maxHistoryBytes {
@@ -129,13 +136,15 @@ func (s *Store) apply(c *collection, change change) {
 }
 
 func (s *Store) forgetOldest() {
-	s.historyBytes -= s.history[0].forgetOldest()
+	oldest := s.history[0].forgetOldest()
+	s.historyBytes -= oldest.size()
+	s.encodings.forget(oldest.previous) // watches have encoded it since it was replaced
 	s.history[0] = nil
 	s.history = s.history[1:]
 }
 
-// ClearDecoded frees the decoded objects of a prefix, or of all prefixes if it is empty. Call it when
-// codecs are replaced, because a decoded object also keeps its codec in memory.
+// ClearDecoded frees the decoded objects and the encodings of a prefix, or of all prefixes if it is
+// empty. Call it when codecs are replaced, because both keep their codec in memory.
 func (s *Store) ClearDecoded(prefix string) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -145,10 +154,12 @@ func (s *Store) ClearDecoded(prefix string) {
 		}
 		for _, e := range c.list(scope{recursive: true}) {
 			e.decoded.Store(nil)
+			s.encodings.forget(e)
 		}
 		for _, change := range c.history {
 			if change.previous != nil {
 				change.previous.decoded.Store(nil)
+				s.encodings.forget(change.previous)
 			}
 		}
 	}
@@ -172,6 +183,7 @@ func (s *Store) RemoveIfEmpty(prefix string) {
 	s.history = slices.DeleteFunc(s.history, func(of *collection) bool { return of == c })
 	for _, change := range c.history {
 		s.historyBytes -= change.size()
+		s.encodings.forget(change.previous)
 		s.forgotten = max(s.forgotten, change.revision)
 	}
 }

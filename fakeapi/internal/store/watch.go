@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"reflect"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -25,6 +24,9 @@ const (
 	batchBytes = 1 << 20
 	// eventBuffer is the number of events that a client can still receive after it stops the watch.
 	eventBuffer = 10
+	// initialBuffer limits the additional room for the first events. The handler flushes the response
+	// whenever the buffer is empty.
+	initialBuffer = 1000
 )
 
 // watcher sends the changes of some objects to one client.
@@ -33,6 +35,7 @@ type watcher struct {
 	scope     scope
 	predicate storage.SelectionPredicate
 	bookmarks bool
+	reading   *Reading // may be nil
 
 	// revision is that of the latest change that the watcher has read.
 	revision uint64
@@ -60,7 +63,7 @@ func (r *Resource) Watch(ctx context.Context, key string, opts storage.ListOptio
 	w := &watcher{
 		resource: r, scope: scope{key, opts.Recursive}, predicate: opts.Predicate, revision: revision,
 		bookmarks: (opts.Predicate.AllowWatchBookmarks || opts.ProgressNotify) && r.config.New != nil,
-		events:    make(chan watch.Event, eventBuffer),
+		reading:   r.reading(ctx),
 	}
 	w.ctx, w.stop = context.WithCancel(ctx)
 
@@ -73,6 +76,7 @@ func (r *Resource) Watch(ctx context.Context, key string, opts storage.ListOptio
 		endInitial = sendInitial && opts.Predicate.AllowWatchBookmarks && w.bookmarks
 	}
 	initial, err := w.start(sendInitial)
+	w.events = make(chan watch.Event, eventBuffer+min(len(initial), initialBuffer))
 	go w.run(initial, endInitial, err)
 	flowcontrol.WatchInitialized(ctx)
 	return w, nil
@@ -196,11 +200,15 @@ func (w *watcher) wait(p *pause, bookmark <-chan time.Time) (due bool) {
 }
 
 func (w *watcher) sendChange(change change) error {
-	event, err := w.resource.event(change, &w.predicate)
-	if err != nil || event.Object == nil {
+	eventType, version, err := w.resource.event(change, &w.predicate)
+	if err != nil || eventType == "" {
 		return err
 	}
-	return w.send(event)
+	if w.reading == nil {
+		return w.send(watch.Event{Type: eventType, Object: version.copy()})
+	}
+	version.decorate = w.reading.Decorate
+	return w.send(watch.Event{Type: eventType, Object: newEventObject(version)})
 }
 
 // nextBookmark returns a channel that receives when the next bookmark is due.
@@ -246,15 +254,14 @@ func (w *watcher) send(event watch.Event) error {
 }
 
 // event returns the event of a change for a client that sees only the objects that match a
-// predicate. It has no object if the client does not see the change.
-func (r *Resource) event(c change, predicate *storage.SelectionPredicate) (watch.Event, error) {
-	var event watch.Event
-	var object, previous runtime.Object
+// predicate. Its type is empty if the client does not see the change.
+func (r *Resource) event(c change, predicate *storage.SelectionPredicate) (watch.EventType, Version, error) {
+	var current, previous Version
 	var matches bool
 	var err error
 	if c.current != nil {
-		if object, matches, err = r.match(c.current, predicate); err != nil {
-			return event, err
+		if current, matches, err = r.match(c.current, predicate); err != nil {
+			return "", Version{}, err
 		}
 	}
 	// Decode the previous object only if the event depends on it.
@@ -265,23 +272,18 @@ func (r *Resource) event(c change, predicate *storage.SelectionPredicate) (watch
 			err = readError(fmt.Sprintf("saw a DELETED event, but object data is corrupt - %v", err))
 		}
 		if err != nil {
-			return event, err
+			return "", Version{}, err
 		}
 	}
 
 	switch {
 	case matches && matched:
-		event.Type = watch.Modified
+		return watch.Modified, current, nil
 	case matches:
-		event.Type = watch.Added
+		return watch.Added, current, nil
 	case matched:
-		event.Type, object = watch.Deleted, previous
-	default:
-		return event, nil
+		previous.revision = c.revision // a deleted object has the resource version of its deletion
+		return watch.Deleted, previous, nil
 	}
-	copied := reflect.New(reflect.TypeOf(object).Elem())
-	shallowCopyTo(copied.Elem(), object)
-	event.Object = copied.Interface().(runtime.Object)
-	// A deleted object has the resource version of its deletion.
-	return event, versioner.UpdateObject(event.Object, c.revision)
+	return "", Version{}, nil
 }

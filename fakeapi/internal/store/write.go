@@ -225,8 +225,8 @@ func (r *Resource) replace(ctx context.Context, previous, next *entry) (uint64, 
 	if !ok || r.store.options.Written == nil {
 		return made.revision, ok, err
 	}
-	if event, err := r.event(made, &storage.Everything); err == nil {
-		written := Change{Type: event.Type, Object: event.Object, Revision: made.revision}
+	if eventType, version, err := r.event(made, &storage.Everything); err == nil {
+		written := Change{Type: eventType, Object: version.copy(), Revision: made.revision}
 		if previous != nil {
 			written.Replaced = previous.revision
 		}
