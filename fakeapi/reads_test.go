@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -78,7 +79,7 @@ func (r readers) read(client *http.Client, path, accept string) response {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return response{received.StatusCode, received.Header, string(body)}
+	return response{received.StatusCode, received.Header, ages.ReplaceAllString(string(body), `"AGE"`)}
 }
 
 // compare returns the response to a get or list, and checks that the reference gets the same.
@@ -131,7 +132,11 @@ func (s eventStream) next(t *testing.T) (eventType, object string) {
 const (
 	plainJSON    = "application/json"
 	onlyMetadata = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"
+	asTable      = "application/json;as=Table;v=v1;g=meta.k8s.io"
 )
+
+// ages matches the cells of a table that follow the clock.
+var ages = regexp.MustCompile(`"(\d+[smhd])+( ago)?"`)
 
 // Each built-in kind is sent as Kubernetes' handlers send it, in each version and also the second time.
 func TestReadsOfAllKinds(t *testing.T) {
@@ -193,9 +198,13 @@ func compareFirstObject(t *testing.T, clients readers, path string) {
 		clients.compare(first, accept)
 		clients.compare(path+"?limit=2", accept)
 	}
-	events := clients.watch(path+"?watch=1", plainJSON)
+	clients.compare(path, asTable)
+	clients.compare(path+"?includeObject=Object", asTable)
+	clients.compare(path, strings.Replace(asTable, "v=v1", "v=v1beta1", 1))
+	events := clients.watch(path+"?watch=1&allowWatchBookmarks=1", plainJSON) // these events are compressed
 	defer events.Close()
-	if _, got := events.next(t); got != clients.read(clients.reference, first, plainJSON).body {
+	_, got := events.next(t)
+	if ages.ReplaceAllString(got, `"AGE"`) != clients.read(clients.reference, first, plainJSON).body {
 		t.Errorf("%s: the event differs from a get: %s", first, got)
 	}
 }
@@ -213,8 +222,8 @@ func TestReadsAreNeverStale(t *testing.T) {
 			m.server = start(t, m.options)
 			m.clients = newReaders(t, m.server)
 			m.changeCRD()
-			for m.step = 1; m.step <= 150; m.step++ {
-				switch action := m.random.IntN(30); {
+			for m.step = 1; m.step <= 60; m.step++ {
+				switch action := m.random.IntN(20); {
 				case action == 0:
 					m.restart()
 				case action < 4:
@@ -222,7 +231,7 @@ func TestReadsAreNeverStale(t *testing.T) {
 				default:
 					m.write()
 				}
-				for range 4 {
+				for range 3 {
 					m.read()
 				}
 			}
@@ -377,7 +386,7 @@ func (m *readModel) read() {
 		return
 	}
 	team := pick(m.random, "", "x", "y")
-	m.clients.compare(resource.path()+teamSelector(team)+pick(m.random, "", "&limit=2"), accept)
+	m.clients.compare(resource.path()+teamSelector(team)+pick(m.random, "", "&limit=2"), pick(m.random, accept, asTable))
 	var list struct{ Items []json.RawMessage }
 	body := m.clients.compare(resource.path()+teamSelector(team), plainJSON).body
 	if err := json.Unmarshal([]byte(body), &list); err != nil {

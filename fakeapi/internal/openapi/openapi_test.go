@@ -329,6 +329,30 @@ func typeAt(s spec.Schema, path []string) string {
 	return strings.Join(s.Type, ",")
 }
 
+// The hash of a document of custom resources needs no schema, and a changed CRD gets another one.
+func TestHashOfCustomDocument(t *testing.T) {
+	crd := &apiextensionsv1.CustomResourceDefinition{Spec: apiextensionsv1.CustomResourceDefinitionSpec{
+		Group: "example.com", Versions: []apiextensionsv1.CustomResourceDefinitionVersion{{Name: "v1", Served: true}},
+	}}
+	withSchemas := func() *apiextensionsv1.CustomResourceDefinition {
+		t.Error("the document was built")
+		return crd
+	}
+	var cache openapi.CustomV3
+	hash := func(custom *openapi.Custom) string {
+		etag, err := cache.Documents([]*openapi.Custom{custom})["apis/example.com/v1"].ETag()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return etag
+	}
+	custom := openapi.NewCustom(crd, withSchemas)
+	first, again, changed := hash(custom), hash(custom), hash(openapi.NewCustom(crd, withSchemas))
+	if first != again || first == changed {
+		t.Errorf("the hashes are %s, then %s, and after a change %s", first, again, changed)
+	}
+}
+
 func newCustom(crd *apiextensionsv1.CustomResourceDefinition) *openapi.Custom {
 	return openapi.NewCustom(crd, func() *apiextensionsv1.CustomResourceDefinition { return crd })
 }

@@ -122,7 +122,7 @@ func (c *converted) checkReadable(ctx context.Context) error {
 		return nil
 	}
 	all := storage.ListOptions{Recursive: true, Predicate: storage.Everything}
-	if err := c.Resource.GetList(ctx, c.prefix, all, c.newList()); err != nil {
+	if err := c.Resource.GetList(store.WithReading(ctx, nil), c.prefix, all, c.newList()); err != nil {
 		const notReady = "storage is (re)initializing: failed to list <unspecified>: "
 		return apierrors.NewTooManyRequests(notReady+err.Error(), 1)
 	}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion/scheme"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
+	"k8s.io/apiserver/pkg/endpoints/responsewriter"
 	"k8s.io/apiserver/pkg/features"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/streaming/pkg/httpstream/wsstream"
@@ -106,7 +107,7 @@ func compressWatch(next http.Handler, w http.ResponseWriter, req *http.Request) 
 	}
 	events := &compressedEvents{ResponseWriter: w, flusher: flusher}
 	defer events.closeBody()
-	next.ServeHTTP(events, withoutCompression(req))
+	next.ServeHTTP(responsewriter.WrapForHTTP1Or2(events), withoutCompression(req))
 }
 
 func isWatchList(req *http.Request) bool {
@@ -126,6 +127,8 @@ type compressedEvents struct {
 	code    int
 	body    *body // nil if nothing was written since the last flush
 }
+
+func (e *compressedEvents) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 func (e *compressedEvents) WriteHeader(code int) {
 	e.code = code

@@ -24,15 +24,26 @@ import (
 // discoverer serves the discovery documents. They describe the resources that the registry serves
 // at the time of the request.
 type discoverer struct {
-	registry  *registry.Registry
-	addresses discovery.Addresses
+	registry *registry.Registry
+	// legacyRoot and root return the handlers of /api and /apis. Creating one is costly.
+	legacyRoot, root func() http.Handler
 
 	mu     sync.Mutex // guards latest
 	latest *catalog
 }
 
 func newDiscoverer(reg *registry.Registry, address string) *discoverer {
-	return &discoverer{registry: reg, addresses: discovery.DefaultAddresses{DefaultAddress: address}}
+	d := &discoverer{registry: reg}
+	d.legacyRoot = sync.OnceValue(func() http.Handler {
+		addresses := discovery.DefaultAddresses{DefaultAddress: address}
+		plain := discovery.NewLegacyRootAPIHandler(addresses, metaCodecs(), "/api")
+		return aggregated.WrapAggregatedDiscoveryToHandler(plain, d.aggregatedHandler("/api"), nil)
+	})
+	d.root = sync.OnceValue(func() http.Handler {
+		plain := http.HandlerFunc(d.serveGroupList)
+		return aggregated.WrapAggregatedDiscoveryToHandler(plain, d.aggregatedHandler("/apis"), nil)
+	})
+	return d
 }
 
 // catalog returns the catalog of the current resources. It creates one only if they have changed.
@@ -90,26 +101,26 @@ func (d *discoverer) serveGroup(w http.ResponseWriter, req *http.Request, group 
 
 // serveLegacyVersions handles /api.
 func (d *discoverer) serveLegacyVersions(w http.ResponseWriter, req *http.Request) {
-	if !allowGet(w, req) {
-		return
+	if allowGet(w, req) {
+		d.legacyRoot().ServeHTTP(w, req)
 	}
-	plain := discovery.NewLegacyRootAPIHandler(d.addresses, metaCodecs(), "/api")
-	aggregated.WrapAggregatedDiscoveryToHandler(plain, d.aggregatedHandler("/api"), nil).ServeHTTP(w, req)
 }
 
 // serveGroups handles /apis.
 func (d *discoverer) serveGroups(w http.ResponseWriter, req *http.Request) {
-	plain := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		list := &metav1.APIGroupList{}
-		for _, group := range d.catalog().listed {
-			if group.Name != "" {
-				list.Groups = append(list.Groups, apiGroup(group))
-			}
+	d.root().ServeHTTP(w, req)
+}
+
+// serveGroupList handles /apis for a client that does not ask for the aggregated document.
+func (d *discoverer) serveGroupList(w http.ResponseWriter, req *http.Request) {
+	list := &metav1.APIGroupList{}
+	for _, group := range d.catalog().listed {
+		if group.Name != "" {
+			list.Groups = append(list.Groups, apiGroup(group))
 		}
-		responsewriters.WriteObjectNegotiated(metaCodecs(), negotiation.DefaultEndpointRestrictions,
-			schema.GroupVersion{Version: "v1"}, w, req, http.StatusOK, list, false)
-	})
-	aggregated.WrapAggregatedDiscoveryToHandler(plain, d.aggregatedHandler("/apis"), nil).ServeHTTP(w, req)
+	}
+	responsewriters.WriteObjectNegotiated(metaCodecs(), negotiation.DefaultEndpointRestrictions,
+		schema.GroupVersion{Version: "v1"}, w, req, http.StatusOK, list, false)
 }
 
 func apiGroup(group registry.Group) metav1.APIGroup {

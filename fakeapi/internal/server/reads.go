@@ -2,7 +2,7 @@ package server
 
 import (
 	"bytes"
-	"fmt"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -12,7 +12,6 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/endpoints/handlers"
 	"k8s.io/apiserver/pkg/endpoints/handlers/negotiation"
-	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 
@@ -50,7 +49,7 @@ func (r reader) serve(w http.ResponseWriter, req *http.Request, info *request.Re
 	case info.Subresource != "":
 		r.next.ServeHTTP(w, req)
 	case info.Verb == "get" || info.Verb == "list":
-		r.serveObjects(w, req, info)
+		r.serveObjects(w, req, info.Verb)
 	case info.Verb == "watch":
 		r.serveWatch(w, req)
 	default:
@@ -60,51 +59,74 @@ func (r reader) serve(w http.ResponseWriter, req *http.Request, info *request.Re
 
 func (r reader) serveWatch(w http.ResponseWriter, req *http.Request) {
 	accepted, _, err := negotiation.NegotiateOutputMediaType(req, r.scope.Serializer, r.scope)
-	isTable := accepted.Convert != nil && accepted.Convert.Kind == "Table" // its ages follow the clock
-	if err == nil && !isTable {
+	if err == nil && !isTable(accepted) { // the ages in a table follow the clock
 		req = req.WithContext(store.WithReading(req.Context(), &store.Reading{Decorate: r.decorate}))
 	}
 	compressWatch(r.next, w, req)
 }
 
-func (r reader) serveObjects(w http.ResponseWriter, req *http.Request, info *request.RequestInfo) {
-	reading, inner := &store.Reading{Decorate: r.decorate}, withoutCompression(req)
-	serializer, canJoin := r.negotiate(req)
-	if canJoin {
-		inner = inner.WithContext(store.WithReading(req.Context(), reading))
+// serveObjects handles a get or a list.
+func (r reader) serveObjects(w http.ResponseWriter, req *http.Request, verb string) {
+	plain := withoutCompression(req)
+	response, err := r.join(w.Header(), plain, verb)
+	if err != nil { // the handler alone sends the objects, or its own error
+		response = r.call(w.Header(), plain)
 	}
-	response := &bufferedResponse{header: w.Header(), code: http.StatusOK}
-	r.next.ServeHTTP(response, inner)
-	if len(reading.Versions) == 0 || response.code != http.StatusOK {
-		send(w, req, response.code, response.parts)
-		return
-	}
-	gv := r.scope.Kind.GroupVersion()
-	parts, err := encodeAll(reading.Versions, r.scope.Serializer.EncoderForVersion(serializer.Serializer, gv))
-	if sent := w.Header().Get("Content-Type"); sent != serializer.MediaType {
-		err = fmt.Errorf("the handler has sent %s, want %s", sent, serializer.MediaType)
-	}
-	if err == nil && info.Verb == "list" {
-		parts, err = joinList(serializer.MediaType, bytes.Join(response.parts, nil), parts)
-	}
-	if err != nil {
-		responsewriters.ErrorNegotiated(err, r.scope.Serializer, gv, w, req)
-		return
-	}
-	send(w, req, http.StatusOK, parts)
+	send(w, req, response.code, response.parts)
 }
 
-// negotiate returns the serializer of a get or list, and reports whether the response can be joined
-// from encoded objects.
-func (r reader) negotiate(req *http.Request) (runtime.SerializerInfo, bool) {
+// call returns the response of the handler.
+func (r reader) call(header http.Header, req *http.Request) *bufferedResponse {
+	response := &bufferedResponse{header: header, code: http.StatusOK}
+	r.next.ServeHTTP(response, req)
+	return response
+}
+
+// errNotJoinable means that a response cannot be joined from the encodings that the store keeps.
+var errNotJoinable = errors.New("cannot add the encoded objects to the response")
+
+// join returns the response of the handler, with objects that were encoded once.
+func (r reader) join(header http.Header, req *http.Request, verb string) (*bufferedResponse, error) {
 	accepted, info, err := negotiation.NegotiateOutputMediaType(req, r.scope.Serializer, r.scope)
-	event := audit.AuditContextFrom(req.Context())
-	isAudited := event.Enabled() && !event.GetEventLevel().Less(auditinternal.LevelRequestResponse)
-	if err != nil || accepted.Convert != nil || isAudited { // tables and audit events need the objects
-		return info, false
-	}
 	isCompactJSON := info.MediaType == runtime.ContentTypeJSON && info.Serializer != info.PrettySerializer
-	return info, isCompactJSON || info.MediaType == runtime.ContentTypeProtobuf
+	if err != nil || isAudited(req) || (!isCompactJSON && info.MediaType != runtime.ContentTypeProtobuf) {
+		return nil, errNotJoinable
+	}
+	reading := &store.Reading{Decorate: r.decorate}
+	if accepted.Convert != nil {
+		if verb != "list" || !isTable(accepted) || !hasMetadataInRows(req) {
+			return nil, errNotJoinable
+		}
+		req, reading.NeedsItems = withoutObjectsInRows(req), true
+	}
+	response := r.call(header, req.WithContext(store.WithReading(req.Context(), reading)))
+	switch {
+	case response.code != http.StatusOK || (len(reading.Versions) == 0 && !isTable(accepted)):
+		return response, nil
+	case header.Get("Content-Type") != info.MediaType:
+		return nil, errNotJoinable
+	}
+	body := bytes.Join(response.parts, nil)
+	if isTable(accepted) {
+		response.parts, err = joinTable(accepted.Convert.GroupVersion(), body, reading.Versions)
+		return response, err
+	}
+	encoder := r.scope.Serializer.EncoderForVersion(info.Serializer, r.scope.Kind.GroupVersion())
+	response.parts, err = encodeAll(reading.Versions, encoder)
+	if err == nil && verb == "list" {
+		response.parts, err = joinList(info.MediaType, body, response.parts)
+	}
+	return response, err
+}
+
+func isTable(accepted negotiation.MediaTypeOptions) bool {
+	return accepted.Convert != nil && accepted.Convert.Kind == "Table"
+}
+
+// isAudited reports whether the audit event of a request gets the objects of the response.
+func isAudited(req *http.Request) bool {
+	event := audit.AuditContextFrom(req.Context())
+	return event.Enabled() && !event.GetEventLevel().Less(auditinternal.LevelRequestResponse)
 }
 
 func encodeAll(versions []store.Version, encoder runtime.Encoder) ([][]byte, error) {

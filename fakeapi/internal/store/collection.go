@@ -148,6 +148,7 @@ func (c *collection) since(revision uint64) []change {
 }
 
 // scope selects the keys of a request: one key or, if it is recursive, all keys that begin with it.
+// The key of a recursive scope is empty or ends with a slash.
 type scope struct {
 	key       string
 	recursive bool
@@ -162,13 +163,26 @@ func (s scope) contains(key string) bool {
 
 // list returns a copy of the entries in a scope.
 func (c *collection) list(in scope) []*entry {
+	if !in.recursive {
+		if e := c.get(in.key); e != nil {
+			return []*entry{e}
+		}
+		return nil
+	}
+	// Find the end first. Then the loop reads no keys, which are all over the memory.
+	var end *entry
+	if directory, isDirectory := strings.CutSuffix(in.key, "/"); isDirectory {
+		c.entries.AscendGreaterOrEqual(&entry{key: directory + string('/'+1)}, func(e *entry) bool {
+			end = e
+			return false
+		})
+	}
 	var entries []*entry
 	c.entries.AscendGreaterOrEqual(&entry{key: in.key}, func(e *entry) bool {
-		if !in.contains(e.key) {
-			return false
+		if e != end {
+			entries = append(entries, e)
 		}
-		entries = append(entries, e)
-		return true
+		return e != end
 	})
 	return entries
 }

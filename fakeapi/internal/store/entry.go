@@ -8,20 +8,18 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/conversion"
-	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apiserver/pkg/storage"
 )
 
-// entry is the encoded object at one revision. After it is stored, only the caches decoded and
-// encodings change.
+// entry is the encoded object at one revision. After it is stored, only the fields below revision
+// change, which are caches.
 type entry struct {
 	key       string
 	data      []byte
 	revision  uint64
 	decoded   atomic.Pointer[decoding]
-	encodings *encodings // guarded by the lock of the encodingCache
+	labels    atomic.Uint64 // a labelMask, or 0 if no selector has needed it yet
+	encodings *encodings    // guarded by the lock of the encodingCache
 }
 
 // decoding is an object that a codec decoded from an entry. next has the results of other codecs.
@@ -34,38 +32,12 @@ type decoding struct {
 	next       *decoding
 }
 
-// attributes are the labels and fields by which clients can select an object.
-type attributes struct {
-	labels labels.Set
-	fields fields.Set
-}
-
 // by returns what a codec decoded, or nil.
 func (d *decoding) by(codec runtime.Codec) *decoding {
 	for d != nil && d.codec != codec {
 		d = d.next
 	}
 	return d
-}
-
-// matches reports whether the object matches a predicate that is not empty. As in a watch cache, all
-// predicates of a resource must have the same GetAttrs.
-func (d *decoding) matches(predicate *storage.SelectionPredicate) bool {
-	if predicate.ShardSelector != nil {
-		if isInShard, err := predicate.MatchesSharding(d.object); err != nil || !isInShard {
-			return false
-		}
-	}
-	known := d.attributes.Load()
-	if known == nil {
-		labels, fields, err := predicate.GetAttrs(d.object)
-		if err != nil {
-			return false // an object without the attributes that the predicate needs does not match
-		}
-		known = &attributes{labels, fields}
-		d.attributes.Store(known)
-	}
-	return predicate.MatchesObjectAttributes(known.labels, known.fields)
 }
 
 // converter is the codec of a Resource that Converted returns. Instead of decoding data, such a

@@ -33,9 +33,11 @@ func (r *Resource) GetList(ctx context.Context, key string, opts storage.ListOpt
 	if err != nil {
 		return err
 	}
-	if reading := r.reading(ctx); reading != nil {
+	if reading := readingFrom(ctx); reading != nil {
 		reading.set(selected...)
-		selected = nil
+		if !reading.NeedsItems {
+			selected = nil
+		}
 	}
 	items.Set(reflect.MakeSlice(items.Type(), len(selected), len(selected)))
 	for i, version := range selected {
@@ -89,10 +91,15 @@ func (r *Resource) selectVersions(
 	if predicate.Empty() && predicate.Limit == 0 {
 		selected = make([]Version, 0, len(entries))
 	}
+	required := r.requiredLabels(predicate)
 	var corrupt []*storage.StorageError
 	for i, e := range entries {
 		if (predicate.Limit > 0 && int64(len(selected)) == predicate.Limit) || len(corrupt) == maxCorrupt {
 			break
+		}
+		read = i + 1
+		if labelMask(e.labels.Load()).lacks(required) {
+			continue
 		}
 		// Decoding may take long if it needs a conversion webhook.
 		if ctx.Err() != nil {
@@ -108,19 +115,9 @@ func (r *Resource) selectVersions(
 		if matches {
 			selected = append(selected, version)
 		}
-		read = i + 1
 	}
 	if len(corrupt) > 0 {
 		return nil, 0, corruptListError(r.config.GroupResource, corrupt)
 	}
 	return selected, read, nil
-}
-
-// match returns the object of an entry, and reports whether it matches a predicate.
-func (r *Resource) match(e *entry, predicate *storage.SelectionPredicate) (Version, bool, error) {
-	decoded, err := r.decoding(e)
-	if err != nil {
-		return Version{}, false, err
-	}
-	return r.version(e, decoded.object), predicate.Empty() || decoded.matches(predicate), nil
 }

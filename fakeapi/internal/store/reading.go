@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"path"
 	"reflect"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -13,13 +14,12 @@ import (
 // Reading is a request that only sends stored objects to a client, so it can use the encodings that
 // the store keeps. With a Reading in the context, Get and GetList return no objects, but set
 // Versions, and the objects of watch events are a runtime.CacheableObject.
-//
-// A Resource with Config.DecodeEachGet ignores the Reading: the store keeps no encoding of what a
-// conversion webhook returned.
 type Reading struct {
 	// Decorate, if set, changes a shallow copy of each object before it is encoded. It must be the same
 	// for all Readings of a Resource.
 	Decorate func(runtime.Object)
+	// NeedsItems makes GetList also return the objects, from which the cells of a table are computed.
+	NeedsItems bool
 	// Versions are the objects that the caller must add to the response.
 	Versions []Version
 }
@@ -33,16 +33,13 @@ func (r *Reading) set(versions ...Version) {
 
 type readingKey struct{}
 
-// WithReading returns a context with a Reading.
+// WithReading returns a context with a Reading, or without one if it is nil.
 func WithReading(ctx context.Context, reading *Reading) context.Context {
 	return context.WithValue(ctx, readingKey{}, reading)
 }
 
-// reading returns the Reading of a request, or nil if the request must get the objects themselves.
-func (r *Resource) reading(ctx context.Context) *Reading {
-	if r.config.DecodeEachGet {
-		return nil
-	}
+// readingFrom returns the Reading of a request, or nil.
+func readingFrom(ctx context.Context) *Reading {
 	reading, _ := ctx.Value(readingKey{}).(*Reading)
 	return reading
 }
@@ -59,6 +56,9 @@ type Version struct {
 func (r *Resource) version(e *entry, object runtime.Object) Version {
 	return Version{resource: r, entry: e, object: object, revision: e.revision}
 }
+
+// Name returns the name of the object.
+func (v Version) Name() string { return path.Base(v.entry.key) }
 
 // copy returns a shallow copy of the object, as a client sees it.
 func (v Version) copy() runtime.Object {
@@ -88,7 +88,9 @@ func (v Version) encoding(encoder runtime.Identifier, encode func(io.Writer) err
 	if err := encode(&buffer); err != nil {
 		return nil, err
 	}
-	cache.add(v.entry, encoding{f, buffer.Bytes()})
+	if !v.resource.config.DecodeEachGet { // the result of a conversion webhook can change
+		cache.add(v.entry, encoding{f, buffer.Bytes()})
+	}
 	return buffer.Bytes(), nil
 }
 

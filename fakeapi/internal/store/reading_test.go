@@ -3,9 +3,14 @@ package store_test
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/apis/example"
 	"k8s.io/apiserver/pkg/storage"
@@ -99,14 +104,69 @@ func TestLimitOfEncodings(t *testing.T) {
 }
 
 // The store keeps no encoding of what a conversion webhook returned.
-func TestReadingIsIgnored(t *testing.T) {
+func TestConvertedObjectsAreEncodedAgain(t *testing.T) {
 	config := podConfig(newCodec())
 	config.DecodeEachGet = true
-	pods := store.New(store.Options{}).Resource(config)
+	s := store.New(store.Options{})
+	pods := s.Resource(config)
 	create(t, pods, "a")
-	reading, pod := &store.Reading{}, &example.Pod{}
-	err := pods.Get(store.WithReading(t.Context(), reading), key, storage.GetOptions{}, pod)
-	if err != nil || pod.Name != "a" || len(reading.Versions) > 0 {
-		t.Errorf("got the pod %q and %d versions, error %v", pod.Name, len(reading.Versions), err)
+	if encoded := get(t, pods, "a", "a"); len(encoded) != 2 || s.EncodingBytes() > 0 {
+		t.Errorf("two gets have encoded %v, and the store keeps %d bytes", encoded, s.EncodingBytes())
+	}
+}
+
+// A list has exactly the objects that its selector matches, also if earlier lists have cached their labels.
+func TestSelectors(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	_, pods := newPods()
+	var stored []*example.Pod
+	for i := range 60 {
+		// The keys of the other namespaces are just before and after those of the listed one.
+		namespace := []string{"default", "default-a", "default0"}[i%3]
+		pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{
+			Namespace: namespace, Name: fmt.Sprintf("p%02d", i), Labels: map[string]string{},
+		}}
+		for range random.IntN(4) {
+			pod.Labels[fmt.Sprint("k", random.IntN(3))] = fmt.Sprint(random.IntN(3))
+		}
+		if err := pods.Create(t.Context(), "/pods/"+namespace+"/"+pod.Name, pod, pod, 0); err != nil {
+			t.Fatal(err)
+		}
+		stored = append(stored, pod)
+	}
+	forms := []string{"KEY=VALUE", "KEY==VALUE", "KEY!=VALUE", "KEY in (VALUE)", "KEY in (VALUE,1)", "KEY notin (VALUE)",
+		"KEY", "!KEY", "KEY>VALUE"}
+	for range 500 {
+		var requirements []string
+		for range random.IntN(3) {
+			fill := strings.NewReplacer("KEY", fmt.Sprint("k", random.IntN(3)), "VALUE", fmt.Sprint(random.IntN(3)))
+			requirements = append(requirements, fill.Replace(forms[random.IntN(len(forms))]))
+		}
+		selector, err := labels.Parse(strings.Join(requirements, ","))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var list example.PodList
+		err = pods.GetList(t.Context(), "/pods/default", storage.ListOptions{
+			Recursive: true,
+			Predicate: storage.SelectionPredicate{
+				Label: selector, Field: fields.Everything(), GetAttrs: storage.DefaultNamespaceScopedAttr,
+			},
+		}, &list)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got, want []string
+		for _, pod := range list.Items {
+			got = append(got, pod.Name)
+		}
+		for _, pod := range stored {
+			if pod.Namespace == "default" && selector.Matches(labels.Set(pod.Labels)) {
+				want = append(want, pod.Name)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("%q selects %v, want %v", selector, got, want)
+		}
 	}
 }

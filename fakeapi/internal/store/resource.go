@@ -23,7 +23,8 @@ type Config struct {
 	// New returns an empty object. Without New, watches have no bookmarks. NewList may be nil.
 	New, NewList func() runtime.Object
 	// DecodeEachGet makes Get decode an object on each call, because the result of a conversion
-	// webhook can change. Lists and watches use the decoded object, as on a kube-apiserver.
+	// webhook can change. Lists and watches use the decoded object, as on a kube-apiserver. The store
+	// keeps no encodings of such objects.
 	DecodeEachGet bool
 	// WatchSince is the earliest revision from which clients can watch.
 	WatchSince uint64
@@ -76,7 +77,7 @@ func (r *Resource) Get(ctx context.Context, key string, opts storage.GetOptions,
 		return err
 	}
 	// The handlers treat a custom resource with the field items as a list, so they need the object.
-	if reading := r.reading(ctx); reading != nil && !meta.IsListType(object) {
+	if reading := readingFrom(ctx); reading != nil && !meta.IsListType(object) {
 		reading.set(r.version(e, object))
 		return nil
 	}

@@ -154,6 +154,7 @@ func (s *Store) ClearDecoded(prefix string) {
 		}
 		for _, e := range c.list(scope{recursive: true}) {
 			e.decoded.Store(nil)
+			e.labels.Store(0)
 			s.encodings.forget(e)
 		}
 		for _, change := range c.history {

@@ -63,7 +63,7 @@ func (r *Resource) Watch(ctx context.Context, key string, opts storage.ListOptio
 	w := &watcher{
 		resource: r, scope: scope{key, opts.Recursive}, predicate: opts.Predicate, revision: revision,
 		bookmarks: (opts.Predicate.AllowWatchBookmarks || opts.ProgressNotify) && r.config.New != nil,
-		reading:   r.reading(ctx),
+		reading:   readingFrom(ctx),
 	}
 	w.ctx, w.stop = context.WithCancel(ctx)
 
