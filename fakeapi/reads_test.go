@@ -223,10 +223,12 @@ func TestReadsAreNeverStale(t *testing.T) {
 			m.clients = newReaders(t, m.server)
 			m.changeCRD()
 			for m.step = 1; m.step <= 60; m.step++ {
-				switch action := m.random.IntN(20); {
-				case action == 0:
-					m.restart()
-				case action < 4:
+				switch {
+				case m.step%25 == 0:
+					m.restartFromDisk()
+				case m.step%20 == 0:
+					m.restartInMemory()
+				case m.random.IntN(6) == 0:
 					m.changeCRD()
 				default:
 					m.write()
@@ -276,15 +278,16 @@ func (r modelResource) path() string { return "/apis/" + r.version + "/namespace
 
 func pick[T any](random *rand.Rand, values ...T) T { return values[random.IntN(len(values))] }
 
-func (m *readModel) restart() {
-	if pick(m.random, true, false) {
-		if err := m.server.Restart(m.t.Context()); err != nil {
-			m.t.Fatal(err)
-		}
-	} else {
-		m.server.Stop()
-		m.server = start(m.t, m.options)
+func (m *readModel) restartInMemory() {
+	if err := m.server.Restart(m.t.Context()); err != nil {
+		m.t.Fatal(err)
 	}
+	m.clients = newReaders(m.t, m.server)
+}
+
+func (m *readModel) restartFromDisk() {
+	m.server.Stop()
+	m.server = start(m.t, m.options)
 	m.clients = newReaders(m.t, m.server)
 }
 
@@ -345,6 +348,10 @@ func (m *readModel) write() {
 		case matched:
 			m.checkEvent(resource, team, list.ResourceVersion, "DELETED", before)
 		}
+	}
+	// The object before the write has another resource version than in the event of its deletion.
+	for _, resource := range versions {
+		m.clients.compare(resource.path()+"?resourceVersionMatch=Exact&resourceVersion="+list.ResourceVersion, plainJSON)
 	}
 }
 

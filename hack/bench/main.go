@@ -33,8 +33,8 @@ type row struct {
 	bare func(ctx context.Context, s *server) (float64, error)
 }
 
-// rows are in the order in which they are measured. All rows of a run use the same two servers, so the later ones
-// have the objects of the earlier ones.
+// rows are in the order in which they are measured. They all use the same two servers, so the later
+// ones have the objects of the earlier ones. The rows of requestRows have two servers of their own.
 var rows = []row{
 	{"start until the first response", "ms", startTime, startTime},
 	{"private memory when idle", "MB", idleMemory, idleMemory},
@@ -98,8 +98,12 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 	fmt.Println("| CPU time of the server, unless the row says otherwise | kube-apiserver and etcd | gatehouse | " +
 		"÷ kube-apiserver | ÷ bare HTTPS server |")
 	fmt.Println("|---|---:|---:|---:|---:|")
-	if slices.ContainsFunc(rows, func(r row) bool { return selected.MatchString(r.name) }) {
-		if err := measureRows(ctx, program, selected, onlyFake); err != nil {
+	for _, group := range [][]row{slices.Clone(rows), requestRows()} {
+		group = slices.DeleteFunc(group, func(r row) bool { return !selected.MatchString(r.name) })
+		if len(group) == 0 {
+			continue
+		}
+		if err := measureRows(ctx, program, group, onlyFake); err != nil {
 			return err
 		}
 	}
@@ -113,8 +117,8 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 	return measureJobs(ctx, program, selected, onlyFake)
 }
 
-// measureRows starts the servers and prints the selected rows.
-func measureRows(ctx context.Context, program string, selected *regexp.Regexp, onlyFake bool) (err error) {
+// measureRows starts the servers and prints the rows.
+func measureRows(ctx context.Context, program string, rows []row, onlyFake bool) (err error) {
 	var real, fake, bare *server
 	defer func() {
 		for _, s := range []*server{real, fake, bare} {
@@ -138,9 +142,6 @@ func measureRows(ctx context.Context, program string, selected *regexp.Regexp, o
 	}
 	time.Sleep(3 * time.Second) // until all are idle
 	for _, r := range rows {
-		if !selected.MatchString(r.name) {
-			continue
-		}
 		var values [3]float64
 		var errs [3]error
 		if real != nil {

@@ -17,7 +17,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream/wsstream"
 )
 
-// This file compresses the same responses as Kubernetes' handlers, with a faster library.
+// The server compresses the same responses as Kubernetes' handlers do, but with a faster library.
 
 // maxUncompressed is the size in bytes above which a response is compressed.
 const maxUncompressed = 128 << 10

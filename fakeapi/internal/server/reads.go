@@ -23,6 +23,7 @@ import (
 // Kubernetes' handler still checks the request, reads from the store and writes the response. But
 // the store gives it an empty object or a list without items, and the reader then puts the encoded
 // objects into the response. This also works for custom resources, whose handler has no other hook.
+// If the response has a form that the reader does not know, the handler alone writes it.
 type reader struct {
 	next http.Handler
 	// scope negotiates the same media type as the handler.
