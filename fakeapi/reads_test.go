@@ -423,7 +423,8 @@ func (m *readModel) checkObject(
 			m.t.Fatalf("step %d, %s as %s: wrong %s in %s, want %+v", m.step, resource.path(), accept, what, data, want)
 		}
 	}
-	expect("metadata", object.GetLabels()["team"] == want.team && object.GetAnnotations()["step"] == fmt.Sprint(want.step))
+	expect("label", object.GetLabels()["team"] == want.team)
+	expect("annotation", object.GetAnnotations()["step"] == fmt.Sprint(want.step))
 	switch {
 	case accept == onlyMetadata:
 		expect("kind", object.GetKind() == "PartialObjectMetadata")

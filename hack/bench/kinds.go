@@ -71,9 +71,10 @@ func (s *server) ensureCRD(ctx context.Context, group, name string) error {
 	if err != nil {
 		return ignoreExisting(err)
 	}
-	return wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
+	isServed := func(ctx context.Context) (bool, error) {
 		return s.client.RESTClient().Get().AbsPath("apis", group, "v1", name+"s").Do(ctx).Error() == nil, nil
-	})
+	}
+	return wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, time.Minute, true, isServed)
 }
 
 // kindClient sends requests for the objects of one kind.

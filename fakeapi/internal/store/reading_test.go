@@ -36,8 +36,8 @@ func get(t *testing.T, pods storage.Interface, names ...string) []string {
 	encoder := &recordingEncoder{}
 	for _, name := range names {
 		reading := &store.Reading{}
-		err := pods.Get(store.WithReading(t.Context(), reading), "/pods/default/"+name, storage.GetOptions{}, &example.Pod{})
-		if err != nil {
+		ctx := store.WithReading(t.Context(), reading)
+		if err := pods.Get(ctx, "/pods/default/"+name, storage.GetOptions{}, &example.Pod{}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := reading.Versions[0].Encode(encoder); err != nil {
@@ -54,7 +54,8 @@ func TestReadsShareAnEncoding(t *testing.T) {
 		t.Errorf("two gets have encoded %v", encoded)
 	}
 	reading, encoder := &store.Reading{}, &recordingEncoder{}
-	ctx, all := store.WithReading(t.Context(), reading), storage.ListOptions{Recursive: true, Predicate: storage.Everything}
+	ctx := store.WithReading(t.Context(), reading)
+	all := storage.ListOptions{Recursive: true, Predicate: storage.Everything}
 	if err := pods.GetList(ctx, "/pods", all, &example.PodList{}); err != nil {
 		t.Fatal(err)
 	}
