@@ -82,7 +82,7 @@ func diff(schema *Schema, path Path, from, to any) []Change {
 		for i, item := range pairs {
 			changes = append(changes, diff(Items(schema), path.Child(Index(i)), item.Old, item.New)...)
 		}
-	case !isEquivalent(schema, from, to):
+	case !IsEquivalent(schema, from, to):
 		changes = []Change{{Path: path, Old: from, New: to}}
 	}
 	return changes
@@ -202,8 +202,8 @@ func keepsValues(schema *Schema, from, to any) bool {
 	return len(changes) == 0 || (hasUnchanged && !slices.ContainsFunc(changes, isLost))
 }
 
-// isEquivalent reports whether two values are equal, or the same quantity, duration or time.
-func isEquivalent(schema *Schema, a, b any) bool {
+// IsEquivalent reports whether two values are equal, or the same quantity, duration or time.
+func IsEquivalent(schema *Schema, a, b any) bool {
 	if reflect.DeepEqual(a, b) {
 		return true
 	}

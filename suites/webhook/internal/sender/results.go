@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"path"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -90,37 +88,4 @@ func (s *Sender) LateStackTraces(ctx context.Context) []*check.Result {
 		s.forwarder.Record(r)
 	}
 	return results
-}
-
-// findDropped sets Call.Dropped to the fields that a patch sets but that the API server drops as
-// unknown. Schemas do not list all fields, so a field counts only if it is missing both from the
-// schema and from the resulting object.
-func (s *Sender) findDropped(r *check.Result) {
-	result := r.Object
-	if result == nil {
-		result = r.Mutated
-	}
-	for _, c := range r.Calls {
-		if result == nil || len(c.Changes()) == 0 {
-			continue
-		}
-		kind := c.Request.Kind
-		shape := s.api.SchemaOf(Object{"apiVersion": path.Join(kind.Group, kind.Version), "kind": kind.Kind})
-		for _, change := range c.Changes() {
-			for _, field := range change.Path.Leaves(change.New) {
-				isSet := !edit.IsZero(field[len(change.Path):].Get(change.New))
-				if isSet && field.Get(result) == nil && !s.hasField(shape, field) {
-					c.Dropped = append(c.Dropped, field)
-				}
-			}
-		}
-	}
-}
-
-// hasField is like edit.HasField, but knows the metadata, which the schemas in CRDs leave out.
-func (s *Sender) hasField(shape *edit.Schema, field edit.Path) bool {
-	if field[0] == "metadata" {
-		shape = s.api.SchemaOf(Object{"apiVersion": "v1", "kind": "ConfigMap"})
-	}
-	return edit.HasField(shape, field)
 }
