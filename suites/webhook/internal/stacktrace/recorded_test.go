@@ -9,7 +9,8 @@ import (
 
 // The files in testdata are the output of small programs with planted bugs. Only their directories
 // were renamed. The programs use controller-runtime 0.25 with klog; Spring Boot 3.5 with WebFlux, and
-// Quarkus 3.33, both with fabric8 and Jackson; and Rust 1.95, with and without RUST_BACKTRACE=1.
+// Quarkus 3.33, both with fabric8 and Jackson; Rust 1.95, with and without RUST_BACKTRACE=1; and
+// Ruby 3.1, alone and with Logger, WEBrick 1.8 and Sinatra 3.0.
 
 func recorded(t *testing.T, name string) string {
 	t.Helper()
@@ -27,6 +28,7 @@ func TestRecordedCrashes(t *testing.T) {
 		badNumber   = `java.lang.NumberFormatException: For input string: "wrapped"`
 		badJSON     = "com.fasterxml.jackson.databind.exc.MismatchedInputException: Cannot construct instance"
 		inLibrary   = "a library (a debug build with RUST_BACKTRACE=1 shows the caller): bytes.rs:374:28"
+		noMethod    = "NoMethodError: undefined method `each' for nil:NilClass"
 		badResult   = "panic: called `Result::unwrap()` on an `Err` value"
 	)
 	for name, want := range map[string]struct{ place, exception string }{
@@ -43,6 +45,11 @@ func TestRecordedCrashes(t *testing.T) {
 		"webflux-json":    {"Rules.java:12", badJSON},
 		"webflux-null":    {"Rules.java:13", "java.lang.NullPointerException: Cannot invoke"},
 		"webflux-wrapped": {"Rules.java:16", badNumber},
+
+		"ruby-plain":   {"/app/hook.rb:2", noMethod},
+		"ruby-logger":  {"/app/hook.rb:6", "JSON::ParserError: 859: unexpected token at '{'"},
+		"ruby-webrick": {"/app/hook.rb:2", noMethod},
+		"ruby-sinatra": {"/app/hook.rb:2", noMethod},
 
 		"rust-unwrap":           {"src/main.rs:9", badResult},
 		"rust-assert":           {"src/main.rs:8", "panic: assertion `left == right` failed: the size is wrong"},
@@ -72,6 +79,7 @@ func TestRecordedCrashes(t *testing.T) {
 func TestRecordedCrashesStayApart(t *testing.T) {
 	for want, names := range map[string][2]string{
 		"Rules.java:10, Rules.java:11":     {"quarkus-cpu", "quarkus-memory"},
+		"/app/hook.rb:2, /app/hook.rb:6":   {"ruby-plain", "ruby-logger"},
 		"Rules.java:13, Rules.java:16":     {"webflux-wrapped", "webflux-null"},
 		"./src/main.rs:6, ./src/main.rs:7": {"rust-backtrace-prefix", "rust-backtrace-suffix"},
 	} {
@@ -84,6 +92,7 @@ func TestRecordedCrashesStayApart(t *testing.T) {
 func TestRecordedCrashesAtEnd(t *testing.T) {
 	for name, want := range map[string]string{
 		"rust-unwrap": "src/main.rs:9", "rust-backtrace-unwrap": "src/main.rs:9", "quarkus-wrapped": "Rules.java:16",
+		"ruby-plain": "/app/hook.rb:2",
 	} {
 		if got := AtEnd(recorded(t, name)).Place(); got != want {
 			t.Errorf("%s: got the place %q, want %q", name, got, want)
