@@ -53,20 +53,23 @@ func (c *checker) busyResources() {
 				!includes(rule, admissionregistrationv1.Create, admissionregistrationv1.Update) {
 				continue
 			}
-			name, reason := "hot-resources", busy.reason
+			name, reason, fix := "hot-resources", busy.reason, ""
 			isInCluster := c.ownNamespace() != "" && len(c.webhook.MatchConditions) == 0
 			switch {
 			case isInCluster && c.webhook.FailsClosed() && busy.resource != "events":
 				name = "does-not-block-itself"
+				fix = map[string]string{"nodes": fixForNodes, "leases": fixForLeases}[busy.resource]
 			case isInCluster && c.webhook.Timeout() >= leaderTimeout && busy.resource == "leases" &&
 				c.matchesNamespace(systemNamespace):
 				name = "namespace-exclusion"
 				reason = fmt.Sprintf("while the webhook does not answer, each renewal of a lease takes %s, but "+
 					"kube-controller-manager and kube-scheduler stop if it takes %s, so timeoutSeconds must be smaller",
 					c.webhook.Timeout(), leaderTimeout)
+			case busy.resource == "nodes":
+				fix = "Remove nodes from the webhook rules. Or set a short timeout and failurePolicy: Ignore."
 			}
 			c.report(name, fmt.Sprintf("rules[%d].resources", i), "the webhook rule matches %s: %s",
-				busy.resource, reason)
+				busy.resource, reason).Fix = fix
 			break
 		}
 	}
