@@ -49,6 +49,7 @@ func processBugs() []Bug {
 					s.Stop = func(*http.Server) {}
 				}
 			}},
+		cancelsReviews(),
 		{Rule: "process.starts", Name: "starts only once",
 			Key: "second-start", Want: "cannot restart",
 			Serve: func(s *Server) {
@@ -65,6 +66,31 @@ func processBugs() []Bug {
 					Must(err)
 				}
 			}},
+	}
+}
+
+// cancelsReviews returns a webhook that still reads and answers after SIGTERM, but cancels the review
+// on which it works at that time.
+func cancelsReviews() Bug {
+	stopping := make(chan struct{})
+	return Bug{
+		Rule: "availability.graceful-shutdown", Name: "cancels a review that it has received",
+		Key: "validate.example.com", Want: "does not answer a review in progress that was sent completely",
+		Serve: func(s *Server) {
+			s.Stop = func(server *http.Server) {
+				close(stopping)
+				_ = server.Shutdown(context.Background())
+			}
+		},
+		Validate: func(r *Review) {
+			if r.HTTP.Header.Get("Expect") == "" {
+				return
+			}
+			if _, isSecond := r.Shared.LoadOrStore("slow", true); !isSecond {
+				<-stopping
+				r.CrashIf(true)
+			}
+		},
 	}
 }
 

@@ -1,0 +1,169 @@
+package contract
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+)
+
+// This file checks what happens to the reviews in progress after SIGTERM. Most webhooks answer too
+// fast for a signal to hit a whole review. So a second review is only half sent at that time.
+
+// shutdown is what a server has done after SIGTERM.
+type shutdown struct {
+	// whole and halfSent are the replies to the two reviews.
+	whole, halfSent reply
+	hasClosedPort   bool
+}
+
+// reply is what a server has done with a review.
+type reply struct {
+	// code is the status of the response, or 0 if there is none.
+	code int
+	// isPending means that the connection was still open when Gatehouse stopped waiting.
+	isPending bool
+}
+
+func shutsDownGracefully(p *pass) check.Outcome {
+	w := p.webhook
+	calls := typicalCalls(p)
+	i := slices.IndexFunc(w.Manifests.Webhooks, func(h *installation.Webhook) bool { return len(calls[h]) > 0 })
+	if i < 0 {
+		return withoutTypicalCall(p)
+	}
+	typical := calls[w.Manifests.Webhooks[i]]
+	ctx, c := p.Context(), typical[0].Calls[0]
+	w.Sender.Prepare(ctx, typical[0].Step)
+	w.Forwarder.Client(c.Webhook).Close()
+	seen, err := terminateDuring(p, c)
+	if err != nil {
+		if ending, _ := w.Registration.Recover(ctx); ending != "" {
+			return check.NotCheckedf("before Gatehouse sends SIGTERM, %s", ending)
+		}
+		return check.NotCheckedf("Gatehouse cannot connect to the webhook: %v", err)
+	}
+	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again
+	switch {
+	case seen.whole.code == http.StatusOK && seen.halfSent.code == http.StatusOK:
+		return check.Passed()
+	case seen.halfSent.code == http.StatusExpectationFailed:
+		return check.BeyondLimit("the server rejects a review with the header Expect: 100-continue")
+	}
+	f := seen.finding()
+	f.Webhook = c.Webhook
+	if server := w.Program.Endpoint(); f.Level == "" && !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
+		f.Level, f.KeyPart = reports.LevelNote, "no-handler"
+		f.Message += ", because the program has no signal handler; " +
+			"as process 1 of a container, it would ignore the signal"
+		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
+	}
+	return check.Failed(f)
+}
+
+// finding describes a shutdown in which a review has failed.
+func (s shutdown) finding() check.Finding {
+	switch {
+	case s.whole.code != http.StatusOK:
+		return check.Finding{Message: s.whole.describe("a review in progress that was sent completely")}
+	case s.hasClosedPort && s.halfSent.isPending: // the server waits for its handlers, but reads no more
+		return check.Finding{
+			Level: reports.LevelNote, KeyPart: "half-sent", IsCertain: true,
+			Message: "after SIGTERM, the server closes its port and waits, but does not promptly answer a review " +
+				"whose second half arrives after the signal",
+			Effect: "A request can time out if the signal comes while its review is on the way. That is rare.",
+			Fix:    "Delay the signal with a preStop hook, so that API servers have stopped sending reviews.",
+		}
+	}
+	return check.Finding{Message: s.halfSent.describe("a review in progress whose second half arrives after the signal")}
+}
+
+func (r reply) describe(review string) string {
+	if r.code != 0 {
+		return fmt.Sprintf("after SIGTERM, the server answers with status %d to %s", r.code, review)
+	}
+	return "after SIGTERM, the server does not answer " + review
+}
+
+// terminateDuring sends the review of c and the first half of a copy, asks the process to end, and
+// then sends the rest. It returns an error, and sends no signal, if it cannot connect.
+func terminateDuring(p *pass, c *check.Call) (seen shutdown, err error) {
+	w, half := p.webhook, len(c.Review)/2
+	ctx, closeAll := context.WithCancel(p.Context())
+	defer closeAll()
+	whole, err := beginReview(ctx, p, c, len(c.Review)) // first, because some servers have only one thread
+	if err != nil {
+		return seen, err
+	}
+	halfSent, err := beginReview(ctx, p, c, half)
+	if err != nil {
+		return seen, err
+	}
+	defer w.Waits.For(project.ForShutdown).Begin()()
+	server := w.Program.Endpoint()
+	w.Waits.Sleep(ctx, w.Waits.Reaction) // some servers send "100 Continue" before they call their handler
+	_ = server.Terminate()               // if the process has ended, the review gets no response
+	seen.hasClosedPort = w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !server.IsListening(ctx) })
+	w.Waits.Sleep(ctx, w.Waits.Reaction)   // a server that is not graceful closes its connections now
+	_, _ = halfSent.Write(c.Review[half:]) // if this fails, reading the response fails too
+	seen.whole = whole.await(w.Waits.Response)
+	limit := w.Waits.Response
+	if seen.hasClosedPort { // the server has had enough time for the other review
+		limit = w.Waits.Shutdown
+	}
+	seen.halfSent = halfSent.await(limit)
+	return seen, nil
+}
+
+// openReview is the connection of a review in progress.
+type openReview struct {
+	net.Conn
+	responses *bufio.Reader
+}
+
+// beginReview sends the first bytes of the review of c, and waits until the server begins with it.
+// The connection is closed when ctx is done.
+func beginReview(ctx context.Context, p *pass, c *check.Call, length int) (openReview, error) {
+	client, waits := p.webhook.Forwarder.Client(c.Webhook), p.webhook.Waits
+	connection, err := client.Server.DialTLS(ctx, client.TLS)
+	if err != nil {
+		return openReview{}, err
+	}
+	context.AfterFunc(ctx, func() { _ = connection.Close() })
+	_ = connection.SetDeadline(time.Now().Add(waits.Response))
+	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
+		"Expect: 100-continue\r\nConnection: close\r\n\r\n%s",
+		c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:length])
+	// Most servers send "100 Continue" when they begin with the review. Before that, they may drop it.
+	responses := bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes))
+	_ = connection.SetReadDeadline(time.Now().Add(waits.Shutdown))
+	_, _ = responses.Peek(1)
+	return openReview{connection, responses}, nil
+}
+
+// await waits for the first response that is not "100 Continue", and closes the connection.
+func (o openReview) await(limit time.Duration) reply {
+	defer o.Close()
+	_ = o.SetReadDeadline(time.Now().Add(limit))
+	for {
+		response, err := http.ReadResponse(o.responses, nil)
+		if err != nil {
+			return reply{isPending: errors.Is(err, os.ErrDeadlineExceeded)}
+		}
+		if response.StatusCode != http.StatusContinue {
+			return reply{code: response.StatusCode}
+		}
+	}
+}
