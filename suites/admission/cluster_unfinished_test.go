@@ -67,6 +67,28 @@ func TestMechanismWithoutEffect(t *testing.T) {
 	})
 }
 
+// TestBehaviorThatMerelyUsesAMechanism has a server without webhooks. It is not conformant, even if
+// the selected cases refute no behavior.
+func TestBehaviorThatMerelyUsesAMechanism(t *testing.T) {
+	t.Parallel()
+	const ofCRDs, pruningCase = "crd.fields.preserved", "^custom-resources/fields/pruning"
+	plugins := []string{"ValidatingAdmissionWebhook", "MutatingAdmissionWebhook"}
+	runEach(t, map[string]string{
+		"only CRDs": pruningCase, "also webhooks": pruningCase + "|" + webhookCase,
+	}, func(t *testing.T, focus string) {
+		cluster := startCluster(t, fakeapi.Options{Admission: fakeapi.Admission{DisablePlugins: plugins}}, nil)
+		got := cluster.expect(t, "--focus "+focus, reports.VerdictNotConformant, "no effect;")
+		verdicts := map[string]reports.BehaviorVerdict{}
+		for _, b := range got.report.Conformance.Behaviors {
+			verdicts[b.ID] = b.Verdict
+		}
+		hasFailed := got.report.Conformance.Total.BehaviorCounts.Failed > 0
+		if verdicts[ofCRDs] != reports.NotChecked || hasFailed != strings.Contains(focus, webhookCase) {
+			t.Errorf("got the verdicts %v", verdicts)
+		}
+	})
+}
+
 func causesIn(r reports.Report) sets.Set[string] {
 	causes := sets.New[string]()
 	for _, f := range r.Findings {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -31,6 +32,27 @@ func selectorBehavior(m model.Mechanism) string {
 	return "webhook.namespace-selector.non-matching-skips"
 }
 
+// isAbout reports whether a server lacks a behavior if a mechanism has no effect. Otherwise, the cases
+// of the behavior merely use the mechanism, for example a webhook to see what the server has pruned.
+// The first word of a behavior's id is its subject.
+func isAbout(m model.Mechanism, behavior string) bool {
+	switch subject, rest, _ := strings.Cut(behavior, "."); subject {
+	case "webhook", "review":
+		return m == model.ValidatingWebhooks || m == model.MutatingWebhooks
+	case "vap":
+		return m == model.ValidatingPolicies
+	case "map":
+		return m == model.MutatingPolicies
+	case "conversion":
+		return m == model.CRDConversion
+	case "cel", "static", "metrics": // these are about each mechanism
+		return true
+	case "v1beta1":
+		return !strings.HasPrefix(rest, "workloads.")
+	}
+	return false
+}
+
 // failIfMechanismIsMissing adds a failure to a result for each admission mechanism, such as mutating
 // policies, that the case needs and cannot use on this server.
 func failIfMechanismIsMissing(result *reports.Case, c *format.LoadedCase, probes map[model.Mechanism]reports.Probe) {
@@ -46,7 +68,8 @@ func failIfMechanismIsMissing(result *reports.Case, c *format.LoadedCase, probes
 			fix = "implement namespaceSelector, which keeps the cases apart"
 			refuted = append(refuted, selectorBehavior(m))
 		} else {
-			refuted = append(refuted, c.Behaviors...)
+			isOther := func(behavior string) bool { return !isAbout(m, behavior) }
+			refuted = append(refuted, slices.DeleteFunc(slices.Clone(c.Behaviors), isOther)...)
 		}
 		result.Missing = append(result.Missing, m)
 		result.Failures = append(result.Failures, reports.Failure{
