@@ -49,7 +49,7 @@ func (f Finding) blaming(isToBlame func(Operation) bool) Finding {
 	}
 	if blamed != nil {
 		f.Operation, f.Webhook = blamed, blamed.Call.Webhook
-		f.blamedField = cmp.Or(f.blamedField, withoutIndexes(blamed.Pointer))
+		f.blamedField = cmp.Or(f.blamedField, blamed.path.Field().Pointer())
 	}
 	return f
 }

@@ -204,3 +204,30 @@ func TestBlameAfterAnInsertion(t *testing.T) {
 		`containers[0].env gets an item: {"name":"C"}`:                     2,
 	}))
 }
+
+// A finding names the same field whether it blames a change or only an operation.
+func TestBlamedFieldHasNoIndexes(t *testing.T) {
+	for pointer, want := range map[string]string{
+		"/containers/0/image": "/containers/image",
+		"/containers/-":       "/containers",
+		"/data/1.conf":        "/data/1.conf",
+		"/data/80":            "/data/80",
+		"/data/a~1b":          "/data/a~1b",
+	} {
+		call := &Call{
+			Webhook: &installation.Webhook{Mutating: true},
+			Request: &admissionv1.AdmissionRequest{Object: runtime.RawExtension{
+				Raw: []byte(`{"containers": [{"name": "app"}], "data": {"a": "b"}}`),
+			}},
+			Response: admissionv1.AdmissionResponse{
+				Allowed: true, Patch: []byte(`[{"op": "add", "path": "` + pointer + `", "value": "new"}]`),
+			},
+		}
+		f := Finding{Result: &Result{Calls: []*Call{call}}}
+		ofChange := f.Blame(call.Changes()[0]).blamedField
+		ofOperation := f.blaming(func(Operation) bool { return true }).blamedField
+		if ofChange != want || ofOperation != want {
+			t.Errorf("%s: got %s for the change and %s for the operation, want %s", pointer, ofChange, ofOperation, want)
+		}
+	}
+}
