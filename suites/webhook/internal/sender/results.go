@@ -69,10 +69,7 @@ func (s *Sender) defectOf(broken *check.Call) check.Defect {
 func (s *Sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
 	for _, c := range unanswered {
-		if c == r.Broken || s.forwarder.Post(ctx, c, c.Review).Err == nil {
-			continue
-		}
-		if ending, _ := s.registration.Recover(ctx); ending != "" {
+		if c != r.Broken && s.endsFor(ctx, c) {
 			return c
 		}
 	}

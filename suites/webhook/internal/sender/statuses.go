@@ -43,6 +43,35 @@ func (f *FatalStatus) Gap() reports.Gap {
 	}
 }
 
+// experiments are the actions with which statuses finds the cause of an exit. A Sender implements
+// them. Each one starts the process again if it ends.
+type experiments interface {
+	// exitFor stores the objects of a step for a while, and returns how the process has ended.
+	exitFor(context.Context, check.Step) exit
+	// endsFor posts the review of a call again, and reports whether the process ends.
+	endsFor(context.Context, *check.Call) bool
+	// admitted returns a sample as admission would store it.
+	admitted(context.Context, *check.Sample) Object
+	// isDown reports whether the process has failed to start again.
+	isDown() bool
+}
+
+// exit describes the end of the process. It is the zero value if the process has survived.
+type exit struct {
+	ending, output string
+	// isInReview means that a call has lost its connection.
+	isInReview bool
+}
+
+// exitCause is what the experiments have found out about the latest exits.
+type exitCause int
+
+const (
+	unknownCause exitCause = iota // or there was no exit
+	causedByReview
+	causedByStatus
+)
+
 // statuses is what a Sender knows about stored statuses.
 type statuses struct {
 	// samples are the samples of the checks. Only their statuses are not made up.
@@ -87,124 +116,61 @@ func (s *statuses) fatalFor(object Object) *FatalStatus {
 	return nil
 }
 
-// FatalStatuses returns the fatal status of each kind that has one.
-func (s *Sender) FatalStatuses() []*FatalStatus { return s.statuses.fatal }
-
-// statusStoredBy returns a step that only stores the object with the status that step leaves on the
-// API server. hasStatus is false if there is no such status, or if users can write it.
-func (s *Sender) statusStoredBy(step check.Step) (stored check.Step, hasStatus bool) {
-	stored = check.Step{Old: step.Old, IsDeleting: step.IsDeleting, Setup: step.Setup, Namespaces: step.Namespaces}
-	if step.Old == nil || step.IsDirect {
-		return stored, false
-	}
-	if step.Subresource == "status" && !s.isDryRun(step) {
-		stored.Old = edit.Merged(step.Old, step.Body)
-	}
-	return stored, s.api.ResourceOf(stored.Old).Has("status") && !edit.IsZero(stored.Old["status"])
-}
-
-// restartIfEnded is like registration.Manager.Recover, for an exit that r has noticed. It first
-// removes a stored object with a status, which could end the new process too.
-func (s *Sender) restartIfEnded(ctx context.Context, r *check.Result) (ending, output string) {
-	if len(s.statuses.recent) == 0 || s.program.Endpoint().Exit(ctx) == nil {
-		return s.registration.Recover(ctx)
-	}
-	s.statuses.interrupted = append(s.statuses.interrupted, r)
-	if !edit.IsZero(s.storage.state.object["status"]) || r.Subresource == "status" {
-		s.storage.discardObject(ctx)
-	}
-	return s.registration.Recover(ctx)
-}
-
-// repeatAfterFatalStatus repeats the step of r if a made-up status has ended the process in the
-// meantime. Otherwise it returns r.
-func (s *Sender) repeatAfterFatalStatus(ctx context.Context, r *check.Result) *check.Result {
-	interrupted := s.statuses.interrupted
+// explainExits looks for the cause of the exits since its last call. If that is a status, it sets
+// the Circumstance of the results that the status has interrupted.
+func (s *statuses) explainExits(ctx context.Context, try experiments) exitCause {
+	interrupted := s.interrupted
 	if len(interrupted) == 0 {
-		return r
+		return unknownCause
 	}
-	s.statuses.interrupted = nil
-	if slices.ContainsFunc(interrupted, func(failed *check.Result) bool { return s.endsInReview(ctx, failed) }) {
-		s.exits.add(r) // the second exit confirms it, even if the status turns out to be fatal too
-		return r
+	s.interrupted = nil
+	endsInReview := func(failed *check.Result) bool {
+		return failed.FailedCall() != nil && !try.isDown() && try.endsFor(ctx, failed.FailedCall())
 	}
-	fatal := s.findFatal(ctx)
+	if slices.ContainsFunc(interrupted, endsInReview) {
+		return causedByReview
+	}
+	fatal := s.findFatal(ctx, try)
 	if fatal == nil {
-		return r
+		return unknownCause
 	}
-	s.statuses.fatal = append(s.statuses.fatal, fatal)
+	s.fatal = append(s.fatal, fatal)
 	place := stacktrace.AtEnd(fatal.Output).Place()
 	for _, failed := range interrupted {
 		if stacktrace.AtEnd(failed.LastOutput).Place() == place { // otherwise the exit shows another bug
 			failed.Circumstance = check.AfterFatalStatus
 		}
 	}
-	if r.MayBeWrong() && r.Circumstance != check.AfterFatalStatus {
-		return r
-	}
-	return s.sendOnce(ctx, r.Step)
-}
-
-// endsInReview reports whether the review of a failed call ends the process by itself.
-func (s *Sender) endsInReview(ctx context.Context, failed *check.Result) bool {
-	c := failed.FailedCall()
-	if c == nil || s.program.RestartError() != nil || s.forwarder.Post(ctx, c, c.Review).Err == nil {
-		return false
-	}
-	ending, _ := s.registration.Recover(ctx)
-	return ending != ""
+	return causedByStatus
 }
 
 // findFatal returns the first fatal status among the recent objects, or nil.
-func (s *Sender) findFatal(ctx context.Context) *FatalStatus {
-	suspects := s.statuses.recent
-	s.statuses.recent = nil
-	s.learnStatusesOfSamples(ctx)
+func (s *statuses) findFatal(ctx context.Context, try experiments) *FatalStatus {
+	suspects := s.recent
+	s.recent = nil
+	if s.ofSamples == nil {
+		for _, sample := range s.samples {
+			admitted := try.admitted(ctx, sample)
+			s.ofSamples = append(s.ofSamples, sample.Object["status"], admitted["status"])
+		}
+	}
 	for _, stored := range suspects {
-		if !s.statuses.isMadeUp(stored.Old) || s.program.RestartError() != nil {
+		if !s.isMadeUp(stored.Old) || try.isDown() {
 			continue
 		}
-		s.statuses.tried = append(s.statuses.tried, stored)
-		dropped := s.forwarder.DroppedCalls()
-		ending, output := s.exitFor(ctx, stored)
-		if ending == "" {
+		s.tried = append(s.tried, stored)
+		with := try.exitFor(ctx, stored)
+		if with.ending == "" {
 			continue
-		}
-		if isInReview := s.forwarder.DroppedCalls() > dropped; isInReview {
-			return nil
 		}
 		control := stored
 		control.Old = edit.Without(stored.Old, "status")
-		if without, _ := s.exitFor(ctx, control); without != "" || s.program.RestartError() != nil {
+		if with.isInReview || try.exitFor(ctx, control).ending != "" || try.isDown() {
 			return nil
 		}
-		return &FatalStatus{Object: stored.Old, Ending: ending, Output: output}
+		return &FatalStatus{Object: stored.Old, Ending: with.ending, Output: with.output}
 	}
 	return nil
-}
-
-func (s *Sender) learnStatusesOfSamples(ctx context.Context) {
-	if s.statuses.ofSamples != nil {
-		return
-	}
-	for _, sample := range s.statuses.samples {
-		admitted := s.sendOnce(ctx, sample.Creation().InMode(check.DryRun)).Stored()
-		s.statuses.ofSamples = append(s.statuses.ofSamples, sample.Object["status"], admitted["status"])
-	}
-}
-
-// exitFor stores the objects of a step for a while, during which Gatehouse causes no review. If the
-// process ends, exitFor describes that and starts it again. That exit does not count as a crash.
-func (s *Sender) exitFor(ctx context.Context, stored check.Step) (ending, output string) {
-	s.Store(ctx, stored)
-	// The controllers of a restarted process first have to fill their caches.
-	s.project.Waits.Until(ctx, 2*s.project.Waits.Caches, func() bool { return !s.program.Endpoint().IsListening(ctx) })
-	s.storage.discardObject(ctx)
-	ending, output = s.registration.Ending(ctx)
-	if ending != "" {
-		_ = s.registration.Restart(ctx) // Program.LacksServer reports a failed restart
-	}
-	return ending, output
 }
 
 func groupKindOf(object Object) string {
