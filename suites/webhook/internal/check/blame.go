@@ -15,11 +15,11 @@ import (
 
 // This file finds the patch operation that causes a finding.
 
-// Blame returns f with Operation and Webhook set to the patch operation that made a change. They
+// Blame returns d with Operation and Webhook set to the patch operation that made a change. They
 // stay unchanged if it finds no such operation.
-func (f Finding) Blame(change edit.Change) Finding {
+func (d Diagnostic) Blame(change edit.Change) Diagnostic {
 	field := change.Path
-	f.Change, f.blamedField = change, field.Field().Pointer()
+	d.Change, d.blamedField = change, field.Field().Pointer()
 	isInList := func(o Operation) bool { return strings.HasPrefix(o.Pointer, field[:len(field)-1].Pointer()+"/") }
 	for _, isToBlame := range []func(Operation) bool{ // the best evidence first
 		func(o Operation) bool { return isInList(o) && o.writesNewItem(change) },
@@ -27,40 +27,40 @@ func (f Finding) Blame(change edit.Change) Finding {
 		func(o Operation) bool { return o.makes(change) },
 		func(o Operation) bool { return o.changes(field) },
 	} {
-		if slices.ContainsFunc(f.Result.Operations(), isToBlame) {
-			return f.blaming(isToBlame)
+		if slices.ContainsFunc(d.Result.Operations(), isToBlame) {
+			return d.blaming(isToBlame)
 		}
 	}
-	return f.blaming(func(o Operation) bool { // an operation that adds null has no Changes
-		return len(f.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
+	return d.blaming(func(o Operation) bool { // an operation that adds null has no Changes
+		return len(d.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
 	})
 }
 
-// blaming returns f with Operation and Webhook set to a patch operation for which isToBlame is
+// blaming returns d with Operation and Webhook set to a patch operation for which isToBlame is
 // true, if there is one. It prefers the first call, and then the first path, because many webhooks
 // list their operations in a random order.
-func (f Finding) blaming(isToBlame func(Operation) bool) Finding {
+func (d Diagnostic) blaming(isToBlame func(Operation) bool) Diagnostic {
 	var blamed *Operation
-	for _, o := range f.Result.Operations() {
+	for _, o := range d.Result.Operations() {
 		isPreferred := blamed == nil || (o.Call == blamed.Call && o.Pointer < blamed.Pointer)
 		if isPreferred && isToBlame(o) {
 			blamed = &o
 		}
 	}
 	if blamed != nil {
-		f.Operation, f.Webhook = blamed, blamed.Call.Webhook
-		f.blamedField = cmp.Or(f.blamedField, blamed.path.Field().Pointer())
+		d.Operation, d.Webhook = blamed, blamed.Call.Webhook
+		d.blamedField = cmp.Or(d.blamedField, blamed.path.Field().Pointer())
 	}
-	return f
+	return d
 }
 
-// BlameRejection returns f with Operation set to the patch operation that makes the API server
+// BlameRejection returns d with Operation set to the patch operation that makes the API server
 // reject the request, if it can identify one. It repeats the request with only the first n
 // operations, in a fixed order, and searches for the smallest n that causes the rejection.
-func (p *Pass) BlameRejection(f Finding) Finding {
-	rejected := f.Result
+func (p *Pass) BlameRejection(d Diagnostic) Diagnostic {
+	rejected := d.Result
 	if !rejected.patchesApply() {
-		return f.blaming(func(o Operation) bool { return o.Err != nil })
+		return d.blaming(func(o Operation) bool { return o.Err != nil })
 	}
 	targets := rejected.targets()
 	withFirst := func(n int) *Result {
@@ -70,30 +70,30 @@ func (p *Pass) BlameRejection(f Finding) Finding {
 	}
 	added := reasonsOf(rejected).Difference(reasonsOf(withFirst(0))).UnsortedList()
 	if len(added) == 0 || len(targets) == 0 {
-		return f
+		return d
 	}
 	i := sort.Search(len(targets)-1, func(i int) bool { return reasonsOf(withFirst(i + 1)).HasAny(added...) })
 	isValidated := withFirst(i).Allowed() || len(withFirst(i).Causes) > 0
 	if !isValidated { // the request failed before validation, which may hide the same error
-		return f
+		return d
 	}
 	alike := slices.DeleteFunc(slices.Clone(rejected.Operations()), func(o Operation) bool {
 		return o.target() != targets[i]
 	})
 	// If the patch writes this field in several list items, blame only an item that the error
 	// names.
-	return f.blaming(func(o Operation) bool {
+	return d.blaming(func(o Operation) bool {
 		return o.target() == targets[i] && (len(alike) == 1 || slices.ContainsFunc(rejected.InvalidFields(), o.changes))
 	})
 }
 
-// WithoutFaultyOperations returns a control for f, a result of [Pass.BlameRejection], in which the
+// WithoutFaultyOperations returns a control for d, a result of [Pass.BlameRejection], in which the
 // patches lack the operations that the API server rejects. It can take several requests, because one
 // error can hide another. The API server rejects the control too if some operations remain unknown.
-func (p *Pass) WithoutFaultyOperations(f Finding) *Result {
-	r, step, faulty := f.Result, f.Result.Step, sets.New[string]()
-	if f.Operation != nil {
-		faulty.Insert(f.Operation.target())
+func (p *Pass) WithoutFaultyOperations(d Diagnostic) *Result {
+	r, step, faulty := d.Result, d.Result.Step, sets.New[string]()
+	if d.Operation != nil {
+		faulty.Insert(d.Operation.target())
 	}
 	for r.Rejected() {
 		faulty.Insert(r.faultyTargets()...)

@@ -149,7 +149,8 @@ func TestFailureOfTheAPIServerIsAGap(t *testing.T) {
 }
 
 func TestUnconfirmedGapDoesNotRepeatAFinding(t *testing.T) {
-	seen, other := check.Finding{Check: allows(), CausePart: "seen"}, check.Finding{Check: allows(), Message: "other"}
+	seen := check.Finding{Check: allows(), Diagnostic: check.Diagnostic{CausePart: "seen"}}
+	other := check.Finding{Check: allows(), Diagnostic: check.Diagnostic{Message: "other"}}
 	s := check.Summary{Check: allows(), Findings: []check.Finding{seen}, Unconfirmed: []check.Finding{seen}}
 	if gap := s.Gap(); !gap.FromFinding {
 		t.Errorf("got %+v, want a gap that follows from the finding", gap)
@@ -161,7 +162,8 @@ func TestUnconfirmedGapDoesNotRepeatAFinding(t *testing.T) {
 }
 
 func TestUnconfirmedGapNamesNoField(t *testing.T) {
-	f := check.Finding{Check: allows(), KeyPart: "Widget update spec.size", Field: "spec.size"}
+	f := check.Finding{Check: allows()}
+	f.KeyPart, f.Field = "Widget update spec.size", "spec.size"
 	s := check.Summary{Check: allows(), Unconfirmed: []check.Finding{f}}
 	if gap := s.Gap(); !strings.HasSuffix(gap.Key, " Widget update") {
 		t.Errorf("got the key %q, which the next run may not have", gap.Key)
@@ -233,7 +235,7 @@ func TestOnlyItsOwnFindingExplainsASkip(t *testing.T) {
 		"a failure for another request": {check.Annotating(creation.Body), reports.LevelFailure, true},
 	} {
 		reporting := &check.Check{Scope: check.Samples, Run: func(p *check.Pass) check.Outcome {
-			return check.Failed(check.Finding{Result: p.Do(test.step), Level: test.level})
+			return check.Failed(check.Diagnostic{Result: p.Do(test.step), Level: test.level})
 		}}
 		tested := &fake{denies: func(check.Object) bool { return true }}
 		got := run(t, tested, check.Options{Checks: []*check.Check{skipping, reporting}, Inputs: 2})
@@ -382,7 +384,7 @@ func TestNoteDoesNotHideAnUnconfirmedFinding(t *testing.T) {
 	tested.denies = func(check.Object) bool { return tested.requests == 1 }
 	c := allows()
 	c.Run = func(p *check.Pass) check.Outcome {
-		return check.Join(allows().Run(p), check.Failed(check.Finding{KeyPart: "always", Level: reports.LevelNote}))
+		return check.Join(allows().Run(p), check.Failed(check.Diagnostic{KeyPart: "always", Level: reports.LevelNote}))
 	}
 	if got := run(t, tested, check.Options{Checks: []*check.Check{c}}); got.Gap().Reason == "" {
 		t.Errorf("got %+v, want a gap", got)

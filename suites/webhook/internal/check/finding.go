@@ -12,11 +12,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
-// Finding is one reason why a rule is broken.
-type Finding struct {
+// Diagnostic is what a check says about one reason why its rule is broken. [Run] makes a [Finding]
+// of it.
+type Diagnostic struct {
 	// Webhook is the webhook to blame. The default is the webhook that decided Result.
 	Webhook *installation.Webhook
-	// KeyPart is the part of Key that the check supplies to tell its findings apart. Baselines
+	// KeyPart is the part of [Finding.Key] that the check supplies to tell its findings apart. Baselines
 	// store the key, so it must contain only ids and field paths. The default is the step id of
 	// Result, or else Path.
 	KeyPart string
@@ -32,7 +33,7 @@ type Finding struct {
 	// Field and Version are the field path and the API version in which the bug shows. If the check
 	// is keyed by input, Field defaults to the first edited field.
 	Field, Version string
-	// Operation is the JSON patch operation that causes the finding, or nil; see [Finding.Blame].
+	// Operation is the JSON patch operation that causes the finding, or nil; see [Diagnostic.Blame].
 	Operation *Operation
 	// Change is the wrong change of the object, if the finding is about one.
 	Change edit.Change
@@ -44,9 +45,8 @@ type Finding struct {
 	// StackTraces are the stack traces that show the bug. By default, they come from the failed
 	// call of Result.
 	StackTraces stacktrace.List
-	// Position and Path locate the problem in a manifest.
-	Position tree.Position
-	Path     string
+	// Path is the field of a manifest that has the problem, if there is one; see [FailedAt].
+	Path string
 	// IsCertain means that Run accepts the finding without running the check again, because a
 	// confirmation is unnecessary or the bug makes it impossible.
 	IsCertain bool
@@ -60,21 +60,42 @@ type Finding struct {
 	ShowsRegression bool
 	// IsAboutRun marks a note that says more about the run than about the webhook.
 	IsAboutRun bool
-	// isFlaky means that only some repetitions have shown the finding.
-	isFlaky bool
 
-	// Check, Origin and Input are set by Run. Origin is the check that made the request.
+	// blamedField names the field for which Operation is blamed. Unlike the operation itself, it does
+	// not depend on the order of the patch.
+	blamedField string
+}
+
+// Finding is a Diagnostic with its position, and with what the run knows about it.
+type Finding struct {
+	Diagnostic
+	// Check has reported the finding, and Origin is the check that made the request.
 	Check, Origin *Check
 	Input         Input
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
 
-	// blamedField names the field for which Operation is blamed. Unlike the operation itself, it does
-	// not depend on the order of the patch.
-	blamedField string
-	symptom     symptom
-	impliedBy   *Finding // see Check.ImpliedBy
+	position tree.Position
+	// isFlaky means that only some repetitions have shown the finding.
+	isFlaky   bool
+	symptom   symptom
+	impliedBy *Finding // see Check.ImpliedBy
 }
+
+// newFinding returns a finding at a position. If that is zero, it is at its webhook, or else at the
+// file that names the manifests.
+func newFinding(tested UnderTest, at tree.Position, d Diagnostic) Finding {
+	if d.Webhook != nil {
+		at = cmp.Or(at, d.Webhook.Position)
+	}
+	if at == (tree.Position{}) {
+		at.File = tested.Environment().ManifestsFrom
+	}
+	return Finding{Diagnostic: d, position: at}
+}
+
+// Position returns the place in the user's files that the finding is about.
+func (f Finding) Position() tree.Position { return f.position }
 
 // Cause returns a string that is equal for all findings of one bug, so that reports can show them
 // as one. The findings may come from different checks, because a single patch operation, crash or

@@ -196,7 +196,7 @@ func TestBlameAfterAnInsertion(t *testing.T) {
 	}
 	blamed := map[string]int{}
 	for _, change := range call.Changes() {
-		blamed[change.String()] = Finding{Result: &Result{Calls: []*Call{call}}}.Blame(change).Operation.Index
+		blamed[change.String()] = Diagnostic{Result: &Result{Calls: []*Call{call}}}.Blame(change).Operation.Index
 	}
 	gomega.NewWithT(t).Expect(blamed).To(gomega.Equal(map[string]int{
 		`containers gets an item: {"env":[{"name":"B"}],"name":"sidecar"}`: 0,
@@ -223,7 +223,7 @@ func TestBlamedFieldHasNoIndexes(t *testing.T) {
 				Allowed: true, Patch: []byte(`[{"op": "add", "path": "` + pointer + `", "value": "new"}]`),
 			},
 		}
-		f := Finding{Result: &Result{Calls: []*Call{call}}}
+		f := Diagnostic{Result: &Result{Calls: []*Call{call}}}
 		ofChange := f.Blame(call.Changes()[0]).blamedField
 		ofOperation := f.blaming(func(Operation) bool { return true }).blamedField
 		if ofChange != want || ofOperation != want {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -27,9 +28,11 @@ const (
 type part struct {
 	state state
 	// tested is the name of a webhook or a sample, or wholeRule. It is empty until For or conclude sets it.
-	tested  string
-	why     reports.Gap
-	finding Finding
+	tested string
+	why    reports.Gap
+	// diagnostic and its position are set if the state is failed.
+	diagnostic Diagnostic
+	position   tree.Position
 }
 
 // wholeRule takes the place of a webhook's name in part.tested if the requests of a check reached
@@ -46,12 +49,17 @@ func Passed(evidence ...*Result) Outcome {
 	return Outcome{[]part{{state: passed}}}
 }
 
-// Failed means that the rule is broken.
-func Failed(f Finding) Outcome { return Outcome{[]part{{state: failed, finding: f}}} }
+// Failed means that the rule is broken. The finding points at the webhook that is to blame.
+func Failed(d Diagnostic) Outcome { return FailedAt(tree.Position{}, d) }
+
+// FailedAt is like Failed for a finding that points at a field of a manifest, or at a sample.
+func FailedAt(position tree.Position, d Diagnostic) Outcome {
+	return Outcome{[]part{{state: failed, diagnostic: d, position: position}}}
+}
 
 // Failedf means that a request breaks the rule.
 func Failedf(r *Result, format string, args ...any) Outcome {
-	return Failed(Finding{Result: r, Message: fmt.Sprintf(format, args...)})
+	return Failed(Diagnostic{Result: r, Message: fmt.Sprintf(format, args...)})
 }
 
 // NotApplicable means that the rule says nothing about the input. If a request that the rule needs
@@ -115,7 +123,7 @@ func (o Outcome) HasFailed() bool {
 // HasMoreThanNotes reports whether the outcome has a finding whose own level is not that of a note.
 func (o Outcome) HasMoreThanNotes() bool {
 	return slices.ContainsFunc(o.parts, func(p part) bool {
-		return p.state == failed && p.finding.Level != reports.LevelNote
+		return p.state == failed && p.diagnostic.Level != reports.LevelNote
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
@@ -94,24 +95,24 @@ func (p *Pass) Diff(from, to Object) []edit.Change {
 	return p.redactor.Diff(p.SchemaOf(from), from, to)
 }
 
-// report fills in the defaults and the key of a finding, and adds it to the findings for the
-// current input.
-func (p *Pass) report(f Finding) {
+// report fills in the defaults of a diagnostic, and adds its finding to those for the current input.
+func (p *Pass) report(at tree.Position, d Diagnostic) {
+	d.NeedsWholeRun = d.NeedsWholeRun || p.origin.isReplay
+	if d.Message != "" && d.Reason != "" {
+		d.Message += ": "
+	}
+	d.Message = strings.TrimSuffix(d.Message+d.Reason, ": ") // the message of a webhook can be empty
+	if r := d.Result; r != nil {
+		d.KeyPart, d.CausePart = cmp.Or(d.KeyPart, r.ID), cmp.Or(d.CausePart, r.ID)
+		if c := r.Deciding(); d.Webhook == nil && c != nil {
+			d.Webhook = c.Webhook
+		}
+		if c := r.FailedCall(); c != nil && d.Operation == nil && (c.Webhook == d.Webhook || c.Webhook.IsConversion) {
+			d.StackTraces = c.StackTraces
+		}
+	}
+	f := newFinding(p.UnderTest, at, d)
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
-	f.NeedsWholeRun = f.NeedsWholeRun || p.origin.isReplay
-	if f.Message != "" && f.Reason != "" {
-		f.Message += ": "
-	}
-	f.Message = strings.TrimSuffix(f.Message+f.Reason, ": ") // the message of a webhook can be empty
-	if r := f.Result; r != nil {
-		f.KeyPart, f.CausePart = cmp.Or(f.KeyPart, r.ID), cmp.Or(f.CausePart, r.ID)
-		if c := r.Deciding(); f.Webhook == nil && c != nil {
-			f.Webhook = c.Webhook
-		}
-		if c := r.FailedCall(); c != nil && f.Operation == nil && (c.Webhook == f.Webhook || c.Webhook.IsConversion) {
-			f.StackTraces = c.StackTraces
-		}
-	}
 	f.KeyPart, f.symptom = cmp.Or(f.KeyPart, f.Path), symptomOf(f)
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
 		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
@@ -134,7 +135,7 @@ func (p *Pass) conclude(o Outcome) {
 	}
 	for _, part := range o.parts {
 		if part.state == failed {
-			p.report(part.finding)
+			p.report(part.position, part.diagnostic)
 		}
 		if part.tested != "" {
 			p.count(part)

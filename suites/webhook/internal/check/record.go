@@ -154,7 +154,7 @@ func (r *run) reportUnexplained() Summary {
 	seen := slices.Concat(slices.Collect(maps.Values(r.seen))...) // includes those that were dropped as duplicates
 	all := func(s *Summary) []Finding { return slices.Concat(seen, s.Unconfirmed, s.Races) }
 	for _, wrong := range r.callLog.wrong {
-		f := callWarning(rest.Check, wrong)
+		f := r.callWarning(rest.Check, wrong)
 		if !f.isCoveredBy(rest.Findings) && !r.hasFinding(wrong, all) {
 			rest.Findings = append(rest.Findings, f)
 		}
@@ -162,7 +162,7 @@ func (r *run) reportUnexplained() Summary {
 	for _, e := range r.callLog.waived {
 		message := fmt.Sprintf("%s failed, but %s; the first error: %s",
 			reports.Count(e.count, "call"), e.first.Assessment().waiver(), e.first.Failure())
-		rest.Findings = append(rest.Findings, callFinding(rest.Check, e.first, message))
+		rest.Findings = append(rest.Findings, r.callFinding(rest.Check, e.first, message))
 	}
 	return rest
 }
@@ -203,8 +203,8 @@ func (r *run) replay(wrong *Result) {
 }
 
 // callWarning returns the finding for a wrong response that no check reports.
-func callWarning(c *Check, wrong *Result) Finding {
-	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
+func (r *run) callWarning(c *Check, wrong *Result) Finding {
+	f := r.callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
 	f.Level = reports.LevelWarning
 	if wrong.Assessment() == OwnRequest {
 		f.Message = "the webhook crashes for an API request that its own process sent: " + wrong.Failure()
@@ -212,12 +212,14 @@ func callWarning(c *Check, wrong *Result) Finding {
 	return f
 }
 
-func callFinding(c *Check, r *Result, message string) Finding {
-	h := failureOf(r).webhook
-	suffix := " " + string(r.Assessment())
-	return Finding{
-		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
-		Key: h.String() + suffix, CausePart: h.Handler() + suffix,
-		StackTraces: r.failedStackTraces(), symptom: r.crashSymptom(),
-	}
+func (r *run) callFinding(c *Check, failed *Result, message string) Finding {
+	h := failureOf(failed).webhook
+	suffix := " " + string(failed.Assessment())
+	f := newFinding(r.tested, h.Position, Diagnostic{
+		Result: failed, Webhook: h, Message: message, NeedsWholeRun: true, CausePart: h.Handler() + suffix,
+		StackTraces: failed.failedStackTraces(),
+	})
+	f.Check, f.Origin, f.Input = c, c, failed.Input
+	f.Key, f.symptom = h.String()+suffix, failed.crashSymptom()
+	return f
 }

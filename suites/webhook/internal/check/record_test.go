@@ -44,9 +44,9 @@ func TestNoteDoesNotHideARecordedFailure(t *testing.T) {
 	observer := &check.Check{Scope: check.Samples, Requests: func(*check.Pass) {}}
 	observer.Observe = func(_ *check.Pass, r *check.Result) check.Outcome {
 		if r.IsFromSchema() {
-			return check.Failed(check.Finding{Result: r, KeyPart: "generated", Level: reports.LevelNote})
+			return check.Failed(check.Diagnostic{Result: r, KeyPart: "generated", Level: reports.LevelNote})
 		}
-		return check.Failed(check.Finding{Result: r, KeyPart: "written"})
+		return check.Failed(check.Diagnostic{Result: r, KeyPart: "written"})
 	}
 	sender := &check.Check{Scope: check.Samples, Run: func(p *check.Pass) check.Outcome {
 		for range 30 { // more than a run keeps for one failure

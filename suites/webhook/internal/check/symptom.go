@@ -117,7 +117,9 @@ func (s symptom) checksum() uint32 {
 }
 
 // crashSymptom returns the symptom of the call that got no valid response.
-func (r *Result) crashSymptom() symptom { return symptomOf(Finding{Result: r, Reason: r.Problem}) }
+func (r *Result) crashSymptom() symptom {
+	return symptomOf(Finding{Diagnostic: Diagnostic{Result: r, Reason: r.Problem}})
+}
 
 // crashSymptom is equal for the findings of all checks about one crash. It is empty if the message
 // varies by itself.

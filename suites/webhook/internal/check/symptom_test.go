@@ -5,7 +5,7 @@ import "testing"
 func TestMessagesOfOneBug(t *testing.T) {
 	symptomFor := func(name, message string) symptom {
 		r := &Result{Step: Creation(Object{"metadata": Object{"name": name}})}
-		return symptomOf(Finding{Result: r, Reason: message})
+		return symptomOf(Finding{Diagnostic: Diagnostic{Result: r, Reason: message}})
 	}
 	for _, test := range []struct {
 		name, message, otherName, otherMessage string

@@ -53,6 +53,8 @@ type Environment struct {
 	Webhooks []*installation.Webhook
 	// Manifests are the objects of the installation.
 	Manifests []manifest.Object
+	// ManifestsFrom is the file that names the manifests, or "" if there is none.
+	ManifestsFrom string
 	// HasOwnCluster means that the webhook was already running, so it cannot read the objects on
 	// Gatehouse's API server.
 	HasOwnCluster bool

@@ -98,8 +98,8 @@ func survivesStorage(p *pass) check.Outcome {
 		return check.Join(check.Passed(), check.Each(lost, func(c edit.Change) check.Outcome {
 			field := c.Path.Field().String()
 			name := resource.CRD.Name
-			return check.Failed(check.Finding{
-				Result: read, Position: s.Position, Field: field, Version: resource.Version,
+			return check.FailedAt(s.Position, check.Diagnostic{
+				Result: read, Field: field, Version: resource.Version,
 				KeyPart: fmt.Sprint(name, " ", resource.Version, " ", field), CausePart: name,
 				Message: fmt.Sprintf("the CRD %s has no conversion, so %s is lost when %s is stored", name, c.Path, s),
 			})

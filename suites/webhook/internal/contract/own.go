@@ -52,13 +52,13 @@ func answersOwnRequests(p *pass) check.Outcome {
 		return created
 	})
 	if ending, last := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
-		return check.Failed(check.Finding{
+		return check.FailedAt(p.Sample.Position, check.Diagnostic{
 			Result:      &check.Result{Step: step, LastOutput: last, Defect: check.EndsProcess},
 			StackTraces: stacktrace.Find(output()),
-			KeyPart:     "stored " + check.KindItem(p.ResourceOf(p.Sample.Object)).Name, Position: p.Sample.Position,
-			Message: "the webhook allows the object, but when it is stored, " + ending,
-			Effect:  "The process ends again after each restart, so the webhook answers no review.",
-			Fix:     "Fix the controller in the webhook's process, or make the webhook deny the object.",
+			KeyPart:     "stored " + check.KindItem(p.ResourceOf(p.Sample.Object)).Name,
+			Message:     "the webhook allows the object, but when it is stored, " + ending,
+			Effect:      "The process ends again after each restart, so the webhook answers no review.",
+			Fix:         "Fix the controller in the webhook's process, or make the webhook deny the object.",
 		})
 	}
 	if created.Object == nil {
@@ -66,12 +66,12 @@ func answersOwnRequests(p *pass) check.Outcome {
 	}
 	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {
 		if r.Denied() {
-			return check.Failed(check.Finding{
+			return check.Failed(check.Diagnostic{
 				Result: r, Level: reports.LevelWarning, KeyPart: r.ID + " denied", IsCertain: true,
 				Message: "the webhook denies a write request that its own process sent", Reason: r.Reason(),
 			})
 		}
-		return check.Failed(check.Finding{
+		return check.Failed(check.Diagnostic{
 			Result: r, IsCertain: true,
 			Message: "the webhook crashes for an API request that its own process sent", Reason: r.Problem,
 		})

@@ -74,12 +74,12 @@ func shutsDownGracefully(p *pass) check.Outcome {
 }
 
 // finding describes a shutdown in which a review has failed.
-func (s shutdown) finding() check.Finding {
+func (s shutdown) finding() check.Diagnostic {
 	switch {
 	case s.whole.code != http.StatusOK:
-		return check.Finding{Message: s.whole.describe("a review in progress that was sent completely")}
+		return check.Diagnostic{Message: s.whole.describe("a review in progress that was sent completely")}
 	case s.hasClosedPort && s.halfSent.isPending: // the server waits for its handlers, but reads no more
-		return check.Finding{
+		return check.Diagnostic{
 			Level: reports.LevelNote, KeyPart: "half-sent", IsCertain: true,
 			Message: "after SIGTERM, the server closes its port and waits, but does not promptly answer a review " +
 				"whose second half arrives after the signal",
@@ -87,7 +87,7 @@ func (s shutdown) finding() check.Finding {
 			Fix:    "Delay the signal with a preStop hook, so that API servers have stopped sending reviews.",
 		}
 	}
-	return check.Finding{Message: s.halfSent.describe("a review in progress whose second half arrives after the signal")}
+	return check.Diagnostic{Message: s.halfSent.describe("a review in progress whose second half arrives after the signal")}
 }
 
 func (r reply) describe(review string) string {

@@ -78,7 +78,7 @@ func agree(a, b *check.Result, otherwise string) check.Outcome {
 	}
 	if a.Denied() && b.Allowed() {
 		message := "the webhook denies this request, but allows it " + otherwise
-		return check.Failed(check.Finding{Result: a, CausePart: otherwise, Message: message, Reason: a.Reason()})
+		return check.Failed(check.Diagnostic{Result: a, CausePart: otherwise, Message: message, Reason: a.Reason()})
 	}
 	return check.Passed(a, b)
 }

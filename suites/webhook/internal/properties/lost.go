@@ -71,7 +71,7 @@ func losesEntry(path edit.Path, sent, result object) bool {
 }
 
 // add records that a finding is about a lost field, whose path its KeyPart must contain.
-func (l *lostFields) add(lost lostField, f check.Finding) {
+func (l *lostFields) add(lost lostField, f check.Diagnostic) {
 	if l.isComplete {
 		return
 	}

@@ -21,7 +21,7 @@ import (
 
 func messageChecks() []*check.Check {
 	const source = "k8s.io/api admission/v1 AdmissionResponse."
-	newCheck := func(find func(*check.Result, *check.Call) []check.Finding, rule reports.Rule) *check.Check {
+	newCheck := func(find func(*check.Result, *check.Call) []check.Diagnostic, rule reports.Rule) *check.Check {
 		observe := func(_ *check.Pass, r *check.Result) check.Outcome {
 			outcome := check.Join(check.Passed(r), check.Unanswered(r))
 			for _, c := range r.Calls {
@@ -72,11 +72,11 @@ func messageChecks() []*check.Check {
 	}
 }
 
-func problem(id, format string, args ...any) check.Finding {
-	return check.Finding{KeyPart: id, CausePart: id, Message: fmt.Sprintf(format, args...)}
+func problem(id, format string, args ...any) check.Diagnostic {
+	return check.Diagnostic{KeyPart: id, CausePart: id, Message: fmt.Sprintf(format, args...)}
 }
 
-func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
+func disclosedSecrets(r *check.Result, c *check.Call) []check.Diagnostic {
 	if r.Sent["kind"] != "Secret" {
 		return nil
 	}
@@ -89,32 +89,32 @@ func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
 		const minBytes = 6 // a text may contain shorter values by coincidence
 		isSecret := len(value) >= minBytes && !strings.Contains(identity, string(value))
 		if isSecret && (strings.Contains(texts, string(value)) || strings.Contains(texts, encoded)) {
-			return []check.Finding{problem("value", "the response contains the value of data[%s]", key)}
+			return []check.Diagnostic{problem("value", "the response contains the value of data[%s]", key)}
 		}
 	}
 	return nil
 }
 
-func denialProblems(r *check.Result, c *check.Call) []check.Finding {
+func denialProblems(r *check.Result, c *check.Call) []check.Diagnostic {
 	switch status := c.Status(); {
 	case c != r.Denial:
 	case strings.TrimSpace(status.Message) == "":
-		return []check.Finding{
+		return []check.Diagnostic{
 			problem("message", `the denial has no message: users see only "denied the request without explanation"`),
 		}
 	case c.HasServerError():
 		f := problem("code", "the webhook denies the request with code %d", status.Code)
 		f.Reason = status.Message
-		return []check.Finding{f}
+		return []check.Diagnostic{f}
 	}
 	return nil
 }
 
 // warningProblems finds the warnings that API servers drop. If all together are too long, they cut
 // each one, and drop those after the limit; see k8s.io/apiserver/pkg/endpoints/filters.
-func warningProblems(_ *check.Result, c *check.Call) []check.Finding {
+func warningProblems(_ *check.Result, c *check.Call) []check.Diagnostic {
 	const maxTotal, cutAt = 4096, 256 // characters
-	var found []check.Finding
+	var found []check.Diagnostic
 	seen, total, totalIfCut := sets.New(""), 0, 0
 	for i, redacted := range c.Warnings() {
 		switch warning := c.Response.Warnings[i]; {
@@ -134,8 +134,8 @@ func warningProblems(_ *check.Result, c *check.Call) []check.Finding {
 	return found
 }
 
-func annotationProblems(_ *check.Result, c *check.Call) []check.Finding {
-	var found []check.Finding
+func annotationProblems(_ *check.Result, c *check.Call) []check.Diagnostic {
+	var found []check.Diagnostic
 	for _, key := range slices.Sorted(maps.Keys(c.Response.AuditAnnotations)) {
 		if len(validation.IsQualifiedName(c.Webhook.Name+"/"+key)) > 0 {
 			found = append(found, problem("key", "the API server ignores the audit annotation %q: invalid key", key))

@@ -53,7 +53,7 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 		before := afterPeer(p, slices.Concat(metadata, containers))
 		var note check.Outcome
 		if !isComparable(before) && !before.HasCrashed() && len(containers) > 0 {
-			note = check.Failed(check.Finding{
+			note = check.Failed(check.Diagnostic{
 				Result: before, Level: reports.LevelNote, KeyPart: "containers",
 				Message: "the simulated webhook adds only metadata, because its containers are not allowed: " +
 					before.ReasonWithoutName(),

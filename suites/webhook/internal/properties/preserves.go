@@ -197,7 +197,7 @@ func isExplicitZero(value any) bool { return value == false || value == int64(0)
 // ofZero adjusts the level and the fix of a finding about a lost zero value in a custom resource or
 // in metadata. The finding becomes a note, because only the controller's code shows whether an
 // absent field means the same. It becomes a warning if 0 or false was replaced by another value.
-func ofZero(f check.Finding, change edit.Change) check.Finding {
+func ofZero(f check.Diagnostic, change edit.Change) check.Diagnostic {
 	f.Level, f.KeyPart = reports.LevelNote, f.KeyPart+" zero"
 	f.Fix = "Nothing, if an absent field means the same. Otherwise, keep the value: in Go, make the field a pointer."
 	if !change.IsRemoval() && isExplicitZero(change.Old) {
@@ -295,7 +295,7 @@ func addSingleEntries(o *check.Operation) string {
 		"map, and /- to a list."
 }
 
-func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Finding {
+func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Diagnostic {
 	f := fieldFinding(e.Result, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
 	f = f.Blame(change)
 	if !change.IsRemoval() {
@@ -323,9 +323,9 @@ func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Find
 	return f
 }
 
-func fieldFinding(r *check.Result, change edit.Change, message string) check.Finding {
+func fieldFinding(r *check.Result, change edit.Change, message string) check.Diagnostic {
 	field := change.Path.Field().String()
-	return check.Finding{Result: r, KeyPart: fmt.Sprint(r.Body["kind"], " ", field), Field: field, Message: message}
+	return check.Diagnostic{Result: r, KeyPart: fmt.Sprint(r.Body["kind"], " ", field), Field: field, Message: message}
 }
 
 func preservesValues(p *check.Pass, r *check.Result) check.Outcome {

@@ -21,7 +21,7 @@ import (
 // that depend on it can still be created.
 func createReaders(p *check.Pass) check.Outcome {
 	if base := p.Base(); !p.IsEdited() && !base.Allowed() {
-		return check.Failed(check.Finding{
+		return check.Failed(check.Diagnostic{
 			Result: base, Level: reports.LevelNote, IsCertain: true,
 			Message: fmt.Sprintf("the webhook reads %s, but users cannot create it: %s", p.Sample, base.Failure()),
 			Effect:  "Gatehouse tries only allowed variations, so it tried few or no variations of this object.",
@@ -84,7 +84,7 @@ func isFirstRemoval(in check.Input) bool {
 func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outcome {
 	failed := func(webhook *installation.Webhook, problem, reason string) check.Outcome {
 		id := fmt.Sprint(r.Body["kind"], " ", problem)
-		return check.Failed(check.Finding{
+		return check.Failed(check.Diagnostic{
 			Result: r, Webhook: webhook, KeyPart: id, CausePart: id, Reason: reason,
 			Message: fmt.Sprintf("%s is allowed, but then the %s cannot be created", v.Input, r.Body["kind"]),
 		})

@@ -23,7 +23,7 @@ func hiddenVariables(r *check.Result) check.Outcome {
 	return check.Each(environmentsIn(r.Sent, nil), func(sent environment) check.Outcome {
 		field := sent.path.Field().String()
 		return check.Each(sent.hiddenIn(sent.after(r.Mutated)), func(name string) check.Outcome {
-			f := check.Finding{
+			f := check.Diagnostic{
 				Result: r, Webhook: r.Patcher().Webhook, Level: reports.LevelWarning, Field: field,
 				KeyPart: fmt.Sprintf("%s %s %s hidden", r.Body["kind"], field, name), CausePart: "hidden",
 				Message: fmt.Sprintf("the user has set the variable %s in %s, and the patch defines it again",

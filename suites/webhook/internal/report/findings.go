@@ -10,7 +10,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -75,7 +74,7 @@ func (b *builder) otherBugs(findings []check.Finding, index int) (evidence []rep
 func newFinding(w *undertest.Webhook, f check.Finding) reports.Finding {
 	redact := w.Redactor().ServerText // for the paths in a patch
 	finding := reports.Finding{
-		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Fix: f.Fix,
+		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position(), Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
 		Rank: f.Rank(), AboutRun: f.IsAboutRun, Input: inputOf(f), IsSporadic: f.IsSporadic(),
 	}
@@ -92,15 +91,12 @@ func newFinding(w *undertest.Webhook, f check.Finding) reports.Finding {
 	}
 	if f.Webhook != nil {
 		finding.Item = check.WebhookItem(f.Webhook)
-		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
 	}
 	if f.Check.ID == properties.SamplesRule && f.Level == reports.LevelNote { // one line can then name several samples
 		finding.Item = cmp.Or(f.Input.Sample.Workload, f.Input.Sample).Item()
 	}
-	config := manifest.Position{File: w.Config.ManifestsFrom}
-	finding.Position = cmp.Or(finding.Position, config)
 	if finding.Position.IsGenerated() {
-		finding.Source = config.File
+		finding.Source = w.Config.ManifestsFrom
 	}
 	if f.Result.IsUntrusted() {
 		finding.Fix = f.Result.FixForCertificate()
