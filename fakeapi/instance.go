@@ -95,8 +95,10 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	if err != nil {
 		return nil, nil, fmt.Errorf("options: Audit.Policy: %w", err)
 	}
-	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.DialWebhook}
-	resolver.OnlyAddresses = s.options.Admission.OnlyServiceAddresses
+	resolver := services.Resolver{
+		Addresses: s.options.ServiceAddresses, OnlyAddresses: s.options.Admission.OnlyServiceAddresses,
+		Dial: s.options.DialWebhook, Handlers: s.options.Admission.Handlers,
+	}
 	registryOptions := registry.Options{
 		OnlyAPIServer: s.options.API.WithoutControllerManager,
 		Store:         s.store, RuntimeConfig: s.options.API.RuntimeConfig,

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"net/http"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/audit"
@@ -63,6 +64,11 @@ type Admission struct {
 	// Options.ServiceAddresses, also those with a url. See decision.Step.Unreachable. The server then
 	// connects to no other address, so calls of other conversion webhooks fail, and so do redirects.
 	OnlyServiceAddresses bool
+
+	// Handlers maps addresses of the form "host:port" to handlers in this process. A webhook whose url
+	// has such an address is called without a connection, which is faster, but verifies no certificate.
+	// A handler must return when the context of its request is done.
+	Handlers map[string]http.Handler
 
 	// NoSideEffects makes the server tell each webhook that declares side effects that the request is a
 	// dry run. The server itself still stores the object.

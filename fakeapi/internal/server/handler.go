@@ -75,9 +75,13 @@ func NewHandler(stopping context.Context, router *Router, config Config) http.Ha
 
 // withRequestInfo parses the URL of a request and adds the result to the context.
 func withRequestInfo(next http.Handler) http.Handler {
-	return filters.WithRequestInfo(next, &request.RequestInfoFactory{
+	return filters.WithRequestInfo(next, requestInfos())
+}
+
+func requestInfos() *request.RequestInfoFactory {
+	return &request.RequestInfoFactory{
 		APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api"),
-	})
+	}
 }
 
 var (

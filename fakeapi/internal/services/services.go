@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
 
@@ -39,6 +40,8 @@ type Resolver struct {
 	Objects lookup.Objects
 	// Dial connects to webhooks. The default is a net.Dialer.
 	Dial utilnet.DialFunc
+	// Handlers maps "host:port" to a handler that gets the calls of URLs with this host and port.
+	Handlers map[string]http.Handler
 }
 
 var _ webhook.ServiceResolver = Resolver{}

@@ -170,7 +170,7 @@ func (p *Program) startProxy(ctx context.Context) error {
 		return err
 	}
 	p.token, _ = edit.Get(response.Fields(), "status", "token").(string)
-	p.proxy, err = apiproxy.Start(p.api.RESTConfig(), p.token, certificate, p.authority.PEM())
+	p.proxy, err = apiproxy.Start(p.api.FastConfig(), p.token, certificate, p.authority.PEM())
 	if err != nil {
 		return err
 	}
