@@ -140,7 +140,10 @@ var ages = regexp.MustCompile(`"(\d+[smhd])+( ago)?"`)
 
 // Each built-in kind is sent as Kubernetes' handlers send it, in each version and also the second time.
 func TestReadsOfAllKinds(t *testing.T) {
-	server := start(t, withReference(fakeapi.Options{Storage: fakeapi.Storage{Raw: true}}))
+	server := start(t, withReference(fakeapi.Options{
+		Storage: fakeapi.Storage{Raw: true},
+		API:     fakeapi.API{LegacyWorkloads: true, RuntimeConfig: map[string]string{"api/all": "true"}},
+	}))
 	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", gadgetCRD, plainJSON)
 	_, versions, err := clientFor(t, server.RESTConfig()).ServerGroupsAndResources()
 	if err != nil {

@@ -25,8 +25,8 @@ const (
 	// eventBuffer is the number of events that a client can still receive after it stops the watch.
 	eventBuffer = 10
 	// initialBuffer limits the additional room for the first events. The handler flushes the response
-	// whenever the buffer is empty.
-	initialBuffer = 1000
+	// whenever the buffer is empty, but a client that does not read keeps a full one in memory.
+	initialBuffer = 100
 )
 
 // watcher sends the changes of some objects to one client.
