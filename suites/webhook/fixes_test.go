@@ -43,7 +43,8 @@ func TestInjectorAndAPodWithoutContainers(t *testing.T) {
 		false: {"^FAIL": 0, "no API server would accept the request anyway": 1},
 		true:  {"^FAIL": 1, `key: contract.answers .*-spec.volumes$`: 1, "key: .*containers": 0},
 	} {
-		o := podProject(t, "{automountServiceAccountToken: false, volumes: [{name: a}], containers: [{name: a, image: a}]}")
+		o := podProject(t, "{automountServiceAccountToken: false, volumes: [{name: a}], "+
+			"containers: [{name: a, image: a}]}")
 		o.Focus, o.Inputs = "contract.answers$", 30
 		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
 			var pod corev1.Pod

@@ -32,7 +32,8 @@ func (d Diagnostic) Blame(change edit.Change) Diagnostic {
 		}
 	}
 	return d.blaming(func(o Operation) bool { // an operation that adds null has no Changes
-		return len(d.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
+		return len(d.Result.Operations()) == 1 ||
+			(o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
 	})
 }
 

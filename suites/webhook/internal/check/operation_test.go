@@ -227,7 +227,8 @@ func TestBlamedFieldHasNoIndexes(t *testing.T) {
 		ofChange := f.Blame(call.Changes()[0]).blamedField
 		ofOperation := f.blaming(func(Operation) bool { return true }).blamedField
 		if ofChange != want || ofOperation != want {
-			t.Errorf("%s: got %s for the change and %s for the operation, want %s", pointer, ofChange, ofOperation, want)
+			t.Errorf("%s: got %s for the change and %s for the operation, want %s",
+				pointer, ofChange, ofOperation, want)
 		}
 	}
 }

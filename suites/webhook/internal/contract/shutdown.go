@@ -87,7 +87,8 @@ func (s shutdown) finding() check.Diagnostic {
 			Fix:    "Delay the signal with a preStop hook, so that API servers have stopped sending reviews.",
 		}
 	}
-	return check.Diagnostic{Message: s.halfSent.describe("a review in progress whose second half arrives after the signal")}
+	const review = "a review in progress whose second half arrives after the signal"
+	return check.Diagnostic{Message: s.halfSent.describe(review)}
 }
 
 func (r reply) describe(review string) string {

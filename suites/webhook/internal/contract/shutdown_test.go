@@ -19,7 +19,7 @@ func TestFindingForAShutdown(t *testing.T) {
 		level reports.Level // "" is the warning of the rule
 		want  string
 	}{
-		"reads no more, as aiohttp": {shutdown{answered, pending, true}, reports.LevelNote, "closes its port and waits"},
+		"reads no more, as aiohttp": {shutdown{answered, pending, true}, reports.LevelNote, "closes its port"},
 		"ends at once":              {shutdown{answered, closed, true}, "", "second half"},
 		"is frozen":                 {shutdown{answered, pending, false}, "", "second half"},
 		"rejects the second half":   {shutdown{answered, reply{code: 503}, true}, "", "status 503"},

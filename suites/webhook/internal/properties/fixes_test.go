@@ -21,14 +21,15 @@ func TestFixNamesALineOnlyInOwnCode(t *testing.T) {
 		{500, 0, own, "Fix the line"},
 		{503, 0, own, "Fix the line"},
 		{0, check.EndsProcess, own, "Fix the line"},
-		{500, 0, inLibrary, "names only libraries"},
-		{0, check.EndsProcess, inLibrary, "names only libraries"},
+		{500, 0, inLibrary, "names no line"},
+		{0, check.EndsProcess, inLibrary, "names no line"},
 		{503, 0, inLibrary, "raise the limit"},
 		{429, 0, "", "raise the limit"},
 	} {
 		c := &check.Call{StackTraces: stacktrace.Find(test.output)}
 		c.Code = test.code
-		if got := fixForBrokenCall(nil, &check.Result{Broken: c, Defect: test.defect}); !strings.Contains(got, test.want) {
+		got := fixForBrokenCall(nil, &check.Result{Broken: c, Defect: test.defect})
+		if !strings.Contains(got, test.want) {
 			t.Errorf("status %d, %s: got the fix %q, want %q", test.code, test.output, got, test.want)
 		}
 	}

@@ -69,7 +69,11 @@ func (s *Sender) writeOf(r *check.Result, request *admissionv1.AdmissionRequest)
 func (w write) droppedOf(changes []edit.Change) (dropped []check.DroppedField) {
 	for _, change := range changes {
 		for _, field := range change.Path.Leaves(change.New) {
-			if reason, isDropped := w.reasonFor(field, field[len(change.Path):].Get(change.New)); isDropped {
+			value := field[len(change.Path):].Get(change.New)
+			if change.Old != nil && isEmpty(value) && !w.isKnown(field) {
+				continue // the review had a value, so the patch removes a field that the schema does not list
+			}
+			if reason, isDropped := w.reasonFor(field, value); isDropped {
 				dropped = append(dropped, check.DroppedField{Path: field, Reason: reason})
 			}
 		}

@@ -32,6 +32,7 @@ func (f fakeProcess) admitted(context.Context, *check.Sample) Object {
 func TestExplainExits(t *testing.T) {
 	const ending = "the process ends"
 	ends, status := exit{ending: ending}, Object{"phase": "Odd"}
+	inReview := exit{ending: ending, isInReview: true}
 	elsewhere := exit{ending: ending, output: "panic: odd\n\nmain.reconcile()\n\t/src/main.go:7\n"}
 	for name, test := range map[string]struct {
 		process  fakeProcess
@@ -43,7 +44,7 @@ func TestExplainExits(t *testing.T) {
 		"not again":                {fakeProcess{}, unknownCause, false},
 		"also without the status":  {fakeProcess{withStatus: ends, withoutStatus: ends}, unknownCause, false},
 		"for the review too":       {fakeProcess{withStatus: ends, endsForReviews: true}, causedByReview, false},
-		"in a controller's review": {fakeProcess{withStatus: exit{ending: ending, isInReview: true}}, unknownCause, false},
+		"in a controller's review": {fakeProcess{withStatus: inReview}, unknownCause, false},
 		"for a sample's status":    {fakeProcess{withStatus: ends, defaultStatus: status}, unknownCause, false},
 	} {
 		failed := &check.Result{Broken: &check.Call{}}
