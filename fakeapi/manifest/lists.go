@@ -10,7 +10,7 @@ import (
 const droppedObject = "kubectl ignores this object, because it has the field items: remove the field"
 
 // itemsOf returns the items of a List.
-func (d *document) itemsOf(list Object) (objects []Object, _ error) {
+func (d *document) itemsOf(p Parser, list Object) (objects []Object, _ error) {
 	items, isList := list.Object["items"].([]any)
 	if !isList && list.Object["items"] != nil {
 		return nil, d.invalid(list.Line, "items: want a list of objects")
@@ -28,6 +28,9 @@ func (d *document) itemsOf(list Object) (objects []Object, _ error) {
 		if item.GetAPIVersion() == "" && item.GetKind() == "" { // as in a PodList
 			item.SetAPIVersion(list.GetAPIVersion())
 			item.SetKind(strings.TrimSuffix(list.GetKind(), "List"))
+		}
+		if p.OpensReviews {
+			item = item.reviewed()
 		}
 		if item.IsList() {
 			return nil, d.invalid(line, "a List contains another List: want only objects in items")
@@ -67,8 +70,12 @@ func (d *document) itemLines(list Object, count int) []int {
 // elementsOf returns the objects in an array. whole stands for the document.
 func (d *document) elementsOf(p Parser, whole Object, array []any) (objects []Object, _ error) {
 	for i, element := range array {
-		fields, _ := element.(map[string]any)
-		found, err := d.objectsIn(p, whole.Part(fields, strconv.Itoa(i)))
+		fields, isObject := element.(map[string]any)
+		part := whole.Part(fields, strconv.Itoa(i))
+		if !isObject {
+			return nil, d.invalid(part.Line, "an element of the array is not a mapping: want only objects")
+		}
+		found, err := d.objectsIn(p, part)
 		if err != nil {
 			return nil, err
 		}

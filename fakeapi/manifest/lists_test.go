@@ -21,12 +21,15 @@ func TestObjectsInsideADocument(t *testing.T) {
 		both: "Pod a 2 3; Pod b 4 5; ",
 		"- apiVersion: v1\n  kind: Pod\n  metadata: {name: a}": "Pod a 1 3; ",
 		"[" + object("a") + ",\n{}]":                           "f:3: document 1: not a Kubernetes object: it has no apiVersion",
+		"[" + object("a") + ",\n1]":                            "f:3: document 1: an element of the array is not a mapping: want only objects",
 		`[{"op": "add", "path": "/a"}]`:                        "f:1: document 1: not a Kubernetes object: it has no apiVersion",
 
-		review(`"object": ` + object("a")):                    "Pod a 2 3; ",
-		review(`"object": null, "oldObject": ` + object("a")): "Pod a 2 3; ",
-		"[" + review(`"object": `+object("a")) + "]":          "Pod a 2 3; ",
-		review(`"subResource": "scale", "object": {}`):        "AdmissionReview  1 1; ",
+		review(`"object": ` + object("a")):                                                          "Pod a 2 3; ",
+		review(`"object": null, "oldObject": ` + object("a")):                                       "Pod a 2 3; ",
+		"[" + review(`"object": `+object("a")) + "]":                                                "Pod a 2 3; ",
+		review(`"object": {}, "oldObject": ` + object("a")):                                         "Pod a 2 3; ",
+		`{"apiVersion": "v1", "kind": "List", "items": [` + review(`"object": `+object("a")) + "]}": "Pod a 2 3; ",
+		review(`"subResource": "scale", "object": {}`):                                              "AdmissionReview  1 1; ",
 		`{"request": {"kind": {"group": "apps", "version": "v1", "kind": "Deployment"}, ` +
 			`"namespace": "n", "name": "a", "object": {}}}`: "Deployment n/a 1 1; ",
 	} {

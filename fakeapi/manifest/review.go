@@ -20,10 +20,10 @@ func (o Object) reviewed() Object {
 		return value
 	}
 	name := "object"
-	if field(o, "request", name) == nil {
-		name = "oldObject"
-	}
 	fields, hasObject := field(o, "request", name).(map[string]any)
+	if old, _ := field(o, "request", "oldObject").(map[string]any); len(fields) == 0 && len(old) > 0 {
+		name, fields, hasObject = "oldObject", old, true
+	}
 	isReview := o.GetKind() == "AdmissionReview" || o.GetKind() == ""
 	isWhole := slices.Contains([]string{"", "status"}, text("subResource")) // unlike a Scale or an Eviction
 	if !isReview || !hasObject || !isWhole {

@@ -111,6 +111,11 @@ func transcript(r reports.Report, e layout.Entry) string {
 // only smaller bodies, so nothing is cut off.
 const maxBody = 16 << 20
 
+// IsBundle reports whether a path is the directory of a saved Bundle.
+func IsBundle(dir string) bool {
+	return hasMark(filepath.Join(dir, layout.BundleReadme), "^`gatehouse .*` found this on")
+}
+
 // findBundles returns the directories of all bundles in dir, in order. It returns dir itself if
 // that is a bundle.
 func findBundles(dir string) ([]string, error) {
@@ -119,7 +124,7 @@ func findBundles(dir string) ([]string, error) {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		if !hasMark(filepath.Join(name, layout.BundleReadme), "^`gatehouse .*` found this on") {
+		if !IsBundle(name) {
 			return nil
 		}
 		found = append(found, name)

@@ -151,7 +151,7 @@ func TestNoFileIsLost(t *testing.T) {
 			if root == "tests" && dir == "/.hidden/" { // a documented way to leave files out
 				dir = "/"
 			}
-			paths[name] = root + dir + name + pick(".yaml", ".yml", ".json", ".YAML", ".yaml.tmpl", "")
+			paths[name] = root + dir + name + pick(".yaml", ".yml", ".json", ".YAML", ".yaml.tmpl", ".ymal", "")
 			files[paths[name]] = pick(forms...)
 		}
 		report, got := received(t, files)
@@ -188,9 +188,9 @@ func TestUnusedFiles(t *testing.T) {
 			map[string]string{
 				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
 				"s/a_patch.yaml": configMapNamed("a"), "s/ops.yaml": "[{op: add, path: /a}]", "s/values.yaml": "a: b",
-				"s/README.md": "apiVersion: v1\nkind: Pod",
+				"s/README.md": "Try:\n\n    apiVersion: v1\n    kind: Pod\n\nand more", "s/VERSION": "1.0 final",
 			},
-			map[string]int{"^passed": 1, "did not use 4 files": 1},
+			map[string]int{"^passed": 1, "did not use 5 files": 1},
 		},
 		"a variant with the name of a sample is not a patch": {
 			map[string]string{
@@ -218,9 +218,29 @@ func TestUnusedFiles(t *testing.T) {
 			map[string]string{
 				"gatehouse.yaml": inSamples, "s/a.yaml": configMapNamed("a"), "s/b.yaml": "metadata: {name: b}",
 				"s/c.json": `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"subResource": "scale", "object": {}}}`,
-				"s/d.yaml": "cases: [{create: a.yaml}]",
+				"s/d.yaml": "cases: [{create: a.yaml}]", "s/e.yaml": "[{create: a.yaml, expect: denied}]",
+				"s/f.json": `{"operation": "CREATE", "object": {}}`,
 			},
-			map[string]int{"^partial: 3 gaps": 1},
+			map[string]int{"^partial: .* 0 of 5 files": 1},
+		},
+		"webhooks with the name of a checked one, and inside a template": {
+			map[string]string{
+				"gatehouse.yaml":       "{manifests: [m], tests: [test.yaml]}",
+				"m/kustomization.yaml": "resources: [a.yaml, t.yaml]", "m/a.yaml": colors, "m/copy.yaml": colors,
+				"m/b.yaml": strings.Replace(colors, "Validating", "Mutating", 1),
+				"m/c.yaml": strings.Replace(colors, "configmaps", "secrets", 1),
+				"m/t.yaml": `{apiVersion: template.openshift.io/v1, kind: Template, metadata: {name: t}, objects: [
+				  {kind: MutatingWebhookConfiguration, webhooks: [{name: t.example.com, rules: [{resources: [pods]}]}]}]}`,
+			},
+			map[string]int{"^partial: .* 1 of 2 objects and 0 of 2 files": 1, "did not use 1 file": 1},
+		},
+		"objects among the tests with a typo, and with the name of a manifest": {
+			map[string]string{
+				"gatehouse.yaml": "{manifests: [colors.yaml, blue.yaml], tests: [t]}",
+				"t/test.yaml":    "cases: [{create: ../red.yaml, expect: denied}]", "t/a.yaml": configMapNamed("sky"),
+				"t/b.yaml": strings.Replace(configMapNamed("b"), "ConfigMap", "Configmap", 1),
+			},
+			map[string]int{"^partial: 2 gaps": 1},
 		},
 		"two overlays differ in a webhook": {
 			map[string]string{
@@ -315,6 +335,23 @@ func TestWebhooksOfABundle(t *testing.T) {
 	o := project(t, nil, map[string]string{"colors.yaml": strings.Replace(bundle, "[configmaps]", "[configmap]", 1)})
 	o.Focus = "contract.registration.(rules-match|ca-bundle|service)"
 	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL": 1, `colors.yaml:1[48]:`: 1})
+}
+
+func TestSavedFindingsAreNotSamples(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [s], tests: [test.yaml]}",
+		"s/a.yaml":       configMapNamed("a"), "s/b.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: b}, data: {color: red}}",
+	})
+	dir := filepath.Join(filepath.Dir(o.ConfigFile), "s")
+	o.Inputs, o.Failures = webhook.NoInputs, filepath.Join(dir, "out", "failures")
+	first := check(t, o)
+	if err := os.Remove(filepath.Join(dir, "b.yaml")); err != nil || first.Findings[0].Saved.Name == "" {
+		t.Fatalf("got the error %v and\n%s", err, text(first))
+	}
+	if second := check(t, o); second.Verdict != reports.VerdictPassed {
+		t.Errorf("the second run does not pass:\n%s", text(second))
+	}
 }
 
 func TestManifestsWithoutAWebhook(t *testing.T) {

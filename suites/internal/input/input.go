@@ -20,20 +20,30 @@ import (
 // can be sent, but is never a manifest; see [manifest.Object.IsFromReview].
 func Parser() manifest.Parser { return manifest.Parser{ReadsArrays: true, OpensReviews: true} }
 
-// IsSaved reports whether an object was saved from a cluster, as by kubectl get.
-func IsSaved(object edit.Object) bool { return edit.UIDOf(object) != "" || wasStored(object) }
+// ManifestParser is like Parser, for files that have only manifests.
+func ManifestParser() manifest.Parser { return manifest.Parser{ReadsArrays: true} }
 
-// wasStored is like IsSaved, but a uid is not enough: people write one by hand for an owner reference.
-func wasStored(object edit.Object) bool {
-	return !edit.IsZero(edit.Get(object, "metadata", "resourceVersion")) ||
-		!edit.IsZero(edit.Get(object, "metadata", "creationTimestamp"))
+// IsSaved reports whether an object has been in an API server: it has a uid, a resourceVersion or a
+// creation time.
+func IsSaved(o manifest.Object) bool {
+	return has(o, "uid") || has(o, "resourceVersion") || has(o, "creationTimestamp")
+}
+
+// wasStored reports whether controllers may have written to an object. A uid does not show that, because
+// people write one for an owner reference. Nor does the creation time in the review of a creation.
+func wasStored(o manifest.Object) bool {
+	return has(o, "resourceVersion") || (has(o, "creationTimestamp") && !o.IsFromReview())
+}
+
+func has(o manifest.Object, field string) bool {
+	return !edit.IsZero(edit.Get(o.Object, "metadata", field))
 }
 
 // Clean returns an object without what a cluster has written into it, so that it is like the file from
 // which it was created. Defaults and the patches of webhooks stay. It returns an object that was not
 // saved from a cluster as it is.
 func Clean(o manifest.Object) manifest.Object {
-	if !IsSaved(o.Object) {
+	if !IsSaved(o) {
 		return o
 	}
 	var applied edit.Object // what the user meant, if kubectl apply has recorded it
@@ -41,13 +51,14 @@ func Clean(o manifest.Object) manifest.Object {
 	_ = utiljson.Unmarshal([]byte(recorded), &applied) // nil without the annotation
 
 	isMeant := func(path edit.Path) bool { return isApplied(applied, o.Object, path) }
-	paths := slices.DeleteFunc(writtenByCluster(o), isMeant)
-	paths = append(paths, pathsIn("metadata", "uid", "resourceVersion", "creationTimestamp", "generation",
-		"managedFields", "selfLink", "deletionTimestamp", "deletionGracePeriodSeconds")...)
-	paths = append(paths, edit.Path{"metadata", "annotations", corev1.LastAppliedConfigAnnotation})
-	if wasStored(o.Object) {
-		paths = append(paths, edit.Path{"status"})
+	paths := slices.DeleteFunc(writtenInCreation(o), isMeant)
+	if wasStored(o) {
+		paths = slices.Concat(paths, slices.DeleteFunc(writtenLater(o), isMeant), []edit.Path{{"status"}},
+			pathsIn("metadata", "deletionTimestamp", "deletionGracePeriodSeconds"))
 	}
+	paths = append(paths, pathsIn("metadata", "uid", "resourceVersion", "creationTimestamp", "generation",
+		"managedFields", "selfLink")...)
+	paths = append(paths, edit.Path{"metadata", "annotations", corev1.LastAppliedConfigAnnotation})
 	return *o.WithFields(without(o.Object, paths))
 }
 

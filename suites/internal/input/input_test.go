@@ -11,9 +11,9 @@ import (
 
 func parse(t *testing.T, text string) manifest.Object {
 	t.Helper()
-	objects, err := manifest.Parse("file.yaml", []byte("{apiVersion: v1, "+text+"}"))
-	must(t, err)
-	return objects[0]
+	file := input.Parser().Parse("file.yaml", []byte("{apiVersion: v1, "+text+"}"))
+	must(t, file.Err)
+	return file.Objects[0]
 }
 
 func TestClean(t *testing.T) {
@@ -27,9 +27,14 @@ func TestClean(t *testing.T) {
 			`kind: Pod, metadata: {name: a, creationTimestamp: "2026-01-02T15:04:05Z"}, spec: {nodeName: b}, status: {}`,
 			"kind: Pod, metadata: {name: a}",
 		},
-		"a uid alone keeps the status": {
-			"kind: Pod, metadata: {name: a, uid: u}, status: {phase: Running}",
-			"kind: Pod, metadata: {name: a}, status: {phase: Running}",
+		"a uid alone does not show that controllers have written": {
+			"kind: Pod, metadata: {name: a, uid: u, finalizers: [orphan]}, spec: {nodeName: b}, status: {phase: Running}",
+			"kind: Pod, metadata: {name: a, finalizers: [orphan]}, spec: {nodeName: b}, status: {phase: Running}",
+		},
+		"nor does the review of a creation": {
+			`kind: AdmissionReview, request: {object: {apiVersion: v1, kind: Pod, spec: {nodeName: b, priority: 0},
+			 metadata: {name: a, uid: u, creationTimestamp: "2026-01-02T15:04:05Z"}}}`,
+			"kind: Pod, metadata: {name: a}, spec: {nodeName: b}",
 		},
 		"what the user has applied stays": {
 			`kind: Service, spec: {clusterIP: 10.1.2.3, ports: [{port: 1, nodePort: 30001}, {port: 2, nodePort: 30002}]},
@@ -42,7 +47,8 @@ func TestClean(t *testing.T) {
 			"kind: ConfigMap, metadata: {name: a, finalizers: [example.com/a]}",
 		},
 		"a pod after kubectl debug": {
-			"kind: Pod, metadata: {name: a, uid: u}, spec: {containers: [{name: a}], ephemeralContainers: [{name: b}]}",
+			`kind: Pod, metadata: {name: a, resourceVersion: "1"},
+			 spec: {containers: [{name: a}], ephemeralContainers: [{name: b}]}`,
 			"kind: Pod, metadata: {name: a}, spec: {containers: [{name: a}]}",
 		},
 	} {

@@ -11,31 +11,9 @@ import (
 // This file lists what the API server, its admission plugins, the scheduler and the controllers of
 // Kubernetes write into an object. TestCleanUndoesACluster compares it with a real cluster.
 
-// writtenByCluster returns the paths at which a cluster may have written to an object, except for the
-// fields that each object has.
-func writtenByCluster(o manifest.Object) []edit.Path {
-	annotations := pathsIn("metadata.annotations",
-		"autoscaling.alpha.kubernetes.io/conditions", "autoscaling.alpha.kubernetes.io/current-metrics",
-		"deployment.kubernetes.io/desired-replicas", "deployment.kubernetes.io/max-replicas",
-		"deployment.kubernetes.io/revision", "deployment.kubernetes.io/revision-history",
-		"deprecated.daemonset.template.generation", "batch.kubernetes.io/job-tracking",
-		"endpoints.kubernetes.io/last-change-trigger-time", "kubernetes.io/limit-ranger",
-		"kubernetes.io/service-account.uid", "node.alpha.kubernetes.io/ttl",
-		"pv.kubernetes.io/bind-completed", boundByController,
-		"volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner",
-		"volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-resizer")
-	finalizers := itemsOf(o.Object, edit.Path{"metadata", "finalizers"}, isOneOf(
-		"foregroundDeletion", "orphan", "batch.kubernetes.io/job-tracking",
-		"customresourcecleanup.apiextensions.k8s.io", "kubernetes.io/pv-controller", "kubernetes.io/pv-protection",
-		"kubernetes.io/pvc-protection", "kubernetes.io/vac-protection", "networking.k8s.io/service-cidr-finalizer",
-		"resource.kubernetes.io/delete-protection", "service.kubernetes.io/load-balancer-cleanup"))
-	return slices.Concat(annotations, finalizers, ofKind(o))
-}
-
-const boundByController = "pv.kubernetes.io/bound-by-controller"
-
-func ofKind(o manifest.Object) []edit.Path {
-	isBound := o.GetAnnotations()[boundByController] != ""
+// writtenInCreation returns the paths at which the API server may write when it creates an object, except
+// for the fields that each object has.
+func writtenInCreation(o manifest.Object) []edit.Path {
 	switch kind := o.ID().GroupKind.String(); {
 	case kind == "Service":
 		return ofService(o.Object)
@@ -47,15 +25,52 @@ func ofKind(o manifest.Object) []edit.Path {
 		}
 		return slices.Concat(pathsIn("spec", "selector"), pathsIn("metadata.labels", labels...),
 			pathsIn("spec.template.metadata.labels", labels...))
+	case kind == "DaemonSet.apps":
+		return pathsIn("metadata.annotations", "deprecated.daemonset.template.generation")
+	case kind == "Namespace":
+		return append(pathsIn("metadata.labels", "kubernetes.io/metadata.name"),
+			itemsOf(o.Object, edit.Path{"spec", "finalizers"}, isOneOf("kubernetes"))...)
+	case kind == "CertificateSigningRequest.certificates.k8s.io":
+		return pathsIn("spec", "username", "uid", "groups", "extra")
+	}
+	return nil
+}
+
+// writtenLater returns the paths at which controllers, the scheduler and kubectl may write to a stored object.
+func writtenLater(o manifest.Object) []edit.Path {
+	annotations := pathsIn("metadata.annotations",
+		"autoscaling.alpha.kubernetes.io/conditions", "autoscaling.alpha.kubernetes.io/current-metrics",
+		"deployment.kubernetes.io/desired-replicas", "deployment.kubernetes.io/max-replicas",
+		"deployment.kubernetes.io/revision", "deployment.kubernetes.io/revision-history",
+		"batch.kubernetes.io/job-tracking", "endpoints.kubernetes.io/last-change-trigger-time",
+		"kubernetes.io/service-account.uid", "node.alpha.kubernetes.io/ttl",
+		"pv.kubernetes.io/bind-completed", boundByController,
+		"volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner",
+		"volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-resizer")
+	finalizers := itemsOf(o.Object, edit.Path{"metadata", "finalizers"}, isOneOf(
+		"foregroundDeletion", "orphan", "batch.kubernetes.io/job-tracking",
+		"customresourcecleanup.apiextensions.k8s.io", "kubernetes.io/pv-controller", "kubernetes.io/pv-protection",
+		"kubernetes.io/pvc-protection", "kubernetes.io/vac-protection", "networking.k8s.io/service-cidr-finalizer",
+		"resource.kubernetes.io/delete-protection", "service.kubernetes.io/load-balancer-cleanup"))
+	return slices.Concat(annotations, finalizers, writtenLaterToKind(o))
+}
+
+const boundByController = "pv.kubernetes.io/bound-by-controller"
+
+func writtenLaterToKind(o manifest.Object) []edit.Path {
+	isBound := o.GetAnnotations()[boundByController] != ""
+	switch kind := o.ID().GroupKind.String(); {
+	case kind == "Pod" && edit.Get(o.Object, "spec", "nodeName") != nil: // the binding copies labels of the node
+		return append(pathsIn("spec", "nodeName", "ephemeralContainers"),
+			pathsIn("metadata.labels", "topology.kubernetes.io/zone", "topology.kubernetes.io/region")...)
+	case kind == "Pod":
+		return pathsIn("spec", "ephemeralContainers")
 	case kind == "PersistentVolumeClaim" && isBound:
 		return pathsIn("spec", "volumeName")
 	case kind == "PersistentVolume" && isBound:
 		return pathsIn("spec", "claimRef")
 	case kind == "PersistentVolume":
 		return pathsIn("spec.claimRef", "apiVersion", "kind", "uid", "resourceVersion")
-	case kind == "Namespace":
-		return append(pathsIn("metadata.labels", "kubernetes.io/metadata.name"),
-			itemsOf(o.Object, edit.Path{"spec", "finalizers"}, isOneOf("kubernetes"))...)
 	case kind == "Node":
 		return append(pathsIn("spec", "podCIDR", "podCIDRs"),
 			itemsOf(o.Object, edit.Path{"spec", "taints"}, hasPrefix("key", "node.kubernetes.io/"))...)
@@ -66,8 +81,6 @@ func ofKind(o manifest.Object) []edit.Path {
 			"kubernetes.io/legacy-token-last-used", "kubernetes.io/legacy-token-invalid-since")...)
 	case kind == "ClusterRole.rbac.authorization.k8s.io" && o.Object["aggregationRule"] != nil:
 		return []edit.Path{{"rules"}}
-	case kind == "CertificateSigningRequest.certificates.k8s.io":
-		return pathsIn("spec", "username", "uid", "groups", "extra")
 	}
 	return nil
 }
@@ -84,7 +97,7 @@ func ofService(service edit.Object) []edit.Path {
 	return paths
 }
 
-// ofPod returns what the scheduler, kubectl debug and the built-in admission plugins add to a pod.
+// ofPod returns what the built-in admission plugins add to a pod.
 func ofPod(pod edit.Object) []edit.Path {
 	isToken := hasPrefix("name", "kube-api-access-")
 	isDefault := func(toleration any) bool {
@@ -92,11 +105,9 @@ func ofPod(pod edit.Object) []edit.Path {
 			edit.Get(toleration, "tolerationSeconds") == int64(300)
 	}
 	paths := slices.Concat(
-		pathsIn("spec", "nodeName", "ephemeralContainers", "priority", "preemptionPolicy", "overhead"),
+		pathsIn("spec", "priority", "preemptionPolicy", "overhead"),
+		pathsIn("metadata.annotations", "kubernetes.io/limit-ranger"),
 		itemsOf(pod, edit.Path{"spec", "tolerations"}, isDefault), itemsOf(pod, edit.Path{"spec", "volumes"}, isToken))
-	if edit.Get(pod, "spec", "nodeName") != nil { // the binding copies them from the node
-		paths = append(paths, pathsIn("metadata.labels", "topology.kubernetes.io/zone", "topology.kubernetes.io/region")...)
-	}
 	for _, list := range pathsIn("spec", "initContainers", "containers") {
 		for _, container := range itemsOf(pod, list, isAny) {
 			paths = append(paths, itemsOf(pod, container.Child("volumeMounts"), isToken)...)

@@ -65,3 +65,17 @@ func TestBrokenTableInUTF16(t *testing.T) {
 		t.Errorf("got the error %s", got)
 	}
 }
+
+func TestReviewBesideAPolicyHidesNoManifest(t *testing.T) {
+	writeTree(t, map[string]string{
+		"policy.yaml": policyManifest + "\n---\n{kind: AdmissionReview, request: {object: {apiVersion: v1, kind: Pod}}}",
+		"t.yaml":      "cases: [{name: a, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]",
+	})
+	loaded, err := Load(Options{Bind: true}, ".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := loaded.Manifests; len(got) != 1 || !got[0].IsPolicy() {
+		t.Errorf("got the manifests %v, want the policy", got)
+	}
+}

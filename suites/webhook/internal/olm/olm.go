@@ -8,10 +8,14 @@ package olm
 
 import (
 	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
-	"k8s.io/apimachinery/pkg/util/json"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -22,6 +26,7 @@ type object = edit.Object
 // serviceVersion is a ClusterServiceVersion.
 type serviceVersion struct {
 	Spec      specification
+	webhooks  []definition
 	source    manifest.Object
 	namespace string
 }
@@ -36,7 +41,7 @@ type specification struct {
 			ClusterPermissions []permission `json:"clusterPermissions"`
 		} `json:"spec"`
 	} `json:"install"`
-	Webhooks []definition `json:"webhookdefinitions"`
+	Webhooks []any `json:"webhookdefinitions"`
 }
 
 type installMode struct {
@@ -59,21 +64,39 @@ func Expand(objects []manifest.Object) ([]manifest.Object, error) {
 			continue
 		}
 		csv := serviceVersion{source: o, namespace: cmp.Or(o.GetNamespace(), "operators")}
-		spec, _ := json.Marshal(o.Object["spec"]) // no error for decoded JSON
-		if err := json.Unmarshal(spec, &csv.Spec); err != nil {
-			return nil, csv.invalid(o.Locate("spec"), err)
+		if err := csv.decode(o.Object["spec"], place{"spec"}, &csv.Spec); err != nil {
+			return nil, err
+		}
+		if err := csv.readWebhooks(); err != nil {
+			return nil, err
 		}
 		configurations, err := csv.register(expanded[:len(objects)])
 		if err != nil {
 			return nil, err
 		}
-		for _, created := range slices.Concat(csv.roles(), csv.workloads(), configurations) {
+		expanded = append(expanded, configurations...)
+		for _, created := range slices.Concat(csv.roles(), csv.workloads()) {
 			if !slices.ContainsFunc(objects, func(other manifest.Object) bool { return other.ID() == created.ID() }) {
 				expanded = append(expanded, created)
 			}
 		}
 	}
 	return expanded, nil
+}
+
+// decode fills in a struct from the value at a place.
+func (c *serviceVersion) decode(value any, at place, into any) error {
+	data, _ := json.Marshal(value) // no error for decoded JSON
+	err := utiljson.Unmarshal(data, into)
+	if mistyped, isMistyped := errors.AsType[*json.UnmarshalTypeError](err); isMistyped {
+		at = append(at, manifest.SplitField(mistyped.Field)...)
+		err = fmt.Errorf("%s: a value has the type %s, want %s", strings.Join(at, "."), mistyped.Value,
+			mistyped.Type.Kind())
+	}
+	if err != nil {
+		return c.invalid(c.source.Locate(at...), err)
+	}
+	return nil
 }
 
 func (c *serviceVersion) invalid(at manifest.Position, err error) error {

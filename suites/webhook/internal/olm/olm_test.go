@@ -77,7 +77,10 @@ func TestErrors(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
 		{"AdmissionWebhook", "", `csv.yaml:18:12: ClusterServiceVersion shop.v1: spec.webhookdefinitions[0].type: got`},
 		{"name: carts", "name: other", "csv.yaml:19:5: the manifests lack the CustomResourceDefinition carts."},
-		{"[carts.example.com]", "[]", "has no conversionCRDs"},
+		{"[carts.example.com]", "[]", "conversionCRDs: got"},
+		{"generateName: m.example.com, ", "", "[0].generateName: got"},
+		{"deploymentName: shop", "deploymentName: typo", `[0].deploymentName: got "typo"`},
+		{"targetPort", "containerPort: x, targetPort", "containerPort: a value has the type string, want int64"},
 	} {
 		_, err := expand(strings.Replace(bundle, test.old, test.new, 1))
 		if !strings.Contains(fmt.Sprint(err), test.want) {

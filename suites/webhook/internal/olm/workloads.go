@@ -74,10 +74,10 @@ func (c *serviceVersion) workloads() (objects []manifest.Object) {
 // portsOf returns the ports of the Service for a Deployment.
 func (c *serviceVersion) portsOf(d deployment) (ports []any) {
 	known := sets.New[int64]()
-	for _, h := range c.Spec.Webhooks {
+	for _, h := range c.webhooks {
 		if port := h.port(); h.Deployment == d.Name && !known.Has(port) {
 			known.Insert(port)
-			target := cmp.Or[any](h.TargetPort, port)
+			target := cmp.Or[any](edit.Get(h.fields, "targetPort"), port)
 			ports = append(ports, object{"name": fmt.Sprint(port), "port": port, "targetPort": target})
 		}
 	}

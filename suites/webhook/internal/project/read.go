@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/input"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -22,8 +23,11 @@ import (
 // This file reads the objects of the manifests and of the samples.
 
 // collect reads some paths. The objects of a kustomization get the positions in the files that define them.
+// It leaves out the findings that an earlier run has saved below a path.
 func (p *Project) collect(parser manifest.Parser, stdin io.Reader, paths ...string) (source.Content, error) {
-	content, err := p.Sandbox.Collect(source.Options{Parser: parser, Stdin: stdin, BuildsNested: true}, paths...)
+	isOutput := func(path string) bool { return !slices.Contains(paths, path) && output.IsBundle(path) }
+	options := source.Options{Parser: parser, Stdin: stdin, BuildsNested: true, Excludes: isOutput}
+	content, err := p.Sandbox.Collect(options, paths...)
 	for _, objects := range [][]manifest.Object{content.Objects, content.Shadowed} {
 		for i, object := range objects {
 			if source.Kustomization(object) != "" {
@@ -36,9 +40,7 @@ func (p *Project) collect(parser manifest.Parser, stdin io.Reader, paths ...stri
 
 // readManifests returns the objects to install, and adds those that it leaves out to p.Omitted.
 func (p *Project) readManifests(stdin io.Reader) (source.Content, error) {
-	parser := input.Parser()
-	parser.OpensReviews = false
-	content, err := p.collect(parser, stdin, p.Config.Manifests...)
+	content, err := p.collect(input.ManifestParser(), stdin, p.Config.Manifests...)
 	if err != nil {
 		return content, cmp.Or(p.misplacedTable(), err)
 	}
@@ -48,13 +50,14 @@ func (p *Project) readManifests(stdin io.Reader) (source.Content, error) {
 		switch {
 		case isOfWorkload(o):
 			p.omit(o, "a controller has created it for a workload of the manifests")
-		case input.IsSaved(o.Object): // its owners will have other uids, so it would be garbage
+		case input.IsSaved(o): // its owners will have other uids, so it would be garbage
 			o = input.Clean(o)
 			objects = append(objects, *o.WithFields(edit.Without(o.Object, "metadata", "ownerReferences")))
 		default:
 			objects = append(objects, o)
 		}
 	}
+	p.omitWrapped(objects)
 	content.Objects, err = olm.Expand(objects)
 	return content, err
 }
