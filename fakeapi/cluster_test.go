@@ -82,7 +82,8 @@ func TestUsedTokenIsValidatedAgain(t *testing.T) {
 		tokens := map[string]string{}
 		for _, name := range []string{"deleted", "expired"} {
 			s.must("POST /api/v1/namespaces/default/serviceaccounts", "metadata: {name: "+name+"}")
-			issued, err := accounts.CreateToken(s.Context(), name, &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
+			request := &authenticationv1.TokenRequest{}
+			issued, err := accounts.CreateToken(s.Context(), name, request, metav1.CreateOptions{})
 			if err != nil {
 				s.Fatal(err)
 			}
