@@ -258,6 +258,24 @@ func TestUnusedFiles(t *testing.T) {
 			},
 			map[string]int{`^ConfigMap v1 +2 `: 1},
 		},
+		"samples below the manifests are not installed": {
+			map[string]string{
+				"gatehouse.yaml": "{manifests: [m], samples: [m/s], tests: [m/t]}", "m/a.yaml": colors,
+				"m/s/a.yaml": configMapNamed("a"), "m/t/b.yaml": configMapNamed("fire"), "m/t/c.yaml": configMapNamed("c"),
+				"m/t/test.yaml": "cases: [{create: b.yaml, expect: denied}]",
+			},
+			map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap c": 1, "adds: 1 object": 1},
+		},
+		"a sample was saved from the namespace default": {
+			map[string]string{
+				"colors.yaml": regexp.MustCompile(`namespaceSelector.*`).ReplaceAllString(strings.Replace(colors,
+					`{url: "https://colors.example.com/"}`, "{service: {namespace: colors, name: colors}}", 1),
+					"namespaceSelector: {matchLabels: {a: b}}"),
+				"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, uid: u}}",
+				"test.yaml": "cases: [{create: red.yaml, namespace: {labels: {a: b}}, expect: denied}]",
+			},
+			map[string]int{"^passed": 1},
+		},
 		"a sample repeats a key": {
 			map[string]string{"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, name: b}}"},
 			map[string]int{`the key "name" is repeated`: 1},

@@ -29,8 +29,9 @@ func Rules() []reports.Rule {
 			ID: prefix + "certificate-names", Level: reports.LevelFailure,
 			Statement: "The certificates in the manifests are valid for the name that API servers use.",
 			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
-			Fix:       "Make a certificate with the subject alternative name SERVICE.NAMESPACE.svc.",
-			Source:    api + "WebhookClientConfig.caBundle",
+			Fix: "Make a new certificate with the subject alternative name SERVICE.NAMESPACE.svc, and put its CA " +
+				"into caBundle.",
+			Source: api + "WebhookClientConfig.caBundle",
 		},
 		{
 			ID: RulesMatch, Level: reports.LevelFailure,

@@ -44,10 +44,16 @@ func (p *Project) readManifests(stdin io.Reader) (source.Content, error) {
 	if err != nil {
 		return content, cmp.Or(p.misplacedTable(), err)
 	}
+	isInput := func(o manifest.Object) bool {
+		return p.isTestInput(o.File) && !o.IsCRD() && !o.IsWebhookConfiguration()
+	}
+	content.Shadowed = slices.DeleteFunc(content.Shadowed, isInput)
+	content.Files = slices.DeleteFunc(content.Files, p.isTestInput)
 	var objects []manifest.Object
 	isOfWorkload := ownedByWorkloads(content.Objects)
 	for _, o := range content.Objects {
 		switch {
+		case isInput(o):
 		case isOfWorkload(o):
 			p.omit(o, "a controller has created it for a workload of the manifests")
 		case input.IsSaved(o): // its owners will have other uids, so it would be garbage
@@ -60,6 +66,19 @@ func (p *Project) readManifests(stdin io.Reader) (source.Content, error) {
 	p.omitWrapped(objects)
 	content.Objects, err = olm.Expand(objects)
 	return content, err
+}
+
+// isTestInput reports whether a file of the manifests is rather a sample or a part of the tests: their
+// path is closer to it than any of the manifests, as config/samples is closer than config. What a named
+// kustomization includes is deployed, wherever its files are.
+func (p *Project) isTestInput(file string) bool {
+	isCloser := func(root string) bool {
+		keepsFile := func(path string) bool {
+			return p.Sandbox.HasKustomization(path) || (isInside(path, file) && isInside(root, path))
+		}
+		return isInside(root, file) && !slices.ContainsFunc(p.Config.Manifests, keepsFile)
+	}
+	return slices.ContainsFunc(slices.Concat(p.Config.Samples, p.Config.Tests), isCloser)
 }
 
 // ownedByWorkloads returns a function that reports whether a workload among some objects owns another,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/olm"
 )
 
 // This file has the notes that say how a run differs from a cluster.
@@ -43,7 +44,11 @@ func (b *builder) noteProcessDifferences(result *reports.Result) {
 // noteRequestDifferences adds a note for each way in which the webhook was not called as in a cluster.
 func (b *builder) noteRequestDifferences(result *reports.Result) {
 	const maxNames = 2
-	for _, o := range b.Webhook.Manifests.Placeholders {
+	placeholders := b.Webhook.Manifests.Placeholders
+	if slices.ContainsFunc(b.Webhook.Manifests.All, olm.IsServiceVersion) { // OLM replaces them
+		placeholders = nil
+	}
+	for _, o := range placeholders {
 		result.Add(podRule(), reports.Finding{
 			Key: "ca-bundle " + o.ID().String(), Item: objectItem(&o), Position: o.Position,
 			Message: "Gatehouse replaced a placeholder in caBundle; in a cluster, another program must replace it",

@@ -8,6 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/olm"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
@@ -39,7 +40,7 @@ func (b *builder) listObjects(result *reports.Result, list *reports.Checklist) {
 	unused := sets.New(b.Webhook.Undefined...)
 	for _, o := range b.Webhook.Manifests.All {
 		item := objectItem(&o)
-		if unused.Has(o) {
+		if unused.Has(o) && !olm.IsServiceVersion(o) {
 			driver.AddUnused(result, item, "Gatehouse does not install this object, because the manifests have no "+
 				"CRD for its kind; that is harmless unless the webhook reads the object")
 		} else {
