@@ -75,7 +75,7 @@ func TestReviewBesideAPolicyHidesNoManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := loaded.Manifests; len(got) != 1 || !got[0].IsPolicy() {
-		t.Errorf("got the manifests %v, want the policy", got)
+	if got := loaded.Manifests; len(got) != 3 || !got[0].IsPolicy() {
+		t.Errorf("got the manifests %v, want the policy and its two objects", got)
 	}
 }
