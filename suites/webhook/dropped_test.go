@@ -2,6 +2,7 @@ package webhook_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -28,6 +29,7 @@ func TestPatchThatTheServerDrops(t *testing.T) {
 	)
 	creator, entry := fields{"creator": "me", "count": 0}, fields{"a": "b"}
 	zeros := fields{"count": 0, "size": "0", "age": "0s", "since": nil, "last": fields{}}
+	rounded := fields{"requests": fields{"cpu": "0.30000000000000004"}}
 	sidecar := fields{"name": "b", "image": "b", "resources": fields{"limits": fields{"cpu": "1000m"}}}
 	for name, test := range map[string]struct {
 		sample, operation, resource, pointer string
@@ -45,13 +47,17 @@ func TestPatchThatTheServerDrops(t *testing.T) {
 		"an ordinary status":     {plainAgent, "CREATE", "agents", "/status", creator, isKept},
 		"status with the status": {agent, "UPDATE", "agents/status", "/status", creator, isKept},
 
-		"a new pod's phase": {pod, "CREATE", "pods", "/status/phase", "Running", "Pod status.phase reset"},
-		"a pod's status":    {pod, "UPDATE", "pods", "/status/message", "hello", "Pod status.message reset"},
-		"a late sidecar":    {pod, "UPDATE", "pods/status", "/spec/containers/0", sidecar, "containers reset status"},
-		"a pod's labels":    {pod, "UPDATE", "pods/status", "/metadata/labels", entry, isKept},
-		"a first sidecar":   {pod, "CREATE", "pods", "/spec/containers/0", sidecar, isKept},
-		"a Node's status":   {node, "CREATE", "nodes", "/status/capacity", fields{"cpu": "1000m"}, isKept},
-		"stringData":        {secret, "CREATE", "secrets", "/stringData", entry, isKept},
+		"a new pod's phase":     {pod, "CREATE", "pods", "/status/phase", "Running", "Pod status.phase reset"},
+		"a pod's status":        {pod, "UPDATE", "pods", "/status/message", "hello", "Pod status.message reset"},
+		"a late sidecar":        {pod, "UPDATE", "pods/status", "/spec/containers/0", sidecar, "containers reset status"},
+		"a pod's labels":        {pod, "UPDATE", "pods/status", "/metadata/labels", entry, isKept},
+		"a first sidecar":       {pod, "CREATE", "pods", "/spec/containers/0", sidecar, isKept},
+		"a Node's status":       {node, "CREATE", "nodes", "/status/capacity", fields{"cpu": "1000m"}, isKept},
+		"a rounded quantity":    {pod, "CREATE", "pods", "/spec/containers/0/resources", rounded, isKept},
+		"base64 with a newline": {secret, "CREATE", "secrets", "/data", fields{"a": "YQ==\n"}, isKept},
+		"a large float":         {plainAgent, "CREATE", "agents", "/status", fields{"a": json.Number("2e6")}, isKept},
+		"a pruned duration":     {agent, "CREATE", "agents", "/spec/timeuot", "0s", "Agent spec.timeuot"},
+		"stringData":            {secret, "CREATE", "secrets", "/stringData", entry, isKept},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -218,7 +218,7 @@ func TestUnusedFiles(t *testing.T) {
 			map[string]string{
 				"gatehouse.yaml": inSamples, "s/a.yaml": configMapNamed("a"), "s/b.yaml": "metadata: {name: b}",
 				"s/c.json": `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"subResource": "scale", "object": {}}}`,
-				"s/d.yaml": "cases: [{create: a.yaml}]", "s/e.yaml": "[{create: a.yaml, expect: denied}]",
+				"s/d.yaml": "Cases: [{create: a.yaml}]", "s/e.yaml": "[{create: a.yaml, expect: denied}]",
 				"s/f.json": `{"operation": "CREATE", "object": {}}`,
 			},
 			map[string]int{"^partial: .* 0 of 5 files": 1},

@@ -214,7 +214,7 @@ func IsEquivalent(schema *Schema, a, b any) bool {
 	_, wasText := a.(string)
 	_, isText := b.(string)
 	if !wasText || !isText {
-		return !wasText && !isText && x == y // such as 1 and 1.0
+		return !wasText && !isText && jsonText(a) == jsonText(b) // such as 1 and 1.0
 	}
 	return parseAlike(x, y, time.ParseDuration, func(a, b time.Duration) bool { return a == b }) ||
 		parseAlike(x, y, func(s string) (time.Time, error) { return time.Parse(time.RFC3339, s) }, time.Time.Equal)

@@ -81,7 +81,7 @@ func (s shutdown) finding() check.Diagnostic {
 	case s.hasClosedPort && s.halfSent.isPending: // the server waits for its handlers, but reads no more
 		return check.Diagnostic{
 			Level: reports.LevelNote, KeyPart: "half-sent", IsCertain: true,
-			Message: "after SIGTERM, the server closes its port and waits, but does not promptly answer a review " +
+			Message: "after SIGTERM, the server closes its port and waits, but is too late for a review " +
 				"whose second half arrives after the signal",
 			Effect: "A request can time out if the signal comes while its review is on the way. That is rare.",
 			Fix:    "Delay the signal with a preStop hook, so that API servers have stopped sending reviews.",
@@ -121,8 +121,8 @@ func terminateDuring(p *pass, c *check.Call) (seen shutdown, err error) {
 	_, _ = halfSent.Write(c.Review[half:]) // if this fails, reading the response fails too
 	seen.whole = whole.await(w.Waits.Response)
 	limit := w.Waits.Response
-	if seen.hasClosedPort { // the server has had enough time for the other review
-		limit = w.Waits.Shutdown
+	if seen.hasClosedPort { // some servers now wait a minute, but an API server would not
+		limit = min(limit, c.Webhook.Timeout())
 	}
 	seen.halfSent = halfSent.await(limit)
 	return seen, nil

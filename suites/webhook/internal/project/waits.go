@@ -48,8 +48,8 @@ type Waits struct {
 	// HeldReview is the longest delay of a request of the process while no webhook may get a review.
 	// It is shorter than the timeouts of most clients.
 	HeldReview time.Duration
-	// Shutdown is the time that the process gets to begin with a review before SIGTERM, to close its
-	// port after it, and then to answer the second of two reviews.
+	// Shutdown is the time that the process gets to begin with a review before SIGTERM, and to close
+	// its port after it.
 	Shutdown time.Duration
 	// Response is the time that the process gets to answer a review while it shuts down. It also
 	// limits the wait for the inspection of the program's own requests.

@@ -85,11 +85,12 @@ func (w write) droppedOf(changes []edit.Change) (dropped []check.DroppedField) {
 func (w write) reasonFor(field edit.Path, value any) (_ check.DropReason, isDropped bool) {
 	isKept := !isEmpty(value) && w.has(w.result, field, value)
 	isLost := !isEmpty(value) && !isKept && w.result != nil
-	isAbsent := !isEmpty(value) && !isKept && w.latest != nil && field.Get(w.latest) == nil
+	isMissing := !isKept && w.latest != nil && field.Get(w.latest) == nil
+	isAbsent := !isEmpty(value) && isMissing
 	switch {
 	case isKept && w.request.Operation == admissionv1.Create: // even a status, if it is that of a Node
 		return 0, false
-	case !w.isKnown(field) && isAbsent:
+	case !w.isKnown(field) && isMissing && !edit.IsZero(value):
 		return check.UnknownField, true
 	case !w.isKnown(field): // schemas do not list all fields
 		return check.NoLossSeen, !isKept
@@ -100,7 +101,12 @@ func (w write) reasonFor(field edit.Path, value any) (_ check.DropReason, isDrop
 	case w.request.Kind.Kind == "Secret" && field[0] == "stringData": // the API server moves it to data
 		return 0, false
 	}
-	isReset := isLost && w.has(w.admitted(), field, value) // otherwise, a later webhook has changed it
+	// Another value may only be another notation, such as a rounded quantity. But a subresource such as
+	// resize puts the old values back.
+	isSet := func(at edit.Path) bool { return at.Get(w.result) != nil }
+	isWhole := w.request.SubResource == "" || w.request.SubResource == "status"
+	mayBeNormalized := isWhole && slices.ContainsFunc(field.InAllItems(w.result), isSet)
+	isReset := isLost && !mayBeNormalized && w.has(w.admitted(), field, value) // otherwise, a later webhook changed it
 	if w.isConverted {
 		return check.NoLossSeen, isReset
 	}

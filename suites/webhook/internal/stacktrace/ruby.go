@@ -89,7 +89,8 @@ func rubyException(line string) string {
 		return cmp.Or(match[1], match[3]) + ": " + match[2] + match[4]
 	}
 	if match := rubyClassLast.FindStringSubmatch(line); match != nil {
-		return match[2] + ": " + match[1]
+		message := strings.Trim(match[1], " ^") // the last line of a message may only mark the source
+		return strings.TrimSuffix(match[2]+": "+message, ": ")
 	}
 	return ""
 }
