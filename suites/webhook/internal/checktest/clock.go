@@ -100,16 +100,24 @@ type timedProgram interface {
 	catchUp(context.Context, metav1.PartialObjectMetadataList)
 }
 
-// awaitWatches returns when a webhook has reacted to the watch events that the proxy has let through.
+// awaitWatches returns when a webhook has reacted to the watch events that the proxy has let through,
+// or when the forwarder delays a review for that reaction.
 func awaitWatches(ctx context.Context, w *undertest.Webhook, program timedProgram) {
 	proxy := w.Program.Proxy()
-	if proxy.IsHoldingEvents() || proxy.IsHoldingWrites("widgets") || w.Forwarder.IsPaused() {
+	if proxy.IsHoldingEvents() || proxy.IsHoldingWrites("widgets") || w.Forwarder.IsDelaying() {
 		return
 	}
 	var widgets metav1.PartialObjectMetadataList
 	response := w.API.Do(ctx, http.MethodGet, "/apis/example.com/v1/widgets", nil)
 	_ = json.Unmarshal(response.Body, &widgets) // after an error, the list is empty
-	program.catchUp(ctx, widgets)
+	reacting, end := context.WithCancel(ctx)
+	go func() { // ends at the latest with the pause
+		defer end()
+		program.catchUp(ctx, widgets)
+	}()
+	_ = wait.PollUntilContextCancel(reacting, time.Millisecond, false, func(context.Context) (bool, error) {
+		return w.Forwarder.IsDelaying(), nil
+	})
 }
 
 // remoteServer controls a Server in another process, through the paths of handleClock. Many tests

@@ -16,6 +16,7 @@ import (
 // pauses counts the callers of the functions in this file. It is safe for concurrent use.
 type pauses struct {
 	exemptions, bypasses atomic.Int32
+	delayed              atomic.Int32 // the reviews that wait for the end of a pause
 
 	mu      sync.Mutex
 	count   int
@@ -60,6 +61,9 @@ func (s *Server) Pause() (resume func()) {
 // IsPaused reports whether Pause delays the reviews for the program's requests.
 func (s *Server) IsPaused() bool { return s.pauses.end() != nil }
 
+// IsDelaying reports whether a review waits for the end of a pause.
+func (s *Server) IsDelaying() bool { return s.IsPaused() && s.pauses.delayed.Load() > 0 }
+
 // end returns a channel that is closed when the current pause ends. Without a pause, it returns nil.
 func (p *pauses) end() <-chan struct{} {
 	p.mu.Lock()
@@ -82,6 +86,8 @@ func (s *Server) awaitResume(ctx context.Context, request *admissionv1.Admission
 	if resumed == nil || request.UserInfo.Username != s.own.username || isUrgent {
 		return
 	}
+	s.pauses.delayed.Add(1)
+	defer s.pauses.delayed.Add(-1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer s.own.waits.Clock.AfterFunc(s.own.waits.HeldReview, cancel).Stop()
