@@ -135,9 +135,8 @@ func (s *statuses) explainExits(ctx context.Context, try experiments) exitCause 
 		return unknownCause
 	}
 	s.fatal = append(s.fatal, fatal)
-	place := stacktrace.AtEnd(fatal.Output).Place()
 	for _, failed := range interrupted {
-		if stacktrace.AtEnd(failed.LastOutput).Place() == place { // otherwise the exit shows another bug
+		if stacktrace.EndAlike(failed.LastOutput, fatal.Output) { // otherwise the exit shows another bug
 			failed.Circumstance = check.AfterFatalStatus
 		}
 	}

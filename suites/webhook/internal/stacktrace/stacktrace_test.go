@@ -184,6 +184,28 @@ func TestAtEnd(t *testing.T) {
 	}
 }
 
+func TestEndAlike(t *testing.T) {
+	const crash = "panic: nil map\n\ngoroutine 1 [running]:\nmain.reconcile()\n\t/src/controller.go:12 +0x1d\n"
+	const line = "2026/01/02 15:04:05 a connection is closed\n"
+	other := strings.Replace(crash, ":12", ":40", 1)
+	for name, test := range map[string]struct {
+		a, b string
+		want bool
+	}{
+		"the same crash":          {crash, line + crash, true},
+		"no crash":                {line, "", true},
+		"a line follows":          {crash, crash + line, true},
+		"only one has a crash":    {crash, line, false},
+		"another crash":           {crash, other, false},
+		"another one, and a line": {crash, other + line, false},
+		"another one follows":     {crash, crash + line + other, false},
+	} {
+		if EndAlike(test.a, test.b) != test.want || EndAlike(test.b, test.a) != test.want {
+			t.Errorf("%s: want %t in both orders", name, test.want)
+		}
+	}
+}
+
 func TestAtEndWithASecondLine(t *testing.T) {
 	const inRuby = "/src/a.rb:3:in `<main>': undefined method `sise' (NoMethodError)\nDid you mean?  size\n"
 	if got := AtEnd(inRuby).Place(); got != "/src/a.rb:3" {
