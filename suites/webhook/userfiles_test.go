@@ -214,6 +214,16 @@ func TestUnusedFiles(t *testing.T) {
 			},
 			map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap other": 1},
 		},
+		"manifests of a table that are not installed": {
+			map[string]string{
+				"gatehouse.yaml": "{manifests: [colors.yaml, a.yaml], tests: [test.yaml]}", "a.yaml": configMapNamed("a"),
+				"test.yaml": "{manifests: [b.yaml, policy.yaml], cases: [{create: red.yaml, expect: denied}]}",
+				"b.yaml":    "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {other: value}}",
+				"policy.yaml": `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding,
+				  metadata: {name: p}, spec: {policyName: p, validationActions: [Deny]}}`,
+			},
+			map[string]int{"^passed": 1, "with the same name in .*a.yaml": 1, "must test only the webhook": 1},
+		},
 		"files that were meant to be samples": {
 			map[string]string{
 				"gatehouse.yaml": inSamples, "s/a.yaml": configMapNamed("a"), "s/b.yaml": "metadata: {name: b}",
