@@ -14,7 +14,7 @@ jobs:
     - uses: actions/checkout@v4
     - uses: actions/setup-go@v5
       with:
-        go-version: "1.26" # as in release.yaml: go-version-file would select the oldest patch
+        go-version: "1.27" # as in release.yaml: go-version-file would select the oldest patch
         check-latest: true
         cache: false
     - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

@@ -21,7 +21,7 @@ jobs:
         persist-credentials: false
     - uses: actions/setup-go@v5
       with:
-        go-version: "1.26" # go-version-file would select the oldest patch, without security fixes
+        go-version: "1.27" # go-version-file would select the oldest patch, without security fixes
         check-latest: true
         cache: false # the packages of six platforms would replace the caches of ci.yaml
     - name: Free disk space for 15 GB of compiled packages

@@ -1,7 +1,7 @@
 # Before you add this job, run the check on your machine. Read the baseline that it writes, and commit it, even if it has no entries:
 #   gatehouse webhook --baseline baseline.yaml --write-baseline
 webhook-contract:
-  image: golang:1.26 # REPLACE: an image that can build and run your webhook, and has curl
+  image: golang:1.27 # REPLACE: an image that can build and run your webhook, and has curl
   script:
   - curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.1.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
   # REPLACE: build the program that gatehouse.yaml runs. It can be in any language.

@@ -57,7 +57,7 @@ main.go:24: "none~" instead of "none": return 1, fmt.Errorf("none") => "3 big"
 
 func TestMutate(t *testing.T) {
 	root := t.TempDir()
-	for file, text := range map[string]string{"go.mod": "module program\n\ngo 1.26\n", "main.go": program} {
+	for file, text := range map[string]string{"go.mod": "module program\n\ngo 1.27\n", "main.go": program} {
 		if err := os.WriteFile(filepath.Join(root, file), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

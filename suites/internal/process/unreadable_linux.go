@@ -51,7 +51,7 @@ func (g *Group) StartWithout(cmd *exec.Cmd, dir string, readable ...string) (sta
 type ruleset uintptr
 
 func newRuleset() (ruleset, error) {
-	attr := unix.LandlockRulesetAttr{Access_fs: dirAccess}
+	attr := unix.LandlockRulesetAttr{Handled_access_fs: dirAccess}
 	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)),
 		unsafe.Sizeof(attr), 0)
 	if errno != 0 {

@@ -65,7 +65,7 @@ func compileAgent(ctx context.Context, arch string) ([]byte, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	module := fmt.Appendf(nil, "module %s\n\ngo 1.24.0\n", reflect.TypeFor[Engine]().PkgPath())
+	module := fmt.Appendf(nil, "module %s\n\ngo 1.27.0\n", reflect.TypeFor[Engine]().PkgPath())
 	if err := errors.Join(os.CopyFS(dir, agentFiles), os.WriteFile(dir+"/go.mod", module, 0o600)); err != nil {
 		return nil, err
 	}
