@@ -87,6 +87,7 @@ func (j *job) read() error {
 
 // procs returns how many cases run at the same time. That is more than there are processors, because
 // some cases wait for slow webhooks. On a real API server, most also wait until configurations take effect.
+// A higher default would shorten a run there, but put more load on a cluster.
 func (j *job) procs() int {
 	const maxDefault = 16
 	procs := max(8, runtime.GOMAXPROCS(0))

@@ -208,6 +208,7 @@ func encodedBy(codec runtime.Codec, version runtime.GroupVersioner) func(schema.
 func (r *Registry) optionsFor(group string) restOptions {
 	switch group {
 	case apiextensionsv1.GroupName:
+		// Store JSON, as a kube-apiserver does. Protobuf is faster, but turns empty lists into null.
 		version := apiextensionsv1beta1.SchemeGroupVersion // the version that a kube-apiserver stores
 		return restOptions{r, groupPrefix, encodedBy(
 			extensionCodecs().serializer.LegacyCodec(version, apiextensionsv1.SchemeGroupVersion), version)}

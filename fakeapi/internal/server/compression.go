@@ -18,6 +18,7 @@ import (
 )
 
 // The server compresses the same responses as Kubernetes' handlers do, but with a faster library.
+// Compression costs CPU time, but clients must get the same responses as from a kube-apiserver.
 
 // maxUncompressed is the size in bytes above which a response is compressed.
 const maxUncompressed = 128 << 10

@@ -65,6 +65,7 @@ func (i *Identity) tlsConfig() *tls.Config {
 	config := i.tls.Clone()
 	config.MinVersion = max(config.MinVersion, tls.VersionTLS12)
 	config.ClientAuth = tls.RequestClientCert
+	// HTTP/1.1 needs less CPU time for a request, but with HTTP/2 all watches share a connection.
 	config.NextProtos = []string{"h2", "http/1.1"}
 	return config
 }

@@ -227,9 +227,8 @@ func (s *sentinels) writeWebhooks(ctx context.Context, m model.Mechanism, worker
 // webhookProbe waits for webhook configurations of one kind.
 //
 // A busy kube-apiserver can lose an update of a configuration: one request lists the old object, the event of the
-// update clears the cache of compiled webhooks, and the request then fills it from its list. That was seen only
-// when several configurations changed at once, and the informer's resync repairs it within ten minutes. See
-// configurationsCache in k8s.io/apiserver/pkg/admission/configuration.
+// update clears the cache of compiled webhooks, and the request then fills it from its list. See
+// configurationsCache in k8s.io/apiserver/pkg/admission/configuration, and the rule server.lost-update.
 func webhookProbe(s *sentinels, m model.Mechanism) probe {
 	return probe{
 		name:       resourcesOf(m)[0].Resource,
