@@ -1,8 +1,7 @@
 // Package fakeapi runs a Kubernetes API server inside a Go test or program. It serves the REST API of
 // Kubernetes v1.37 with admission (webhooks and policies), role-based access control, audit and
-// watches. Objects are in memory, so it needs no etcd. It starts in milliseconds and listens on the
-// loopback interface with TLS. Every Kubernetes client can use it: kubectl, client-go,
-// controller-runtime, Helm.
+// watches. Objects are in memory, so it needs no etcd. It listens on the loopback interface with TLS.
+// Every Kubernetes client can use it: kubectl, client-go, controller-runtime, Helm.
 //
 // A test starts a server and creates its clients from [Server.RESTConfig]:
 //
@@ -15,7 +14,7 @@
 //
 // # One server for each test
 //
-// A server takes a few milliseconds to start and about a megabyte of memory. So each test can have its
+// A server starts in a fraction of a second, and needs little memory. So each test can have its
 // own server, and no test needs to clean up after another. Hundreds of servers can run in one process.
 // [Server.Stop] ends all watches and all goroutines of the server. It does not close the client's side
 // of a connection.
@@ -39,7 +38,7 @@
 // IPAddresses of Services. A policy or webhook that matches too much can deny them. The last three
 // tasks in the list finish before the client gets its response, unless they call a webhook.
 //
-// DEVIATIONS.md, in the directory of this package, lists all differences from a kube-apiserver.
+// DEVIATIONS.md, in the directory of this package, lists the differences from a kube-apiserver.
 //
 // # Admission
 //
