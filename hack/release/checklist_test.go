@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-var notPublished = regexp.MustCompile(`(is )?(not )?(published yet|yet published)|until it is published`)
+var notPublished = regexp.MustCompile(
+	`(is )?(not )?((published|released) yet|yet (published|released))|until it is (published|released)`)
 
 // TestReleaseChecklist checks that the checklist has each line that says that nothing is published.
 func TestReleaseChecklist(t *testing.T) {
