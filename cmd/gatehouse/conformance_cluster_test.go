@@ -162,24 +162,43 @@ func TestClusterNeedsConsent(t *testing.T) {
 		"CustomResourceDefinition", "add --yes")
 }
 
-func TestMissingPermissions(t *testing.T) {
-	t.Parallel()
+// runWithRole runs some cases as a user who has only the permissions of one RBAC rule.
+func runWithRole(t *testing.T, rule rbacv1.PolicyRule, focus string) conformanceResult {
+	t.Helper()
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		r.Header.Set("Impersonate-User", "limited")
+		if r.Header.Get("Impersonate-User") == "" {
+			r.Header.Set("Impersonate-User", "limited")
+		}
 		next.ServeHTTP(w, r)
 	})
 	rbac, name := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).RbacV1(), metav1.ObjectMeta{Name: "limited"}
-	_, err := rbac.ClusterRoles().Create(t.Context(), &rbacv1.ClusterRole{ObjectMeta: name,
-		Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"*"}, Verbs: []string{"*"}}},
-	}, metav1.CreateOptions{})
+	role := &rbacv1.ClusterRole{ObjectMeta: name, Rules: []rbacv1.PolicyRule{rule}}
+	_, err := rbac.ClusterRoles().Create(t.Context(), role, metav1.CreateOptions{})
 	check(t, err)
 	_, err = rbac.ClusterRoleBindings().Create(t.Context(), &rbacv1.ClusterRoleBinding{ObjectMeta: name,
 		RoleRef:  rbacv1.RoleRef{Kind: "ClusterRole", Name: name.Name},
 		Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: name.Name}},
 	}, metav1.CreateOptions{})
 	check(t, err)
+	return runConformance(t, t.Context(), cluster.flags("--yes", "--focus", focus)...)
+}
 
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+// TestRoleWithoutPaths has the permissions that Sonobuoy gives a plugin: all resources, but not all
+// non-resource URLs.
+func TestRoleWithoutPaths(t *testing.T) {
+	t.Parallel()
+	all := []string{"*"}
+	got := runWithRole(t, rbacv1.PolicyRule{APIGroups: all, Resources: all, Verbs: all},
+		"^vap-evaluation/authorizer/(the-administrator|results)$")
+	if got.status != 0 || got.report.Conformance.Total.CaseCounts.Pass != 2 {
+		t.Errorf("exit status %d, want 0 and two passed cases:\n%s%s", got.status, got.stdout, got.stderr)
+	}
+}
+
+func TestMissingPermissions(t *testing.T) {
+	t.Parallel()
+	all := []string{"*"}
+	got := runWithRole(t, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: all, Verbs: all}, deniedCase)
 	if got.status != exitEnvironment || got.report.Verdict != reports.VerdictError {
 		t.Errorf("exit status %d, verdict %s; want %d and an error", got.status, got.report.Verdict, exitEnvironment)
 	}
