@@ -10,8 +10,11 @@ import (
 )
 
 // fakeGo can download only the release 1.33.0 of envtest. It compiles nothing, but prints the name
-// of the program that it is asked to compile.
+// of the program that it is asked to compile. Its setup-envtest obeys ENVTEST_USE_ENV.
 const fakeGo = `#!/usr/bin/env bash
+if [[ $* == *setup-envtest* && $* != *--use-env=false* && -n ${ENVTEST_USE_ENV:-} ]]; then
+  echo "$KUBEBUILDER_ASSETS" && exit
+fi
 case " $* " in
 *'{{.Version}}'*) echo v1.37.3 ;;
 *'{{.GoMod}}'*) echo /dev/null ;;
@@ -74,6 +77,8 @@ func TestOlderAssets(t *testing.T) {
 			command := exec.CommandContext(t.Context(), "envtest-assets/build", test.version)
 			command.Env = []string{
 				"PATH=" + newPath(t, fakes), "HOME=" + t.TempDir(), "GATEHOUSE_ASSETS_BUILD=" + test.build,
+				// After gatehouse assets --env, the fake API server must not get into the cache.
+				"ENVTEST_USE_ENV=true", "KUBEBUILDER_ASSETS=" + newPath(t, map[string]string{"kube-apiserver": ""}),
 			}
 			command.Stdout, command.Stderr = &stdout, &stderr
 			err := command.Run()
