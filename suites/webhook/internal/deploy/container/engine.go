@@ -42,6 +42,8 @@ type Engine struct {
 
 	program  string
 	isPodman bool
+	// isRemote means that podman is only the client of a service, as on macOS and Windows.
+	isRemote bool
 	progress func(line string)
 }
 
@@ -69,7 +71,10 @@ func (e *Engine) readInfo(ctx context.Context) error {
 	var info struct {
 		MemoryLimit, PidsLimit bool
 		ServerErrors           []string
-		Host                   *struct{ CgroupControllers []string } // only podman has it
+		Host                   *struct { // only podman has it
+			CgroupControllers []string
+			ServiceIsRemote   bool
+		}
 	}
 	if err := e.query(ctx, &info, "info", "--format={{json .}}"); err != nil {
 		return err
@@ -81,6 +86,7 @@ func (e *Engine) readInfo(ctx context.Context) error {
 	if e.isPodman {
 		e.LimitsMemory = slices.Contains(info.Host.CgroupControllers, "memory")
 		e.LimitsProcesses = slices.Contains(info.Host.CgroupControllers, "pids")
+		e.isRemote = info.Host.ServiceIsRemote
 	}
 	return nil
 }
