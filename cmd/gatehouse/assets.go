@@ -53,6 +53,10 @@ setup-envtest.`,
 // writeAssets creates a directory below dir with links to the programs that envtest starts, and
 // prints its path or, with --env, the environment variables for envtest.
 func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
+	if runtime.GOOS == "windows" { // where links need a privilege, and envtest looks for other names
+		return usageError("gatehouse assets is not supported on Windows: run the tests in WSL, " +
+			"or start the server with the Go package fakeapi")
+	}
 	release, err := kubeapiserver.ParseRelease(flags.kubernetesVersion)
 	if err != nil {
 		return usageError("--kubernetes-version: %w", err)

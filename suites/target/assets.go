@@ -37,6 +37,10 @@ func findAssets(dir string) (binaries, error) {
 			return binaries{}, err
 		}
 	}
+	absolute, err := filepath.Abs(dir) // LookPath would search PATH for a file in "."
+	if err != nil {
+		return binaries{}, err
+	}
 	found := binaries{}
 	for _, binary := range []struct {
 		path     *string
@@ -47,12 +51,11 @@ func findAssets(dir string) (binaries, error) {
 		{&found.etcd, "etcd", false},
 		{&found.controllerManager, "kube-controller-manager", true},
 	} {
-		path := filepath.Join(dir, binary.name)
-		info, err := os.Stat(path)
+		path, err := exec.LookPath(filepath.Join(absolute, binary.name)) // on Windows, it adds .exe
 		switch {
-		case err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0:
+		case err == nil:
 			*binary.path = path
-		case binary.optional && errors.Is(err, os.ErrNotExist):
+		case binary.optional && (errors.Is(err, os.ErrNotExist) || errors.Is(err, exec.ErrNotFound)):
 		default:
 			return binaries{}, fmt.Errorf(
 				"%s %s has no executable %s: run `make envtest-assets`, or set KUBEBUILDER_ASSETS "+

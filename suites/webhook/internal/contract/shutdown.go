@@ -39,6 +39,9 @@ type reply struct {
 
 func shutsDownGracefully(p *pass) check.Outcome {
 	w := p.webhook
+	if w.Program.Endpoint().LacksSIGTERM {
+		return check.BeyondLimit("Windows has no SIGTERM; with --image, the program runs on Linux")
+	}
 	calls := typicalCalls(p)
 	i := slices.IndexFunc(w.Manifests.Webhooks, func(h *installation.Webhook) bool { return len(calls[h]) > 0 })
 	if i < 0 {

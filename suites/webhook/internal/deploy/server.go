@@ -38,6 +38,8 @@ type Endpoint struct {
 	URLHost string
 	// IsGo is true if the server is known to be written in Go.
 	IsGo bool
+	// LacksSIGTERM means that Terminate kills the process, because it runs on Windows.
+	LacksSIGTERM bool
 	// HasExitedOnce means that the program first exited with status 0, and became ready at its second start.
 	HasExitedOnce bool
 

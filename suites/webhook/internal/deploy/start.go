@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -100,7 +101,8 @@ func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint
 	command.OnStart = nil
 	s := &Endpoint{
 		Address: localAddress(command.portFor(command.Container.Port)), Roots: command.Authority.Pool(),
-		dial: h.dial, rotate: h.writeCertificate, ports: command.ports,
+		LacksSIGTERM: runtime.GOOS == "windows" && command.Images == nil,
+		dial:         h.dial, rotate: h.writeCertificate, ports: command.ports,
 		restart: func(ctx context.Context) (*Endpoint, error) { return start(ctx, command, 0) },
 	}
 	s.Roots = s.RootsWith(command.CA)
