@@ -15,14 +15,14 @@ jobs:
       matrix:
         stage: [lint, race, test, fakeapi, envtest] # test includes build
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
     - id: go
-      uses: actions/setup-go@v5
+      uses: actions/setup-go@v7
       with:
         go-version-file: go.mod
         cache: false # all jobs would share one key, but they compile different packages
     - name: Cache the modules and the compiled packages of the stage
-      uses: actions/cache@v4
+      uses: actions/cache@v6
       with:
         path: |
           ~/go/pkg/mod
@@ -30,7 +30,7 @@ jobs:
         key: go-${{ matrix.stage }}-${{ runner.os }}-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum', 'hack/go') }}
     - name: Cache the real kube-apiserver
       if: matrix.stage == 'test' || matrix.stage == 'envtest'
-      uses: actions/cache@v4
+      uses: actions/cache@v6
       with:
         path: ~/.cache/gatehouse/envtest
         key: envtest-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('hack/envtest-assets/**') }}
@@ -47,8 +47,8 @@ jobs:
         - {os: ubuntu-latest, go: stable}
         - {os: macos-latest, go-file: go.mod}
     steps:
-    - uses: actions/checkout@v4
-    - uses: actions/setup-go@v5
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with:
         go-version: ${{ matrix.go }}
         go-version-file: ${{ matrix.go-file }}

@@ -15,11 +15,11 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360 # six platforms compile Kubernetes
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with:
         fetch-depth: 0
         persist-credentials: false
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with:
         go-version: "1.27" # go-version-file would select the oldest patch, without security fixes
         check-latest: true
@@ -28,13 +28,13 @@ jobs:
       run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
     # The default builder cannot build for two platforms. The Containerfile only copies files, so it
     # needs no emulator.
-    - uses: docker/setup-buildx-action@v3
+    - uses: docker/setup-buildx-action@v4
     - name: Build and try
       if: github.event_name == 'workflow_dispatch'
       run: hack/release/run --rehearse
     - name: Keep the files of the rehearsal
       if: github.event_name == 'workflow_dispatch'
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: rehearsal
         retention-days: 3

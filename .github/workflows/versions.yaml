@@ -12,7 +12,7 @@ jobs:
     outputs:
       versions: ${{ steps.read.outputs.versions }}
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
     - id: read
       run: echo "versions=$(grep -o '^1[^ ]*' hack/envtest-assets/versions | jq -R . | jq -cs .)" >>"$GITHUB_OUTPUT"
   conformance:
@@ -24,13 +24,13 @@ jobs:
       matrix:
         kubernetes: ${{ fromJSON(needs.list.outputs.versions) }}
     steps:
-    - uses: actions/checkout@v4
-    - uses: actions/setup-go@v5
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with:
         go-version-file: go.mod
         cache-dependency-path: "**/go.sum"
     - name: Cache the real kube-apiserver
-      uses: actions/cache@v4
+      uses: actions/cache@v6
       with:
         path: ~/.cache/gatehouse/envtest
         key: envtest-${{ matrix.kubernetes }}-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('hack/envtest-assets/**') }}

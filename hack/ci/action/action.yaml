@@ -22,7 +22,11 @@ inputs:
     description: If true, suites that use envtest run on the fake API server in later steps
     default: "false"
   version:
-    description: The release to use, such as v0.1.0. The default is the version of the action, or else the latest release.
+    description: The release to install. The default is the one that the action belongs to.
+    default: v0.1.0
+  releases:
+    description: The address from which releases are downloaded. A mirror must have VERSION/FILE below it.
+    default: https://github.com/gatehouse-dev/gatehouse/releases/download
   out:
     description: The directory for reports
     default: gatehouse-reports
@@ -33,13 +37,14 @@ runs:
     id: install
     shell: bash
     env:
-      VERSION: ${{ inputs.version || github.action_ref }}
-      RELEASES: ${{ github.server_url }}/gatehouse-dev/gatehouse/releases
+      VERSION: ${{ inputs.version }}
+      RELEASES: ${{ inputs.releases }}
     run: |
-      case $VERSION in
-      v[0-9]*.*.*) from=$RELEASES/download/$VERSION ;;
-      *) from=$RELEASES/latest/download ;;
-      esac
+      if ! [[ $VERSION =~ ^v[0-9]+\.[0-9]+\.[0-9]+$ ]]; then
+        echo "version: got \"$VERSION\", want a release, such as v0.1.0" >&2
+        exit 2
+      fi
+      from=${RELEASES%/}/$VERSION
       machine=$(uname -m)
       case $machine in
       x86_64) machine=amd64 ;;

@@ -35,9 +35,7 @@ func (m *machine) runAction(t *testing.T, inputs map[string]string) (status int,
 	t.Helper()
 	var action gitHubAction
 	decode(t, "../action/action.yaml", &action)
-	values := map[string]string{
-		"github.server_url": "https://github.com", "inputs.version || github.action_ref": release,
-	}
+	values := map[string]string{}
 	for name, input := range action.Inputs {
 		values["inputs."+name] = cmp.Or(inputs[name], input.Default)
 	}
@@ -112,7 +110,7 @@ echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}}' >
 	}
 }
 
-func TestActionStrictAndBaseline(t *testing.T) {
+func TestActionInputs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it runs a sample with the built program")
 	}
@@ -132,6 +130,13 @@ echo '{manifests: [pod.yaml], run: {command: ["true"]}}' >gatehouse.yaml`
 		"baseline": {
 			inputs{"manifests": "pod.yaml", "strict": "true", "baseline": "my baseline.yaml"},
 			0, "1 accepted by the baseline",
+		},
+		"version without v": {inputs{"version": "0.1.0"}, 2, `version: got "0.1.0", want a release`},
+		"latest version":    {inputs{"version": "latest"}, 2, `version: got "latest", want a release`},
+		// The error of the fake curl shows the address.
+		"mirror": {
+			inputs{"version": "v1.2.3", "releases": "https://mirror.example.com/"},
+			22, " https://mirror.example.com/v1.2.3/checksums.txt",
 		},
 		// The error for an invalid value shows that the other commands get the flag.
 		"strict for webhook":    {inputs{"webhook": ".", "strict": "x"}, 2, `"x" for "--strict"`},

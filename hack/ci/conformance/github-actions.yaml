@@ -11,7 +11,7 @@ jobs:
   conformance:
     runs-on: ubuntu-latest
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
     - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.1.0 # without inputs, it only installs gatehouse
     - run: mkdir -p out
     # REPLACE: build your server, start it in the background, write a kubeconfig, and wait until the server is ready.
@@ -19,11 +19,11 @@ jobs:
     - run: >-
         gatehouse conformance --target kubeconfig --kubeconfig kubeconfig --webhook-address 127.0.0.1 --yes
         --baseline baseline.yaml --out out --junit-flavor github
-    - uses: mikepenz/action-junit-report@v5
+    - uses: mikepenz/action-junit-report@v6
       if: always()
       with:
         report_paths: out/junit.xml
-    - uses: actions/upload-artifact@v4
+    - uses: actions/upload-artifact@v7
       if: always()
       with:
         name: report

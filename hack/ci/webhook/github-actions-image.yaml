@@ -10,11 +10,11 @@ jobs:
     runs-on: ubuntu-latest # has docker and helm
     timeout-minutes: 45
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
     - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.1.0 # without inputs, it only installs gatehouse
     # REPLACE: write the manifests of the webhook. Gatehouse runs the image that they name.
     - run: helm template vendor charts/vendor --namespace vendor --values values.yaml --include-crds >manifests.yaml
     - run: gatehouse webhook --manifests manifests.yaml --image --tests test.yaml --strict --baseline baseline.yaml --out out
-    - uses: actions/upload-artifact@v4
+    - uses: actions/upload-artifact@v7
       if: always()
       with: {name: webhook-contract, path: out}
