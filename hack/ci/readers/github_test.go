@@ -31,6 +31,7 @@ func TestGitHubWorkflows(t *testing.T) {
 		filepath.Join(webhook, "github-actions.yaml"),
 		filepath.Join(webhook, "github-actions-image.yaml"),
 		"../../../.github/workflows/ci.yaml",
+		"../../../.github/workflows/fuzz.yaml",
 		"../../../.github/workflows/govulncheck.yaml",
 		"../../../.github/workflows/release.yaml",
 		"../../../.github/workflows/versions.yaml",
