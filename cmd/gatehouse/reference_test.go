@@ -68,6 +68,9 @@ func commandReference(*testing.T) string {
 		"| Command | Purpose |\n|---|---|\n" + index.String() + entries.String()
 }
 
+// ownPage matches the path of a page in this repository, with or without a heading.
+var ownPage = regexp.MustCompile(`^[\w./-]+\.md(#[\w-]+)?$`)
+
 func ruleReference(t *testing.T) string {
 	set, err := format.Builtin()
 	check(t, err)
@@ -81,7 +84,7 @@ func ruleReference(t *testing.T) string {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", rule.ID, escape(rule.Statement))
 		for _, fact := range factsOf(rule) {
 			text := escape(fact.text)
-			if strings.HasSuffix(text, "README.md") || strings.HasSuffix(text, "REFERENCE.md") {
+			if ownPage.MatchString(text) {
 				text = fmt.Sprintf("[%s](../%[1]s)", text)
 			}
 			fmt.Fprintf(&b, "- **%s:** %s\n", fact.name, text)

@@ -79,7 +79,7 @@ func TestOneTableForAWebhookAndAPolicy(t *testing.T) {
 	t.Chdir("../../suites/webhook/example")
 	for _, line := range []string{
 		"webhook --inputs 0 --strict --manifests manifests.yaml --tests test.yaml -- python3 webhook.py",
-		"policy test --strict test.yaml",
+		"policy test --strict --policies policy.yaml test.yaml",
 	} {
 		if status, output := runLine(t, strings.Fields(line)...); status != 0 || !strings.Contains(output, "3 of 3 cases") {
 			t.Errorf("%s: exit status %d\n%s", line, status, output)

@@ -100,11 +100,12 @@ func fieldsOf(s *jsonschema.Schema, prefix string) (paths []string) {
 }
 
 func TestReferenceListsEachField(t *testing.T) {
-	page, err := os.ReadFile("../../../REFERENCE.md")
+	page, err := os.ReadFile("../../../RUNNING.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, _ := bytes.Cut(page, []byte("\n## gatehouse.yaml\n"))
+	section, _, _ = bytes.Cut(section, []byte("\n## "))
 	var got []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `([\\w.]+)` \\|").FindAllSubmatch(section, -1) {
 		got = append(got, string(row[1]))
