@@ -174,6 +174,8 @@ type Failure struct {
 	// Cause groups failures in reports: it is equal in the failures of different cases that show
 	// the same bug. It may be empty.
 	Cause string `json:"cause,omitempty"`
+	// Crash is the line of the webhook's own code at which it crashed, as in Finding.
+	Crash model.Position `json:"crash,omitzero"`
 }
 
 // String returns the place of the expectation in the case, and the message.
@@ -289,7 +291,7 @@ func (c Case) Finding() Finding {
 	if c.Outcome == Error {
 		failure = c.Failures[len(c.Failures)-1]
 	}
-	f.Message, f.Fix, f.Cause = failure.String(), failure.Fix, failure.Cause
+	f.Message, f.Fix, f.Cause, f.Crash = failure.String(), failure.Fix, failure.Cause, failure.Crash
 	f.Position.Line = cmp.Or(failure.Line, c.Line)
 	return f
 }

@@ -3,12 +3,15 @@ package sarif
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -102,6 +105,64 @@ func TestPositions(t *testing.T) {
 		if got != want {
 			t.Errorf("%q: got %q, want %q", file, got, want)
 		}
+	}
+}
+
+// TestCrashes checks that a crash is shown at the user's code, whichever path the program prints.
+func TestCrashes(t *testing.T) {
+	repository := fstest.MapFS{}
+	for _, file := range strings.Fields("main.go hook/main.go hook/internal/v1/pod.go hook/webhook.py other/tool.py " +
+		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js") {
+		repository[file] = &fstest.MapFile{}
+	}
+	for printed, file := range map[string]string{
+		"/home/runner/shop/hook/main.go":      "hook/main.go",
+		"/workspace/internal/v1/pod.go":       "hook/internal/v1/pod.go",
+		"example.com/hook/internal/v1/pod.go": "hook/internal/v1/pod.go",
+		"/app/webhook.py":                     "hook/webhook.py",
+		`C:\shop\hook\webhook.py`:             "hook/webhook.py",
+		"../other/tool.py":                    "other/tool.py",
+		"Rules.java":                          "hook/src/main/java/Rules.java",
+		"./src/main.rs":                       "crates/hook/src/main.rs",
+		"Twice.java":                          "",
+		"index.js":                            "",
+		"/workspace/pkg/pod.go":               "",
+		"/app/tool.py":                        "",
+	} {
+		run := samples.WebhookRun()
+		run.Findings[0].Crash = model.Position{File: printed, Line: 12}
+		result := write(t, run, Options{Directory: "hook", Repository: repository}).Results[0]
+		var got []string
+		for _, location := range slices.Concat(result.Locations, result.RelatedLocations) {
+			at := location.PhysicalLocation
+			got = append(got, fmt.Sprint(*at.ArtifactLocation.URI, ":", *at.Region.StartLine))
+		}
+		want := []string{"hook/webhook.yaml:7"}
+		if file != "" {
+			want = slices.Insert(want, 0, file+":12")
+		}
+		if !slices.Equal(got, want) || len(result.Locations) != 1 {
+			t.Errorf("%s: got %q, want %q with one primary location", printed, got, want)
+		}
+	}
+}
+
+// TestFingerprints checks that GitHub can tell the findings in one line apart, also after it has moved.
+func TestFingerprints(t *testing.T) {
+	fingerprints := func(line int) (all []string) {
+		run := samples.WebhookRun()
+		run.Findings[0].Position.Line = line
+		for _, r := range write(t, run, Options{}).Results {
+			all = append(all, r.PartialFingerprints["primaryLocationLineHash"])
+		}
+		return all
+	}
+	before, after := fingerprints(7), fingerprints(9)
+	if distinct := slices.Compact(slices.Sorted(slices.Values(before))); len(distinct) != len(before) {
+		t.Errorf("some results have the same fingerprint: %q", before)
+	}
+	if !slices.Equal(before, after) {
+		t.Errorf("got %q, and %q after the line has moved", before, after)
 	}
 }
 

@@ -77,6 +77,7 @@ func newFinding(w *undertest.Webhook, f check.Finding) reports.Finding {
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position(), Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
 		Rank: f.Rank(), AboutRun: f.IsAboutRun, Input: inputOf(f), IsSporadic: f.IsSporadic(),
+		Crash: f.StackTraces.OwnCode(),
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Fix = redact(cmp.Or(fixFor(*o, w.SchemaOf(f.Result.Sent)), f.Fix))

@@ -103,7 +103,7 @@ func redactResult(redactor secrets.Redactor, result *reports.Result) {
 	}
 	for i := range result.Findings {
 		f := &result.Findings[i]
-		redact(&f.Message, &f.Fix, &f.Cause)
+		redact(&f.Message, &f.Fix, &f.Cause, &f.Crash.File)
 		for _, evidence := range [][]reports.Evidence{f.Evidence, f.Excerpt} {
 			for k := range evidence {
 				redact(&evidence[k].Title)

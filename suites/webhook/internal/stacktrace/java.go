@@ -107,7 +107,7 @@ func javaPlace(outermostFirst []string) string {
 			author = match[1]
 		}
 		if len(lines) > 0 && !isInLibrary(found) && !seen.Has(author) {
-			places = append(places, lines[0])
+			places = append(places, lines[0].String())
 			seen.Insert(author)
 		}
 	}

@@ -69,6 +69,9 @@ func TestRecordedCrashes(t *testing.T) {
 				t.Errorf("%s, %s: got %d stack traces with %q at %q, want one with %q at %q",
 					name, form, len(found), found.Exception(), found.Place(), want.exception, want.place)
 			}
+			if got := found.OwnCode().String(); got != strings.TrimPrefix(want.place, inLibrary) {
+				t.Errorf("%s, %s: the own code is at %q, but the place is %q", name, form, got, want.place)
+			}
 			if strings.Contains(found.Exception(), "stacktrace") {
 				t.Errorf("%s, %s: the exception has other fields of the log: %s", name, form, found.Exception())
 			}
