@@ -50,7 +50,7 @@ krews:
   short_description: Test admission webhooks and policies
   description: |
     Checks admission webhooks, tests admission policies and the validation rules of custom resources, and runs an API
-    server that starts in milliseconds. It needs no cluster.
+    server for tests. It needs no cluster.
 changelog:
   disable: true
 release:
