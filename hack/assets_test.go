@@ -112,7 +112,7 @@ func TestOlderAssets(t *testing.T) {
 func newPath(t *testing.T, fakes map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
-	for _, tool := range strings.Fields("awk bash chmod cp cut dirname ln mkdir mktemp mv rm sed sort tail") {
+	for tool := range strings.FieldsSeq("awk bash chmod cp cut dirname ln mkdir mktemp mv rm sed sort tail") {
 		path, err := exec.LookPath(tool)
 		if err != nil {
 			t.Fatal(err)

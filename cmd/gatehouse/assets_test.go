@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
@@ -163,7 +162,7 @@ func denySecrets() *admissionregistrationv1.ValidatingWebhookConfiguration {
 			Name: "secrets.example.com",
 			ClientConfig: admissionregistrationv1.WebhookClientConfig{
 				Service: &admissionregistrationv1.ServiceReference{
-					Namespace: "default", Name: "webhook", Path: ptr.To("/deny"),
+					Namespace: "default", Name: "webhook", Path: new("/deny"),
 				},
 			},
 			Rules: []admissionregistrationv1.RuleWithOperations{{
@@ -172,7 +171,7 @@ func denySecrets() *admissionregistrationv1.ValidatingWebhookConfiguration {
 					APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"secrets"},
 				},
 			}},
-			SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
+			SideEffects:             new(admissionregistrationv1.SideEffectClassNone),
 			AdmissionReviewVersions: []string{"v1"},
 		}},
 	}

@@ -125,7 +125,7 @@ var createRule = admissionregistrationv1.RuleWithOperations{
 func configMapWebhook(namespace, url string, authority []byte) admissionregistrationv1.MutatingWebhook {
 	return admissionregistrationv1.MutatingWebhook{
 		ClientConfig:            admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: authority},
-		SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
+		SideEffects:             new(admissionregistrationv1.SideEffectClassNone),
 		AdmissionReviewVersions: []string{"v1"},
 		NamespaceSelector:       selecting(namespace),
 		Rules:                   []admissionregistrationv1.RuleWithOperations{createRule},
@@ -173,7 +173,7 @@ func (h *webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true,
-		PatchType: ptr.To(admissionv1.PatchTypeJSONPatch),
+		PatchType: new(admissionv1.PatchTypeJSONPatch),
 		Patch:     []byte(`[{"op":"add","path":"/metadata/labels","value":{"checked":"yes"}}]`)}
 	review.Request = nil
 	w.Header().Set("Content-Type", "application/json")

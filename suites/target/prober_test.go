@@ -215,7 +215,7 @@ type worker struct {
 }
 
 func (w *worker) run(ctx context.Context, rounds int) error {
-	for _, object := range strings.Split("{apiVersion: v1, kind: Namespace, metadata: {name: NAME}}\n---\n"+w.setup,
+	for object := range strings.SplitSeq("{apiVersion: v1, kind: Namespace, metadata: {name: NAME}}\n---\n"+w.setup,
 		"\n---\n") {
 		if object == "" {
 			continue

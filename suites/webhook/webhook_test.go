@@ -23,7 +23,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 	"sigs.k8s.io/yaml"
 
@@ -404,7 +403,7 @@ func TestOneWrongOperationIsOneFailure(t *testing.T) {
 	})
 	setVolumes := func(context.Context, admission.Request) admission.Response {
 		response := admission.Allowed("")
-		response.PatchType = ptr.To(admissionv1.PatchTypeJSONPatch)
+		response.PatchType = new(admissionv1.PatchTypeJSONPatch)
 		response.Patch = []byte(`[{"op": "add", "path": "/spec/volumes", "value": [{"name": "logs", "emptyDir": {}}]}]`)
 		return response
 	}

@@ -119,7 +119,7 @@ func TestWarningsAndAnnotations(t *testing.T) {
 		validating: []*admissionregistrationv1.ValidatingWebhookConfiguration{
 			server.validating("v"), server.validating("w"),
 			server.validating("c", func(w *admissionregistrationv1.ValidatingWebhook) {
-				w.FailurePolicy = ptr(admissionregistrationv1.Ignore)
+				w.FailurePolicy = new(admissionregistrationv1.Ignore)
 			}),
 		},
 	})
@@ -303,7 +303,7 @@ func TestRequestEnds(t *testing.T) {
 	server := newWebhookServer(t, map[string]response{"a": stuck, "b": allow})
 	t.Cleanup(func() { close(ended) }) // runs before the server closes, which waits for its calls
 	ignoringV := func(w *admissionregistrationv1.ValidatingWebhook) {
-		w.FailurePolicy = ptr(admissionregistrationv1.Ignore)
+		w.FailurePolicy = new(admissionregistrationv1.Ignore)
 	}
 	for name, s := range map[string]*sources{
 		"mutating": {mutating: []*admissionregistrationv1.MutatingWebhookConfiguration{
@@ -460,7 +460,7 @@ func TestStoredServices(t *testing.T) {
 	behind := func(w *admissionregistrationv1.MutatingWebhook) {
 		w.ClientConfig.URL = nil
 		w.ClientConfig.Service = &admissionregistrationv1.ServiceReference{
-			Namespace: "ns", Name: "hook", Port: ptr(int32(number))}
+			Namespace: "ns", Name: "hook", Port: new(int32(number))}
 	}
 	for err, stored := range map[string]map[string]runtime.Object{
 		`service "hook" not found`: nil,

@@ -58,8 +58,8 @@ func twoVersions(t *testing.T) admission.ObjectInterfaces {
 func TestEquivalentVersions(t *testing.T) {
 	inVersion := func(version string) func(*admissionregistrationv1.MutatingWebhook) {
 		return func(w *admissionregistrationv1.MutatingWebhook) {
-			w.MatchPolicy = ptr(admissionregistrationv1.Equivalent)
-			w.FailurePolicy = ptr(admissionregistrationv1.Ignore)
+			w.MatchPolicy = new(admissionregistrationv1.Equivalent)
+			w.FailurePolicy = new(admissionregistrationv1.Ignore)
 			w.Rules[0].Rule = admissionregistrationv1.Rule{APIGroups: []string{"apps"}, APIVersions: []string{version},
 				Resources: []string{"deployments"}}
 		}

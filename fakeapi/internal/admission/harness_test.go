@@ -150,8 +150,8 @@ func (s *webhookServer) mutating(
 		Rules:                   everyConfigMap(),
 		NamespaceSelector:       &metav1.LabelSelector{},
 		ObjectSelector:          &metav1.LabelSelector{},
-		SideEffects:             ptr(admissionregistrationv1.SideEffectClassNone),
-		TimeoutSeconds:          ptr(int32(10)),
+		SideEffects:             new(admissionregistrationv1.SideEffectClassNone),
+		TimeoutSeconds:          new(int32(10)),
 		AdmissionReviewVersions: []string{"v1"},
 	}
 	for _, c := range change {
@@ -189,11 +189,11 @@ func everyConfigMap() []admissionregistrationv1.RuleWithOperations {
 }
 
 func ifNeeded(w *admissionregistrationv1.MutatingWebhook) {
-	w.ReinvocationPolicy = ptr(admissionregistrationv1.IfNeededReinvocationPolicy)
+	w.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
 }
 
 func ignoring(w *admissionregistrationv1.MutatingWebhook) {
-	w.FailurePolicy = ptr(admissionregistrationv1.Ignore)
+	w.FailurePolicy = new(admissionregistrationv1.Ignore)
 }
 
 func selecting(key, value string) func(*admissionregistrationv1.MutatingWebhook) {
@@ -212,8 +212,6 @@ func condition(name, expression string) func(*admissionregistrationv1.MutatingWe
 func sideEffects(class admissionregistrationv1.SideEffectClass) func(*admissionregistrationv1.MutatingWebhook) {
 	return func(w *admissionregistrationv1.MutatingWebhook) { w.SideEffects = &class }
 }
-
-func ptr[T any](value T) *T { return &value }
 
 // sources holds the stored objects that the chain finds.
 type sources struct {

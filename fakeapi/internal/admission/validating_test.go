@@ -15,7 +15,7 @@ func TestValidatingWebhooks(t *testing.T) {
 	type hooks = []*admissionregistrationv1.ValidatingWebhookConfiguration
 	broken := func(*admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse { return nil }
 	failingOpen := func(w *admissionregistrationv1.ValidatingWebhook) {
-		w.FailurePolicy = ptr(admissionregistrationv1.Ignore)
+		w.FailurePolicy = new(admissionregistrationv1.Ignore)
 	}
 	erring := func(w *admissionregistrationv1.ValidatingWebhook) {
 		w.MatchConditions = []admissionregistrationv1.MatchCondition{

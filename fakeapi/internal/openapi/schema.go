@@ -3,6 +3,7 @@ package openapi
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -123,12 +124,7 @@ func isOf(s *spec.Schema, kind schema.GroupVersionKind) bool {
 	if err := s.Extensions.GetObject("x-kubernetes-group-version-kind", &kinds); err != nil {
 		return false
 	}
-	for _, k := range kinds {
-		if k == kind {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(kinds, kind)
 }
 
 func notFound(kind schema.GroupVersionKind) error {

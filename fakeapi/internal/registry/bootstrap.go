@@ -26,7 +26,6 @@ import (
 	schedulingv1 "k8s.io/kubernetes/pkg/apis/scheduling/v1"
 	"k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac/bootstrappolicy"
 	netutils "k8s.io/utils/net"
-	"k8s.io/utils/ptr"
 )
 
 // Bootstrap creates the objects that every kube-apiserver creates when it starts: namespaces,
@@ -185,7 +184,7 @@ func serviceObjects(address string, ranges []net.IPNet, now metav1.Time) ([]runt
 			Spec: corev1.ServiceSpec{
 				Type: corev1.ServiceTypeClusterIP, ClusterIP: first.String(), ClusterIPs: []string{first.String()},
 				IPFamilies:     []corev1.IPFamily{corev1.IPFamily(familyOf(first))},
-				IPFamilyPolicy: ptr.To(corev1.IPFamilyPolicySingleStack),
+				IPFamilyPolicy: new(corev1.IPFamilyPolicySingleStack),
 				Ports: []corev1.ServicePort{{Name: portName, Protocol: corev1.ProtocolTCP, Port: 443,
 					TargetPort: intstr.FromInt32(int32(port))}},
 			},
@@ -203,9 +202,9 @@ func serviceObjects(address string, ranges []net.IPNet, now metav1.Time) ([]runt
 		&discoveryv1.EndpointSlice{
 			ObjectMeta: labeled, AddressType: discoveryv1.AddressTypeIPv4,
 			Endpoints: []discoveryv1.Endpoint{{Addresses: []string{host},
-				Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true)}}},
-			Ports: []discoveryv1.EndpointPort{{Name: ptr.To(portName), Port: ptr.To(int32(port)),
-				Protocol: ptr.To(corev1.ProtocolTCP)}},
+				Conditions: discoveryv1.EndpointConditions{Ready: new(true)}}},
+			Ports: []discoveryv1.EndpointPort{{Name: new(portName), Port: new(int32(port)),
+				Protocol: new(corev1.ProtocolTCP)}},
 		},
 	}, nil
 }

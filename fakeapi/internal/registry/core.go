@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"time"
@@ -57,9 +58,7 @@ func (r *Registry) coreStorages() (storages, error) {
 			failure = err
 			return
 		}
-		for path, storage := range storages {
-			built[path] = storage
-		}
+		maps.Copy(built, storages)
 	}
 
 	configMaps, err := configmapstorage.NewREST(options)
@@ -136,14 +135,12 @@ func (r *Registry) addPodsAndServices(built map[string]rest.Storage, secrets res
 	if err != nil {
 		return err
 	}
-	for path, storage := range map[string]rest.Storage{
+	maps.Copy(built, map[string]rest.Storage{
 		"pods": pods.Pod, "pods/status": pods.Status, "pods/ephemeralcontainers": pods.EphemeralContainers,
 		"pods/binding": pods.Binding, "bindings": pods.LegacyBinding, "pods/eviction": pods.Eviction,
 		"pods/log": pods.Log, "pods/exec": pods.Exec, "pods/attach": pods.Attach, "pods/portforward": pods.PortForward,
 		"pods/proxy": pods.Proxy,
-	} {
-		built[path] = storage
-	}
+	})
 	if utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodVerticalScaling) {
 		built["pods/resize"] = pods.Resize
 	}

@@ -80,7 +80,7 @@ func Wrap(s string, width int) []string {
 	const indent = "  "
 	var lines []string
 	current := ""
-	for _, word := range strings.Fields(s) {
+	for word := range strings.FieldsSeq(s) {
 		switch {
 		case current == "":
 			current = word

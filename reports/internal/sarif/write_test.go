@@ -111,7 +111,7 @@ func TestPositions(t *testing.T) {
 // TestCrashes checks that a crash is shown at the user's code, whichever path the program prints.
 func TestCrashes(t *testing.T) {
 	repository := fstest.MapFS{}
-	for _, file := range strings.Fields("main.go hook/main.go hook/internal/v1/pod.go hook/webhook.py other/tool.py " +
+	for file := range strings.FieldsSeq("main.go hook/main.go hook/internal/v1/pod.go hook/webhook.py other/tool.py " +
 		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js") {
 		repository[file] = &fstest.MapFile{}
 	}

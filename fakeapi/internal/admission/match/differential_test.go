@@ -51,7 +51,7 @@ func randomRule(r *rand.Rand) admissionregistrationv1.RuleWithOperations {
 		},
 	}
 	if scope := pick(r, "", "*", "Cluster", "Namespaced"); scope != "" {
-		rule.Scope = ptr(admissionregistrationv1.ScopeType(scope))
+		rule.Scope = new(admissionregistrationv1.ScopeType(scope))
 	}
 	return rule
 }
@@ -201,8 +201,8 @@ func TestPoliciesAsUpstream(t *testing.T) {
 			ObjectSelector:       randomSelector(r),
 			ResourceRules:        named(),
 			ExcludeResourceRules: named(),
-			MatchPolicy: pick(r, nil, ptr(admissionregistrationv1.Exact),
-				ptr(admissionregistrationv1.Equivalent)),
+			MatchPolicy: pick(r, nil, new(admissionregistrationv1.Exact),
+				new(admissionregistrationv1.Equivalent)),
 		}}
 		a := randomRequest(r).attributes()
 		if a.GetResource().Resource == "namespaces" && a.GetObject() == nil {

@@ -94,7 +94,7 @@ func newRule(operations, group, version string, resources ...string) admissionre
 	r := admissionregistrationv1.RuleWithOperations{Rule: admissionregistrationv1.Rule{
 		APIGroups: []string{group}, APIVersions: []string{version}, Resources: resources,
 	}}
-	for _, operation := range strings.Split(operations, ",") {
+	for operation := range strings.SplitSeq(operations, ",") {
 		r.Operations = append(r.Operations, admissionregistrationv1.OperationType(operation))
 	}
 	return r

@@ -59,7 +59,7 @@ func TestForPolicy(t *testing.T) {
 				named(newRule("*", "", "v1", "pods"), "a")}},
 			testRequest{resource: "v1/pods"}, false, "resourceRules[0] requires resource name a, but the request has no name"},
 		{"exclusion by an equivalent", &admissionregistrationv1.MatchResources{
-			NamespaceSelector: all, ObjectSelector: all, MatchPolicy: ptr(admissionregistrationv1.Equivalent),
+			NamespaceSelector: all, ObjectSelector: all, MatchPolicy: new(admissionregistrationv1.Equivalent),
 			ExcludeResourceRules: []admissionregistrationv1.NamedRuleWithOperations{
 				named(newRule("*", "extensions", "v1beta1", "deployments"))}},
 			testRequest{resource: "apps/v1/deployments"}, false, "excludeResourceRules[0] excludes the request"},
@@ -81,8 +81,6 @@ func TestForPolicy(t *testing.T) {
 		})
 	}
 }
-
-func ptr[T any](value T) *T { return &value }
 
 func TestExclusions(t *testing.T) {
 	const admissionV1 = "admissionregistration.k8s.io/v1"

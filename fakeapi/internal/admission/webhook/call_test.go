@@ -130,7 +130,7 @@ func testReview(version string) review {
 }
 
 func webhookAt(url string, caBundle []byte) *webhook {
-	return &webhook{name: "w.example.com", timeoutSeconds: ptr(int32(10)),
+	return &webhook{name: "w.example.com", timeoutSeconds: new(int32(10)),
 		client: clientConfig{url: url, caBundle: string(caBundle)}}
 }
 
@@ -365,7 +365,7 @@ func TestSendToService(t *testing.T) {
 	address := server.Listener.Addr().String()
 	config := newClientConfig(&admissionregistrationv1.WebhookClientConfig{
 		CABundle: caBundle,
-		Service:  &admissionregistrationv1.ServiceReference{Namespace: "ns", Name: "hook", Path: ptr("/here")},
+		Service:  &admissionregistrationv1.ServiceReference{Namespace: "ns", Name: "hook", Path: new("/here")},
 	})
 	h := &webhook{name: "w.example.com", client: config}
 

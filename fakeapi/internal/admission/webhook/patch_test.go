@@ -24,7 +24,7 @@ type defaulter struct{}
 
 func (defaulter) Default(object runtime.Object) {
 	if object, ok := object.(*corev1.ConfigMap); ok && object.Immutable == nil {
-		object.Immutable = ptr(false)
+		object.Immutable = new(false)
 	}
 }
 
@@ -34,7 +34,7 @@ func TestApplyPatch(t *testing.T) {
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
 			ObjectMeta: metav1.ObjectMeta{Name: "probe", Annotations: map[string]string{"example.com/a": "1"}},
 			Data:       map[string]string{"a": "1", "b": "2"},
-			Immutable:  ptr(false),
+			Immutable:  new(false),
 		}
 	}
 	custom := func() *unstructured.Unstructured {
@@ -79,7 +79,7 @@ func TestApplyPatch(t *testing.T) {
 			change:  func(c *corev1.ConfigMap) { c.TypeMeta = metav1.TypeMeta{} }},
 		{name: "root", patch: `[{"op":"replace","path":"","value":{"metadata":{"name":"other"}}}]`, changed: true,
 			change: func(c *corev1.ConfigMap) {
-				*c = corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Immutable: ptr(false)}
+				*c = corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Immutable: new(false)}
 			}},
 		{name: "custom object", object: custom(),
 			patch:   `[{"op":"add","path":"/spec/list/-","value":"y"},{"op":"add","path":"/spec/list/-1","value":"z"}]`,

@@ -17,8 +17,6 @@ import (
 	upstreamrequest "k8s.io/apiserver/pkg/admission/plugin/webhook/request"
 )
 
-func ptr[T any](value T) *T { return &value }
-
 func TestVerifyResponse(t *testing.T) {
 	v1Meta := metav1.TypeMeta{APIVersion: "admission.k8s.io/v1", Kind: "AdmissionReview"}
 	v1 := func(response *admissionv1.AdmissionResponse) runtime.Object {
@@ -55,7 +53,7 @@ func TestVerifyResponse(t *testing.T) {
 			`webhook returned invalid response.patchType of ""`, nil},
 		{"v1 unknown type is accepted here", true,
 			v1(&admissionv1.AdmissionResponse{UID: "u", Patch: []byte("[]"),
-				PatchType: ptr(admissionv1.PatchType("X"))}), "",
+				PatchType: new(admissionv1.PatchType("X"))}), "",
 			&checkedResponse{patch: []byte("[]"), patchType: "X"}},
 		{"v1 validating with patch", false,
 			v1(&admissionv1.AdmissionResponse{UID: "u", Patch: []byte("[]"), PatchType: &jsonPatch}),
@@ -66,7 +64,7 @@ func TestVerifyResponse(t *testing.T) {
 			&checkedResponse{allowed: true}},
 		{"v1beta1 without response", false, v1beta1(nil), "webhook response was absent", nil},
 		{"v1beta1 patch of any type", true, v1beta1(&admissionv1beta1.AdmissionResponse{
-			Patch: []byte("[]"), PatchType: ptr(admissionv1beta1.PatchType("X"))}), "",
+			Patch: []byte("[]"), PatchType: new(admissionv1beta1.PatchType("X"))}), "",
 			&checkedResponse{patch: []byte("[]"), patchType: jsonPatch}},
 		{"v1beta1 validating with patch", false, v1beta1(&admissionv1beta1.AdmissionResponse{Patch: []byte("[]")}),
 			"", &checkedResponse{}},
@@ -112,7 +110,7 @@ func TestVerifyResponseAsUpstream(t *testing.T) {
 				review.Response.Patch = []byte("[]")
 			}
 			if r.IntN(2) == 0 {
-				review.Response.PatchType = ptr([]admissionv1.PatchType{"", "JSONPatch", "Other"}[r.IntN(3)])
+				review.Response.PatchType = new([]admissionv1.PatchType{"", "JSONPatch", "Other"}[r.IntN(3)])
 			}
 		}
 		var decoded runtime.Object = review

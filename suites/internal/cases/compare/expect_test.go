@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -92,39 +91,39 @@ func TestCheckResponse(t *testing.T) {
 		"no causes": {format.Expect{Error: &format.ExpectError{Causes: []format.Cause{{Field: "spec.a"}}}}, 403,
 			deniedBody, nil, []string{"expect.error.causes[0]"}},
 
-		"denied": {format.Expect{Denied: ptr.To("too (bad)")}, 422,
+		"denied": {format.Expect{Denied: new("too (bad)")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: too (bad)"), nil, nil},
-		"denied by a webhook": {format.Expect{Denied: ptr.To("")}, 400,
+		"denied by a webhook": {format.Expect{Denied: new("")}, 400,
 			policyBody(`admission webhook \"w\" denied the request without explanation`), nil, nil},
-		"denied with another message": {format.Expect{Denied: ptr.To("good")}, 422,
+		"denied with another message": {format.Expect{Denied: new("good")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.denied"}},
-		"a text that every denial has": {format.Expect{Denied: ptr.To("denied")}, 422,
+		"a text that every denial has": {format.Expect{Denied: new("denied")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.denied"}},
-		"denied because a param is missing": {format.Expect{Denied: ptr.To("no params")}, 422,
+		"denied because a param is missing": {format.Expect{Denied: new("no params")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: failed to configure binding: " +
 				"no params found for policy binding with `Deny` parameterNotFoundAction"), nil, nil},
-		"allowed instead of denied": {format.Expect{Denied: ptr.To("")}, 201, podBody, nil,
+		"allowed instead of denied": {format.Expect{Denied: new("")}, 201, podBody, nil,
 			[]string{"expect.denied"}},
-		"invalid instead of denied": {format.Expect{Denied: ptr.To("a")}, 422, invalidBody, nil,
+		"invalid instead of denied": {format.Expect{Denied: new("a")}, 422, invalidBody, nil,
 			[]string{"expect.denied"}},
-		"failed instead of denied": {format.Expect{Denied: ptr.To("a")}, 422,
+		"failed instead of denied": {format.Expect{Denied: new("a")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: expression 'object.a' " +
 				"resulted in error: no such key: a"), nil, []string{"expect.denied"}},
-		"mutating policy failed": {format.Expect{Denied: ptr.To("")}, 422,
+		"mutating policy failed": {format.Expect{Denied: new("")}, 422,
 			policyBody("policy 'p' with binding 'b' denied request: a"), nil, []string{"expect.denied"}},
-		"invalid":                   {format.Expect{Invalid: ptr.To("is invalid")}, 422, invalidBody, nil, nil},
-		"invalid for another cause": {format.Expect{Invalid: ptr.To("b")}, 422, invalidBody, nil, []string{"expect.invalid"}},
-		"failed rule instead of invalid": {format.Expect{Invalid: ptr.To("needs b")}, 422, failedRuleBody, nil,
+		"invalid":                   {format.Expect{Invalid: new("is invalid")}, 422, invalidBody, nil, nil},
+		"invalid for another cause": {format.Expect{Invalid: new("b")}, 422, invalidBody, nil, []string{"expect.invalid"}},
+		"failed rule instead of invalid": {format.Expect{Invalid: new("needs b")}, 422, failedRuleBody, nil,
 			[]string{"expect.invalid"}},
-		"failed rule": {format.Expect{Invalid: ptr.To("no such key: b")}, 422, failedRuleBody, nil, nil},
-		"invalid besides a failed rule": {format.Expect{Invalid: ptr.To("spec.a: Required value")}, 422,
+		"failed rule": {format.Expect{Invalid: new("no such key: b")}, 422, failedRuleBody, nil, nil},
+		"invalid besides a failed rule": {format.Expect{Invalid: new("spec.a: Required value")}, 422,
 			failedRuleBody, nil, nil},
-		"denied instead of invalid": {format.Expect{Invalid: ptr.To("")}, 422,
+		"denied instead of invalid": {format.Expect{Invalid: new("")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.invalid"}},
-		"forbidden instead of invalid": {format.Expect{Invalid: ptr.To("")}, 403, deniedBody, nil,
+		"forbidden instead of invalid": {format.Expect{Invalid: new("")}, 403, deniedBody, nil,
 			[]string{"expect.invalid"}},
 		"warned":                 {format.Expect{Warned: "(b)"}, 200, podBody, []string{"a", "a (b) c"}, nil},
 		"not warned":             {format.Expect{Warned: "d"}, 200, podBody, []string{"a"}, []string{"expect.warned"}},

@@ -116,8 +116,7 @@ func (e *pendingEffects) addPolicy(ctx context.Context, object any) error {
 // created.
 func (e *pendingEffects) addParams(ctx context.Context, kind schema.GroupVersionKind) error {
 	found, err := e.runner.client.ResourceOf(ctx, kind)
-	var missing *client.NotServedError
-	if errors.As(err, &missing) {
+	if _, ok := errors.AsType[*client.NotServedError](err); ok {
 		e.missingKinds.Insert(kind)
 		return nil
 	}

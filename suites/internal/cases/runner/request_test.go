@@ -12,7 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
-	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -65,7 +64,7 @@ func TestPrepare(t *testing.T) {
 			"/api/v1/namespaces/other/configmaps/a",
 		},
 		"create in the namespace of the step": {
-			format.Step{Create: elsewhere, Namespace: ptr.To("third")}, "POST /api/v1/namespaces/third/configmaps",
+			format.Step{Create: elsewhere, Namespace: new("third")}, "POST /api/v1/namespaces/third/configmaps",
 			"application/json",
 			`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","namespace":"other"}}`, true,
 			"/api/v1/namespaces/third/configmaps/a",
@@ -147,7 +146,7 @@ func TestPrepare(t *testing.T) {
 			"",
 			"", false, ""},
 		"list everywhere": {
-			format.Step{List: &format.Collection{APIVersion: "v1", Kind: "ConfigMap"}, Namespace: ptr.To("")},
+			format.Step{List: &format.Collection{APIVersion: "v1", Kind: "ConfigMap"}, Namespace: new("")},
 			"GET /api/v1/configmaps", "", "", false, "",
 		},
 		"watch": {
@@ -232,8 +231,7 @@ func TestObjectPathOfAGeneratedName(t *testing.T) {
 func TestNotServed(t *testing.T) {
 	_, err := discovered(t).ResourceOf(context.Background(),
 		schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Thing"})
-	var missing *client.NotServedError
-	if !errors.As(err, &missing) {
+	if _, ok := errors.AsType[*client.NotServedError](err); !ok {
 		t.Errorf("error %v, want that it is not served", err)
 	}
 }

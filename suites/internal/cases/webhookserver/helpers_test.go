@@ -78,8 +78,6 @@ func drain(t *testing.T, servers *Servers) []Call {
 	return calls
 }
 
-func pointer[T any](v T) *T { return &v }
-
 func decode(t *testing.T, text string) map[string]any {
 	t.Helper()
 	var decoded map[string]any

@@ -35,7 +35,7 @@ func TestResponses(t *testing.T) {
 		},
 		{
 			name:      "allowed with a status",
-			responses: []format.Response{{Status: format.Object{"message": "well"}, Allowed: pointer(true)}},
+			responses: []format.Response{{Status: format.Object{"message": "well"}, Allowed: new(true)}},
 			want:      `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,"status":{"message":"well"}}}`,
 		},
 		{
@@ -233,11 +233,11 @@ func TestFaultyServers(t *testing.T) {
 			code: 503, header: "yes", calls: 1, recordedCode: 503,
 		},
 		{
-			name: "body", webhook: answered(&format.HTTPResponse{Body: pointer("no JSON")}),
+			name: "body", webhook: answered(&format.HTTPResponse{Body: new("no JSON")}),
 			code: 200, body: func(s string) bool { return s == "no JSON" }, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "empty body", webhook: answered(&format.HTTPResponse{Body: pointer("")}),
+			name: "empty body", webhook: answered(&format.HTTPResponse{Body: new("")}),
 			code: 200, body: func(s string) bool { return s == "" }, calls: 1, recordedCode: 200,
 		},
 		{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -51,10 +52,8 @@ func (s *lateServer) apply() {
 func (s *lateServer) acts(entry string) (bool, int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, applied := range s.log[:s.applied] {
-		if applied == entry {
-			return true, s.applied
-		}
+	if slices.Contains(s.log[:s.applied], entry) {
+		return true, s.applied
 	}
 	return false, s.applied
 }
