@@ -5,6 +5,7 @@ package samples
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -196,5 +197,18 @@ func TestRelease(t *testing.T) {
 				t.Errorf("%s names the versions %q, want only %s", name, got, release)
 			}
 		}
+	}
+}
+
+// TestSARIFUpload checks that the sample for webhooks works in a private repository. There,
+// upload-sarif reads its own workflow run, and a job has only the permissions that it lists.
+func TestSARIFUpload(t *testing.T) {
+	var workflow struct{ Permissions map[string]string }
+	if err := kyaml.Unmarshal(read(t, "../webhook/github-actions.yaml"), &workflow); err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]string{"actions": "read", "contents": "read", "security-events": "write"}
+	if !maps.Equal(workflow.Permissions, want) {
+		t.Errorf("got the permissions %v, want %v", workflow.Permissions, want)
 	}
 }
