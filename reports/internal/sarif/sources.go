@@ -2,8 +2,9 @@ package sarif
 
 import (
 	"io/fs"
+	"os"
 	"path"
-	"slices"
+	"path/filepath"
 	"strings"
 )
 
@@ -11,17 +12,17 @@ import (
 type sources struct {
 	// byName maps the name of a file to its paths in the repository.
 	byName map[string][]string
-	// directory is the working directory of the run in the repository.
-	directory string
+	// root is the absolute path of the repository, and directory is the working directory in it.
+	root, directory string
 }
 
 // sourcesIn lists the files of a repository, without hidden directories and those of dependencies.
-func sourcesIn(repository fs.FS, directory string) sources {
-	s := sources{byName: map[string][]string{}, directory: directory}
-	if repository == nil {
+func sourcesIn(root, directory string) sources {
+	s := sources{byName: map[string][]string{}, root: filepath.ToSlash(root), directory: directory}
+	if root == "" {
 		return s
 	}
-	_ = fs.WalkDir(repository, ".", func(file string, entry fs.DirEntry, err error) error {
+	_ = fs.WalkDir(os.DirFS(root), ".", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || file == "." { // a crash in a file that cannot be listed stays at the manifest
 			return nil
 		}
@@ -39,22 +40,34 @@ func sourcesIn(repository fs.FS, directory string) sources {
 // find returns the path in the repository of a file that a stack trace names, or "" if no file or
 // several files fit.
 //
-// The program may have been built anywhere, so the printed path need only end with the file's path
-// from the root or from the working directory. The longest such path wins. Java prints only the
-// name, and Rust a path from the crate. So a relative path can also be the end of the file's path.
+// The program may have been built elsewhere, as for an image. Then the printed path need only end
+// with the file's path from the root or from the working directory, and the longest such path wins.
+// Java prints only the name, and Rust a path from the crate. So a relative path can also be the end
+// of the file's path.
 func (s sources) find(printed string) string {
 	printed = path.Clean(strings.ReplaceAll(printed, `\`, "/"))
-	files := s.byName[path.Base(printed)]
-	for end, isLeft := printed, true; isLeft; _, end, isLeft = strings.Cut(end, "/") {
-		for _, file := range []string{path.Join(s.directory, end), end} {
-			if slices.Contains(files, file) {
-				return file
+	where := func(fits func(file string) bool) (files []string) {
+		for _, file := range s.byName[path.Base(printed)] {
+			if fits(file) {
+				files = append(files, file)
 			}
 		}
+		return files
 	}
-	files = slices.DeleteFunc(slices.Clone(files), func(file string) bool {
-		return !strings.HasSuffix(file, "/"+printed)
-	})
+	if inside, isInside := strings.CutPrefix(printed, s.root+"/"); isInside {
+		return only(where(func(file string) bool { return file == inside }))
+	}
+	for end, isLeft := printed, true; isLeft; _, end, isLeft = strings.Cut(end, "/") {
+		files := where(func(file string) bool { return file == end || file == path.Join(s.directory, end) })
+		if len(files) > 0 {
+			return only(files)
+		}
+	}
+	return only(where(func(file string) bool { return strings.HasSuffix(file, "/"+printed) }))
+}
+
+// only returns the file in a list that has one, and otherwise "".
+func only(files []string) string {
 	if len(files) != 1 {
 		return ""
 	}

@@ -3,6 +3,7 @@ package sarif
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -115,7 +116,14 @@ func TestCrashes(t *testing.T) {
 		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js") {
 		repository[file] = &fstest.MapFile{}
 	}
+	root := t.TempDir()
+	if err := os.CopyFS(root, repository); err != nil {
+		t.Fatal(err)
+	}
 	for printed, file := range map[string]string{
+		root + "/main.go":                     "main.go",
+		root + "/gone/webhook.py":             "",
+		"/workspace/main.go":                  "",
 		"/home/runner/shop/hook/main.go":      "hook/main.go",
 		"/workspace/internal/v1/pod.go":       "hook/internal/v1/pod.go",
 		"example.com/hook/internal/v1/pod.go": "hook/internal/v1/pod.go",
@@ -131,7 +139,7 @@ func TestCrashes(t *testing.T) {
 	} {
 		run := samples.WebhookRun()
 		run.Findings[0].Crash = model.Position{File: printed, Line: 12}
-		result := write(t, run, Options{Directory: "hook", Repository: repository}).Results[0]
+		result := write(t, run, Options{Directory: "hook", Root: root}).Results[0]
 		var got []string
 		for _, location := range slices.Concat(result.Locations, result.RelatedLocations) {
 			at := location.PhysicalLocation
