@@ -12,7 +12,7 @@ import (
 // fakeRepository is a script that creates a repository with the real script run. Fakes replace the
 // programs that it calls. The fake of try exits with TRY_STATUS.
 const fakeRepository = `
-mkdir -p .github bin hack/release out/release
+mkdir -p .github bin hack/ci/action hack/release out/release
 cp "$RUN" hack/release/run
 fake() { printf '#!/bin/sh\n%s\n' "$2" >"$1"; chmod +x "$1"; }
 fake hack/go ''
@@ -22,6 +22,8 @@ fake bin/goreleaser 'case $* in *--snapshot* | *--skip=publish*) echo build ;; *
 touch out/calls out/release/a.tar.gz out/release/a.zip
 echo /out >.gitignore
 echo '## v1.2.3' >.github/CHANGELOG.md
+echo '## v1.2.2' >>.github/CHANGELOG.md
+echo '    default: v1.2.3' >hack/ci/action/action.yaml
 git init
 git config user.name test
 git config user.email test@example.com
@@ -47,6 +49,7 @@ func TestReleaseSteps(t *testing.T) {
 		{"broken files", "git tag v1.2.3 && ! TRY_STATUS=1 publish", "build\ntry --image\n"},
 		{"no tag", "! publish", ""},
 		{"no section in the changelog", "git tag v1.2.4 && ! publish", ""},
+		{"the action installs another release", "git tag v1.2.2 && ! publish", ""},
 		{"no token", "git tag v1.2.3 && ! GITHUB_TOKEN=a run --publish", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
