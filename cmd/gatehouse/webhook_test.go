@@ -118,6 +118,15 @@ func inExample(t *testing.T, config string) {
 	check(t, os.WriteFile("gatehouse.yaml", []byte(config), 0o600))
 }
 
+func TestGapNamesTheFileOfAnUnusedObject(t *testing.T) {
+	inExample(t, "{manifests: [manifests.yaml], tests: [tests]}")
+	check(t, os.Mkdir("tests", 0o700))
+	check(t, os.WriteFile("tests/test.yaml", []byte("cases: [{create: ../too-many.yaml, expect: denied}]"), 0o600))
+	check(t, os.WriteFile("tests/a.yaml", []byte("{apiVersion: apps/v1, kind: Deployment, metadata: {name: z}}"), 0o600))
+	_, output := runLine(t, strings.Fields("webhook --inputs 0 -- python3 webhook.py")...)
+	expectTexts(t, "the output", output, "tests/a.yaml:1: Deployment z")
+}
+
 func TestCommandLineWinsOverTheFile(t *testing.T) {
 	inExample(t, "{manifests: [missing.yaml], tests: [test.yaml], run: {env: {A: b}}}")
 	const line = "webhook --inputs 0 --manifests manifests.yaml --samples too-many.yaml -- python3 webhook.py"
