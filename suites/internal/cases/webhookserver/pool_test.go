@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
@@ -110,5 +111,29 @@ func TestPorts(t *testing.T) {
 	full := openPool(t, fmt.Sprintf("127.0.0.1:%d", first))
 	if _, err := full.Open("c", map[string]format.Webhook{"h": {}}); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("Open on a port in use: error %v, want EADDRINUSE", err)
+	}
+}
+
+// TestEachFixtureFitsOnePort checks that the suite can run in a pod, where it has one port.
+func TestEachFixtureFitsOnePort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it loads all fixtures")
+	}
+	set, err := format.Load(fixtures.FS(), "fixtures")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range set.Cases {
+		webhooks, err := c.ResolveWebhooks(format.Vars{Case: "case", Namespace: "case"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		kinds := sets.New[portKind]()
+		for _, webhook := range webhooks {
+			kinds.Insert(kindOf(webhook))
+		}
+		if len(kinds) > 1 {
+			t.Errorf("%s: its test webhooks differ in tls, refuse or http2", c.ID)
+		}
 	}
 }
