@@ -25,7 +25,7 @@ func loadProw(t *testing.T, jobs string) (*config.Config, error) {
 	if err := os.WriteFile(file, []byte(central), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return config.LoadStrict(file, jobs, nil, "")
+	return config.LoadStrict(file, []string{jobs}, nil, "")
 }
 
 // TestProwJobs checks that Prow loads the jobs strictly and accepts them.

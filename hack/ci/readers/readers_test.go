@@ -31,6 +31,9 @@ func junitFile(t *testing.T, flavor string) string {
 	return file
 }
 
+// runSeconds is the time from the start to the end of that run.
+const runSeconds = 83
+
 // cases are the results of that run by case id.
 var cases = map[string]string{
 	"matching-rules/operations/create":  "passed",
@@ -39,5 +42,5 @@ var cases = map[string]string{
 	"matching-rules/operations/exec":    "skipped",
 	"matching-rules/operations/delete":  "skipped",
 	"run":                               "passed",
-	"gap":                               "skipped",
+	"gap":                               "failed",
 }

@@ -66,8 +66,12 @@ func checkLatency(t *testing.T, r junit.Result) {
 	}
 	for _, p := range r.Properties.PropertyList {
 		if p.Name == "duration-seconds" {
-			if got, err := strconv.ParseFloat(p.Value, 64); err != nil || got != r.Time {
-				t.Errorf("%s: %s is %q, want %v", r.Name, p.Name, p.Value, r.Time)
+			want := r.Time
+			if r.Name == "run" { // its time is only the rest that no other test has
+				want = runSeconds
+			}
+			if got, err := strconv.ParseFloat(p.Value, 64); err != nil || got != want {
+				t.Errorf("%s: %s is %q, want %v", r.Name, p.Name, p.Value, want)
 			}
 			return
 		}
