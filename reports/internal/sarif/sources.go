@@ -40,12 +40,18 @@ func sourcesIn(root, directory string) sources {
 // find returns the path in the repository of a file that a stack trace names, or "" if no file or
 // several files fit.
 //
-// The program may have been built elsewhere, as for an image. Then the printed path need only end
-// with the file's path from the root or from the working directory, and the longest such path wins.
-// Java prints only the name, and Rust a path from the crate. So a relative path can also be the end
-// of the file's path.
+// An absolute path that exists on this machine means that file, and no other. But the program may
+// have been built elsewhere, as for an image. Then the printed path need only end with the file's
+// path from the root or from the working directory, and the longest such path wins. Java prints only
+// the name, and Rust a path from the crate. So a relative path can also be the end of the file's path.
 func (s sources) find(printed string) string {
 	printed = path.Clean(strings.ReplaceAll(printed, `\`, "/"))
+	isHere := false
+	if filepath.IsAbs(printed) {
+		if resolved, err := filepath.EvalSymlinks(printed); err == nil {
+			printed, isHere = filepath.ToSlash(resolved), true
+		}
+	}
 	where := func(fits func(file string) bool) (files []string) {
 		for _, file := range s.byName[path.Base(printed)] {
 			if fits(file) {
@@ -54,7 +60,7 @@ func (s sources) find(printed string) string {
 		}
 		return files
 	}
-	if inside, isInside := strings.CutPrefix(printed, s.root+"/"); isInside {
+	if inside, isInside := strings.CutPrefix(printed, s.root+"/"); isInside || isHere {
 		return only(where(func(file string) bool { return file == inside }))
 	}
 	for end, isLeft := printed, true; isLeft; _, end, isLeft = strings.Cut(end, "/") {

@@ -2,8 +2,10 @@ package sarif
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -116,11 +118,15 @@ func TestCrashes(t *testing.T) {
 		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js") {
 		repository[file] = &fstest.MapFile{}
 	}
-	root := t.TempDir()
-	if err := os.CopyFS(root, repository); err != nil {
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	elsewhere := t.TempDir()
+	if err := errors.Join(err, os.CopyFS(root, repository), os.CopyFS(elsewhere, repository),
+		os.Symlink("other/tool.py", root+"/link.py")); err != nil {
 		t.Fatal(err)
 	}
 	for printed, file := range map[string]string{
+		root + "/link.py":                     "other/tool.py",
+		elsewhere + "/hook/webhook.py":        "",
 		root + "/main.go":                     "main.go",
 		root + "/gone/webhook.py":             "",
 		"/workspace/main.go":                  "",
