@@ -109,6 +109,9 @@ func walks() []pageWalk {
 			{block: "raw: v1.4/nightly.yaml", file: "test/admission/upgrade.yaml"},
 			{block: "init --update"}, // it fails if a case in the directory fails
 		}},
+		{"README", "README.md", python, []walkStep{
+			copyOperator, {block: "webhook init --manifests", want: "passed: "},
+		}},
 		chartWalk("cert-manager", walkStep{block: "kind: CertificateRequest", file: "test.yaml"}),
 		chartWalk("Gatekeeper", walkStep{block: "kind: ConstraintTemplate", file: "test.yaml"}),
 		chartWalk("Kyverno",
