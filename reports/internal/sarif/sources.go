@@ -1,11 +1,16 @@
 package sarif
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // sources are the files of a repository that a stack trace may name.
@@ -35,6 +40,43 @@ func sourcesIn(root, directory string) sources {
 		return nil
 	})
 	return s
+}
+
+// fileOf returns the path in the repository of the file of a crash, or "" if it is not there.
+func (s sources) fileOf(crash model.Position) string {
+	file := s.find(crash.File)
+	if file == "" {
+		return ""
+	}
+	repository, err := os.OpenRoot(s.root) // a pull request can add a link to any file
+	if err != nil {
+		return ""
+	}
+	defer repository.Close()
+	// A third party's image can have a file with the same name as one in the repository.
+	text, _ := repository.ReadFile(file)
+	hasLine := crash.Line <= bytes.Count(text, []byte("\n"))+1
+	if !hasLine || isIgnored(repository, file) {
+		return ""
+	}
+	return file
+}
+
+// isIgnored reports whether a .gitignore excludes a file, such as the output of a compiler. Code
+// scanning cannot show such a file.
+func isIgnored(repository *os.Root, file string) bool {
+	names := strings.Split(file, "/")
+	var patterns []gitignore.Pattern
+	for depth := range names {
+		directory := names[:depth]
+		text, _ := repository.ReadFile(path.Join(path.Join(directory...), ".gitignore")) // most have none
+		for line := range strings.Lines(string(text)) {
+			if !strings.HasPrefix(line, "#") {
+				patterns = append(patterns, gitignore.ParsePattern(strings.TrimRight(line, "\r\n"), directory))
+			}
+		}
+	}
+	return gitignore.NewMatcher(patterns).Match(names, false)
 }
 
 // find returns the path in the repository of a file that a stack trace names, or "" if no file or

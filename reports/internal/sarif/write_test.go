@@ -113,10 +113,15 @@ func TestPositions(t *testing.T) {
 
 // TestCrashes checks that a crash is shown at the user's code, whichever path the program prints.
 func TestCrashes(t *testing.T) {
-	repository := fstest.MapFS{}
+	repository := fstest.MapFS{
+		".gitignore":      {Data: []byte("# tool.py\r\n\r\n/\r\n!\r\ndist/\r\n*.gen.go\r\n")},
+		"hook/.gitignore": {Data: []byte("/built.js\n!kept.gen.go")},
+		"short.py":        {Data: []byte("print()\n")},
+	}
 	for file := range strings.FieldsSeq("main.go hook/main.go hook/internal/v1/pod.go hook/webhook.py other/tool.py " +
-		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js") {
-		repository[file] = &fstest.MapFile{}
+		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js " +
+		"hook/dist/server.js hook/built.js other/built.js hook/lost.gen.go hook/kept.gen.go") {
+		repository[file] = &fstest.MapFile{Data: []byte(strings.Repeat("\n", 11) + "the last line")}
 	}
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	elsewhere := t.TempDir()
@@ -142,6 +147,12 @@ func TestCrashes(t *testing.T) {
 		"index.js":                            "",
 		"/workspace/pkg/pod.go":               "",
 		"/app/tool.py":                        "",
+		"/app/short.py":                       "",
+		root + "/hook/dist/server.js":         "",
+		root + "/hook/built.js":               "",
+		root + "/other/built.js":              "other/built.js",
+		root + "/hook/lost.gen.go":            "",
+		root + "/hook/kept.gen.go":            "hook/kept.gen.go",
 	} {
 		run := samples.WebhookRun()
 		run.Findings[0].Crash = model.Position{File: printed, Line: 12}
@@ -157,6 +168,9 @@ func TestCrashes(t *testing.T) {
 		}
 		if !slices.Equal(got, want) || len(result.Locations) != 1 {
 			t.Errorf("%s: got %q, want %q with one primary location", printed, got, want)
+		}
+		if message := *result.Message.Text; !strings.Contains(message, "\nat "+printed+":12\n") {
+			t.Errorf("%s: the message lacks the place of the crash: %s", printed, message)
 		}
 	}
 }
