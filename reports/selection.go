@@ -26,6 +26,8 @@ type Selection struct {
 	Ginkgo string `json:"ginkgo,omitempty"`
 	// OnlyCases means that no requests are generated, as with --inputs 0.
 	OnlyCases bool `json:"onlyCases,omitempty"`
+	// FewerInputs is the value of --inputs, if that is between 0 and its default.
+	FewerInputs int `json:"fewerInputs,omitempty"`
 }
 
 // Partial reports whether the selection excludes any cases.
@@ -44,8 +46,8 @@ func (s Selection) String() string {
 	if s.Ginkgo != "" {
 		flags = append(flags, "ginkgo "+s.Ginkgo)
 	}
-	if s.OnlyCases {
-		flags = append(flags, "--inputs 0")
+	if s.OnlyCases || s.FewerInputs > 0 {
+		flags = append(flags, fmt.Sprint("--inputs ", s.FewerInputs))
 	}
 	return strings.Join(flags, " ")
 }

@@ -53,8 +53,9 @@ func (j *job) read() error {
 	if j.LongWaits && j.Target.Name != target.Kubeconfig {
 		return fmt.Errorf("--long-waits is for --target kubeconfig: %s has only one API server", j.Target.Name)
 	}
-	if j.Selection.OnlyCases || j.Selection.Ginkgo != "" {
-		return errors.New("the fields OnlyCases and Ginkgo of Selection select nothing: use Focus, Skip or Labels")
+	if s := j.Selection; s.OnlyCases || s.FewerInputs != 0 || s.Ginkgo != "" {
+		return errors.New("the fields OnlyCases, FewerInputs and Ginkgo of Selection select nothing: " +
+			"use Focus, Skip or Labels")
 	}
 	if t := j.Target; t.Isolated || t.NoHistory || t.Reachable != nil || t.CredentialsPort != 0 {
 		return errors.New("the cases decide on Isolated, Reachable, NoHistory and CredentialsPort: leave them unset")

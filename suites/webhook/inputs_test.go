@@ -26,6 +26,27 @@ import (
 
 // These tests have bugs that only certain generated inputs show.
 
+// TestFewerInputsAreASelection checks that a run which can miss such bugs does not look like a whole one.
+func TestFewerInputsAreASelection(t *testing.T) {
+	t.Parallel()
+	for inputs, want := range map[int]string{
+		webhook.NoInputs:          "passed: checked 1 of 1 case (a selection: --inputs 0)",
+		3:                         "passed: checked 1 of 1 webhook (a selection: --inputs 3)",
+		0:                         "passed: checked 1 of 1 webhook",
+		webhook.DefaultInputs:     "passed: checked 1 of 1 webhook",
+		webhook.DefaultInputs + 1: "passed: checked 1 of 1 webhook",
+	} {
+		t.Run(fmt.Sprint(inputs), func(t *testing.T) {
+			t.Parallel()
+			o := project(t, nil, nil)
+			o.Inputs = inputs
+			if got := check(t, o).Summary; got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
 // agents lacks the schema of the spec, and the resources of the webhook.
 const agents = `
 apiVersion: apiextensions.k8s.io/v1

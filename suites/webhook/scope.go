@@ -31,11 +31,11 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	id, _, _ := strings.Cut(key, " ")
 	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 	if i < 0 {
-		return !j.isSelection() && j.Inputs != NoInputs
+		return !j.isFocused() && j.Inputs != NoInputs
 	}
 	c := checks()[i]
 	// A check with Observe evaluates the requests of other checks, which --focus may leave out.
-	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
+	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isFocused())
 	hasFinished := func(summary check.Summary) bool { return summary.Check.ID == id && summary.IsComplete() }
 	return hasAllInputs && slices.ContainsFunc(j.summaries, hasFinished)
 }
