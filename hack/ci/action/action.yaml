@@ -23,7 +23,7 @@ inputs:
     default: "false"
   version:
     description: The release to install. The default is the one that the action belongs to.
-    default: v0.1.0
+    default: v0.2.0
   releases:
     description: The address from which releases are downloaded. A mirror must have VERSION/FILE below it.
     default: https://github.com/gatehouse-dev/gatehouse/releases/download
@@ -41,7 +41,7 @@ runs:
       RELEASES: ${{ inputs.releases }}
     run: |
       if ! [[ $VERSION =~ ^v[0-9]+\.[0-9]+\.[0-9]+$ ]]; then
-        echo "version: got \"$VERSION\", want a release, such as v0.1.0" >&2
+        echo "version: got \"$VERSION\", want a release, such as v0.2.0" >&2
         exit 2
       fi
       from=${RELEASES%/}/$VERSION

@@ -12,7 +12,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
     - uses: actions/checkout@v7
-    - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.1.0 # without inputs, it only installs gatehouse
+    - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.2.0 # without inputs, it only installs gatehouse
     - run: mkdir -p out
     # REPLACE: build your server, start it in the background, write a kubeconfig, and wait until the server is ready.
     - run: ./start-my-server kubeconfig >out/server.log 2>&1

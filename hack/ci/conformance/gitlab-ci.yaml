@@ -5,7 +5,7 @@ stages: [conformance, report]
 default:
   image: buildpack-deps:stable # REPLACE: an image that can build your server, and has curl
   before_script:
-  - curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.1.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
+  - curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.2.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
 
 conformance:
   stage: conformance

@@ -42,7 +42,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: gatehouse
-        image: gatehouse:v0.1.0 # REPLACE: the image that you built from Containerfile
+        image: gatehouse:v0.2.0 # REPLACE: the image that you built from Containerfile
         command: [run-shard]
         env:
         - {name: SHARDS, value: "3"}

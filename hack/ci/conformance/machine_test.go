@@ -45,7 +45,7 @@ type machine struct {
 }
 
 // release is the version of Gatehouse that all samples use.
-const release = "v0.1.0"
+const release = "v0.2.0"
 
 // The fake programs. The arguments of `gatehouse conformance` are appended to $CALLS. In a pod, it
 // runs on fakeapi instead of the cluster.

@@ -22,7 +22,7 @@ periodics:
       command: [bash, -ec]
       args:
       - |
-        curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.1.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
+        curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.2.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
         # REPLACE: build your server, start it in the background, write a kubeconfig, and wait until the server is ready.
         ./start-my-server kubeconfig >"$ARTIFACTS/server.log" 2>&1
         ./gatehouse conformance --target kubeconfig --kubeconfig kubeconfig --webhook-address 127.0.0.1 --yes \

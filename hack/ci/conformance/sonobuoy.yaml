@@ -6,7 +6,7 @@ sonobuoy-config:
   description: Admission conformance of this cluster
 spec:
   name: plugin
-  image: gatehouse:v0.1.0 # REPLACE: the image that you built from Containerfile
+  image: gatehouse:v0.2.0 # REPLACE: the image that you built from Containerfile
   imagePullPolicy: IfNotPresent
   command: [run-sonobuoy]
   env:

@@ -183,8 +183,13 @@ func TestProw(t *testing.T) {
 	}
 }
 
-// TestRelease checks that all samples and their pages name the same release of Gatehouse.
+// TestRelease checks that all samples and their pages name the newest release in the changelog. An
+// older one could reject the baselines and the tables that the pages describe.
 func TestRelease(t *testing.T) {
+	newest := regexp.MustCompile(`(?m)^## v.*`).Find(read(t, "../../../.github/CHANGELOG.md"))
+	if string(newest) != "## "+release {
+		t.Errorf("the newest release in the changelog is %q, but the samples use %s", newest, release)
+	}
 	version := regexp.MustCompile(`\bv\d+\.\d+\.\d+`)
 	for _, pattern := range []string{"../*/*.yaml", "../*/README.md", "Containerfile", "Jenkinsfile"} {
 		names, err := filepath.Glob(pattern)

@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 45
     steps:
     - uses: actions/checkout@v7
-    - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.1.0 # without inputs, it only installs gatehouse
+    - uses: gatehouse-dev/gatehouse/hack/ci/action@v0.2.0 # without inputs, it only installs gatehouse
     # REPLACE: write the manifests of the webhook. Gatehouse runs the image that they name.
     - run: helm template vendor charts/vendor --namespace vendor --values values.yaml --include-crds >manifests.yaml
     - run: gatehouse webhook --manifests manifests.yaml --image --tests test.yaml --strict --baseline baseline.yaml --out out

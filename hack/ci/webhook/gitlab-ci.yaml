@@ -3,7 +3,7 @@
 webhook-contract:
   image: golang:1.27 # REPLACE: an image that can build and run your webhook, and has curl
   script:
-  - curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.1.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
+  - curl -fsSL https://github.com/gatehouse-dev/gatehouse/releases/download/v0.2.0/gatehouse_linux_amd64.tar.gz | tar -xzf - gatehouse
   # REPLACE: build the program that gatehouse.yaml runs. It can be in any language.
   - go build -o bin/manager ./cmd
   - ./gatehouse webhook --strict --baseline baseline.yaml --out out
