@@ -123,6 +123,14 @@ func walks() []pageWalk {
 					"--manifests manifests.yaml --baseline baseline.yaml -- python3 webhook.py",
 				status: 1, want: "test/exception",
 			}),
+		{"baseline", "reports/README.md", python, []walkStep{
+			copyExample, {block: "origin: [gatehouse webhook", file: "baseline.yaml"},
+			{command: `cp "$SUITES"/webhook/example/test.yaml .`},
+			{
+				command: runCases + "--manifests manifests.yaml --baseline baseline.yaml -- python3 webhook.py",
+				want:    "passed: checked 3 of 3 cases",
+			},
+		}},
 		{"first policy", policyPage, nil, []walkStep{
 			{command: `cp "$SUITES"/policy/examples/first-test/{policy,good,bad}.yaml .`},
 			{block: "create: bad.yaml", file: "test.yaml"},

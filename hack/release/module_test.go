@@ -3,6 +3,7 @@ package release
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestModule uses Gatehouse in a new module, with the commands that the guide of fakeapi shows.
+// TestModule uses Gatehouse in a new module, with the commands and the code in the guide of fakeapi.
 func TestModule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it builds a module of its own")
@@ -26,6 +27,14 @@ func TestModule(t *testing.T) {
 	}
 	guide, err := os.ReadFile("../../fakeapi/README.md")
 	if err != nil {
+		t.Fatal(err)
+	}
+	var blocks []any
+	for _, match := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(guide, -1) {
+		blocks = append(blocks, match[1])
+	}
+	code := fmt.Appendf(nil, readFile(t, "testdata/guide_test.go.tmpl"), blocks...) // one block more does not compile
+	if err := os.WriteFile(filepath.Join(dir, "guide_test.go"), code, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	recipe := regexp.MustCompile(`(?m)^\$ (go mod .*)$`).FindAllSubmatch(guide, -1)
