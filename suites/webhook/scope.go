@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -14,6 +15,9 @@ import (
 
 func (j *job) scope() driver.Scope {
 	scope := driver.Scope{WouldFind: j.wouldFind, Items: j.tested()}
+	if j.Inputs > DefaultInputs { // a run with the default may not send the request that shows a finding
+		scope.Arguments = []string{"--inputs", strconv.Itoa(j.Inputs)}
+	}
 	for _, c := range checks() {
 		if c.Needs == check.NeedManifests {
 			scope.StaticRules = append(scope.StaticRules, c.ID)
@@ -31,13 +35,23 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	id, _, _ := strings.Cut(key, " ")
 	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 	if i < 0 {
-		return !j.isFocused() && j.Inputs != NoInputs
+		return !r.Selection.Partial()
 	}
-	c := checks()[i]
-	// A check with Observe evaluates the requests of other checks, which --focus may leave out.
-	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isFocused())
 	hasFinished := func(summary check.Summary) bool { return summary.Check.ID == id && summary.IsComplete() }
-	return hasAllInputs && slices.ContainsFunc(j.summaries, hasFinished)
+	return j.sendsAllRequestsFor(checks()[i]) && slices.ContainsFunc(j.summaries, hasFinished)
+}
+
+// sendsAllRequestsFor reports whether the run sends each request that a check evaluates in a whole run.
+func (j *job) sendsAllRequestsFor(c *check.Check) bool {
+	// Such a check runs last, and may repeat earlier requests, or look at what they have caused.
+	followsOthers := c.Scope == check.Once && c.Needs != check.NeedManifests
+	switch {
+	case c.Observe != nil, followsOthers:
+		return !j.selection().Partial()
+	case c.Scope == check.Inputs, c.Scope == check.References:
+		return j.run.Inputs >= DefaultInputs
+	}
+	return true
 }
 
 // tested returns the webhooks and the samples that the run has used. The result does not list them in a
