@@ -3,6 +3,7 @@ package sarif
 import (
 	"bytes"
 	"io/fs"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -42,9 +43,10 @@ func sourcesIn(root, directory string) sources {
 	return s
 }
 
-// fileOf returns the path in the repository of the file of a crash, or "" if it is not there.
-func (s sources) fileOf(crash model.Position) string {
-	file := s.find(crash.File)
+// fileOf returns the path in the repository of the file of a crash, or "" if it is not there. manifest
+// is the path in the repository of a file that belongs to the same project.
+func (s sources) fileOf(crash model.Position, manifest string) string {
+	file := s.find(crash.File, manifest)
 	if file == "" {
 		return ""
 	}
@@ -56,27 +58,34 @@ func (s sources) fileOf(crash model.Position) string {
 	// A third party's image can have a file with the same name as one in the repository.
 	text, _ := repository.ReadFile(file)
 	hasLine := crash.Line <= bytes.Count(text, []byte("\n"))+1
-	if !hasLine || isIgnored(repository, file) {
+	if !hasLine || !canCommit(repository, file) {
 		return ""
 	}
 	return file
 }
 
-// isIgnored reports whether a .gitignore excludes a file, such as the output of a compiler. Code
-// scanning cannot show such a file.
-func isIgnored(repository *os.Root, file string) bool {
+// canCommit reports whether a file is outside of submodules, and no .gitignore excludes it or one of its
+// directories. Code scanning cannot show other files, such as the output of a compiler.
+func canCommit(repository *os.Root, file string) bool {
 	names := strings.Split(file, "/")
 	var patterns []gitignore.Pattern
 	for depth := range names {
-		directory := names[:depth]
-		text, _ := repository.ReadFile(path.Join(path.Join(directory...), ".gitignore")) // most have none
-		for line := range strings.Lines(string(text)) {
+		directory := path.Join(names[:depth]...)
+		if _, err := repository.Lstat(path.Join(directory, ".git")); err == nil && depth > 0 {
+			return false
+		}
+		text, _ := repository.ReadFile(path.Join(directory, ".gitignore")) // most directories have none
+		for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
 			if !strings.HasPrefix(line, "#") {
-				patterns = append(patterns, gitignore.ParsePattern(strings.TrimRight(line, "\r\n"), directory))
+				patterns = append(patterns, gitignore.ParsePattern(strings.TrimRight(line, "\r\n"), names[:depth]))
 			}
 		}
+		isDirectory := depth < len(names)-1
+		if gitignore.NewMatcher(patterns).Match(names[:depth+1], isDirectory) {
+			return false
+		}
 	}
-	return gitignore.NewMatcher(patterns).Match(names, false)
+	return true
 }
 
 // find returns the path in the repository of a file that a stack trace names, or "" if no file or
@@ -84,9 +93,13 @@ func isIgnored(repository *os.Root, file string) bool {
 //
 // An absolute path that exists on this machine means that file, and no other. But the program may
 // have been built elsewhere, as for an image. Then the printed path need only end with the file's
-// path from the root or from the working directory, and the longest such path wins. Java prints only
-// the name, and Rust a path from the crate. So a relative path can also be the end of the file's path.
-func (s sources) find(printed string) string {
+// path from the project's directory, and the longest such path wins. That directory contains the
+// manifest or the working directory. Java prints only the name, and Rust a path from the crate. So a
+// relative path can also be the end of the file's path.
+func (s sources) find(printed, manifest string) string {
+	if address, err := url.Parse(printed); err == nil && address.Scheme == "file" { // an ES module of Node.js
+		printed = address.Path
+	}
 	printed = path.Clean(strings.ReplaceAll(printed, `\`, "/"))
 	isHere := false
 	if filepath.IsAbs(printed) {
@@ -106,7 +119,11 @@ func (s sources) find(printed string) string {
 		return only(where(func(file string) bool { return file == inside }))
 	}
 	for end, isLeft := printed, true; isLeft; _, end, isLeft = strings.Cut(end, "/") {
-		files := where(func(file string) bool { return file == end || file == path.Join(s.directory, end) })
+		files := where(func(file string) bool {
+			project, hasEnd := strings.CutSuffix("/"+file, "/"+end)
+			contains := func(other string) bool { return strings.HasPrefix("/"+other+"/", project+"/") }
+			return hasEnd && (contains(manifest) || contains(s.directory))
+		})
 		if len(files) > 0 {
 			return only(files)
 		}

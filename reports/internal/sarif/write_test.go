@@ -115,12 +115,14 @@ func TestPositions(t *testing.T) {
 func TestCrashes(t *testing.T) {
 	repository := fstest.MapFS{
 		".gitignore":      {Data: []byte("# tool.py\r\n\r\n/\r\n!\r\ndist/\r\n*.gen.go\r\n")},
-		"hook/.gitignore": {Data: []byte("/built.js\n!kept.gen.go")},
+		"hook/.gitignore": {Data: []byte("\ufeff/built.js\n!kept.gen.go\n!server.js")},
+		"module/.git":     {},
 		"short.py":        {Data: []byte("print()\n")},
 	}
 	for file := range strings.FieldsSeq("main.go hook/main.go hook/internal/v1/pod.go hook/webhook.py other/tool.py " +
 		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js " +
-		"hook/dist/server.js hook/built.js other/built.js hook/lost.gen.go hook/kept.gen.go") {
+		"hook/dist/server.js hook/built.js other/built.js hook/lost.gen.go hook/kept.gen.go " +
+		"module/hook.py other/ü.mjs hook/server.mjs") {
 		repository[file] = &fstest.MapFile{Data: []byte(strings.Repeat("\n", 11) + "the last line")}
 	}
 	root, err := filepath.EvalSymlinks(t.TempDir())
@@ -130,47 +132,55 @@ func TestCrashes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for printed, file := range map[string]string{
-		root + "/link.py":                     "other/tool.py",
-		elsewhere + "/hook/webhook.py":        "",
-		root + "/main.go":                     "main.go",
-		root + "/gone/webhook.py":             "",
-		"/workspace/main.go":                  "",
-		"/home/runner/shop/hook/main.go":      "hook/main.go",
-		"/workspace/internal/v1/pod.go":       "hook/internal/v1/pod.go",
-		"example.com/hook/internal/v1/pod.go": "hook/internal/v1/pod.go",
-		"/app/webhook.py":                     "hook/webhook.py",
-		`C:\shop\hook\webhook.py`:             "hook/webhook.py",
-		"../other/tool.py":                    "other/tool.py",
-		"Rules.java":                          "hook/src/main/java/Rules.java",
-		"./src/main.rs":                       "crates/hook/src/main.rs",
-		"Twice.java":                          "",
-		"index.js":                            "",
-		"/workspace/pkg/pod.go":               "",
-		"/app/tool.py":                        "",
-		"/app/short.py":                       "",
-		root + "/hook/dist/server.js":         "",
-		root + "/hook/built.js":               "",
-		root + "/other/built.js":              "other/built.js",
-		root + "/hook/lost.gen.go":            "",
-		root + "/hook/kept.gen.go":            "hook/kept.gen.go",
+		root + "/link.py":                          "other/tool.py",
+		elsewhere + "/hook/webhook.py":             "",
+		root + "/main.go":                          "main.go",
+		root + "/gone/webhook.py":                  "",
+		"/workspace/main.go":                       "",
+		"/home/runner/shop/hook/main.go":           "hook/main.go",
+		"/workspace/internal/v1/pod.go":            "hook/internal/v1/pod.go",
+		"example.com/hook/internal/v1/pod.go":      "hook/internal/v1/pod.go",
+		"/app/webhook.py":                          "hook/webhook.py",
+		`C:\shop\hook\webhook.py`:                  "hook/webhook.py",
+		"../other/tool.py":                         "other/tool.py",
+		"Rules.java":                               "hook/src/main/java/Rules.java",
+		"./src/main.rs":                            "crates/hook/src/main.rs",
+		"Twice.java":                               "",
+		"index.js":                                 "",
+		"/workspace/pkg/pod.go":                    "",
+		"/app/tool.py":                             "",
+		root + "/module/hook.py":                   "",
+		"file://" + root + "/other/%C3%BC.mjs":     "other/%C3%BC.mjs",
+		"file://" + elsewhere + "/hook/server.mjs": "",
+		"file:///app/server.mjs":                   "hook/server.mjs",
+		"/app/short.py":                            "",
+		root + "/hook/dist/server.js":              "",
+		root + "/hook/built.js":                    "",
+		root + "/other/built.js":                   "other/built.js",
+		root + "/hook/lost.gen.go":                 "",
+		root + "/hook/kept.gen.go":                 "hook/kept.gen.go",
 	} {
-		run := samples.WebhookRun()
-		run.Findings[0].Crash = model.Position{File: printed, Line: 12}
-		result := write(t, run, Options{Directory: "hook", Root: root}).Results[0]
-		var got []string
-		for _, location := range slices.Concat(result.Locations, result.RelatedLocations) {
-			at := location.PhysicalLocation
-			got = append(got, fmt.Sprint(*at.ArtifactLocation.URI, ":", *at.Region.StartLine))
-		}
-		want := []string{"hook/webhook.yaml:7"}
-		if file != "" {
-			want = slices.Insert(want, 0, file+":12")
-		}
-		if !slices.Equal(got, want) || len(result.Locations) != 1 {
-			t.Errorf("%s: got %q, want %q with one primary location", printed, got, want)
-		}
-		if message := *result.Message.Text; !strings.Contains(message, "\nat "+printed+":12\n") {
-			t.Errorf("%s: the message lacks the place of the crash: %s", printed, message)
+		// The check runs in the directory of the project, or in the root as the GitHub Action does.
+		manifests := map[string]string{"hook": "config/webhook.yaml", "": "hook/config/webhook.yaml"}
+		for directory, manifest := range manifests {
+			run := samples.WebhookRun()
+			run.Findings[0].Position.File, run.Findings[0].Crash = manifest, model.Position{File: printed, Line: 12}
+			result := write(t, run, Options{Directory: directory, Root: root}).Results[0]
+			var got []string
+			for _, location := range slices.Concat(result.Locations, result.RelatedLocations) {
+				at := location.PhysicalLocation
+				got = append(got, fmt.Sprint(*at.ArtifactLocation.URI, ":", *at.Region.StartLine))
+			}
+			want := []string{"hook/config/webhook.yaml:7"}
+			if file != "" {
+				want = slices.Insert(want, 0, file+":12")
+			}
+			if !slices.Equal(got, want) || len(result.Locations) != 1 {
+				t.Errorf("%s in %q: got %q, want %q with one primary location", printed, directory, got, want)
+			}
+			if message := *result.Message.Text; !strings.Contains(message, filepath.Base(printed)+":12\n") {
+				t.Errorf("%s: the message lacks the place of the crash: %s", printed, message)
+			}
 		}
 	}
 }
