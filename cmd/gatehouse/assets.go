@@ -13,6 +13,7 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
@@ -39,7 +40,7 @@ setup-envtest.`,
   gatehouse assets --kubernetes-version 1.35.0`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return writeAssets(strings.Join(args, ""), flags, cmd.OutOrStdout())
+			return writeAssets(strings.Join(args, ""), flags, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	set := command.Flags()
@@ -52,7 +53,7 @@ setup-envtest.`,
 
 // writeAssets creates a directory below dir with links to the programs that envtest starts, and
 // prints its path or, with --env, the environment variables for envtest.
-func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
+func writeAssets(dir string, flags assetsFlags, stdout, stderr io.Writer) error {
 	if runtime.GOOS == "windows" { // where links need a privilege, and envtest looks for other names
 		return usageError("gatehouse assets is not supported on Windows: run the tests in WSL, " +
 			"or start the server with the Go package fakeapi")
@@ -61,6 +62,7 @@ func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
 	if err != nil {
 		return usageError("--kubernetes-version: %w", err)
 	}
+	isForSetupEnvtest := dir != "" && !flags.env
 	if dir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
@@ -75,7 +77,7 @@ func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
-	dir = filepath.Join(dir, "k8s", fmt.Sprintf("%s-%s-%s", release, runtime.GOOS, runtime.GOARCH))
+	dir = filepath.Join(dir, "k8s", release.String()+platform)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -84,11 +86,33 @@ func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
 			return err
 		}
 	}
+	if isForSetupEnvtest {
+		for _, later := range laterPatchReleases(filepath.Dir(dir), release) {
+			fmt.Fprintf(stderr, "gatehouse: warning: setup-envtest prefers %s, which is a later release: "+
+				"remove it to test on the fake API server\n", later)
+		}
+	}
 	if flags.env {
 		return printEnvironment(dir, programs, stdout)
 	}
 	_, err = fmt.Fprintln(stdout, dir)
 	return err
+}
+
+// platform ends the name of each directory of setup-envtest for this machine.
+const platform = "-" + runtime.GOOS + "-" + runtime.GOARCH
+
+// laterPatchReleases returns the directories in dir that have a later release of the same minor version.
+func laterPatchReleases(dir string, release *version.Version) (later []string) {
+	entries, _ := os.ReadDir(dir) // the links were just written there
+	for _, entry := range entries {
+		name, isForPlatform := strings.CutSuffix(entry.Name(), platform)
+		other, err := version.ParseSemantic(name)
+		if isForPlatform && err == nil && other.Minor() == release.Minor() && other.GreaterThan(release) {
+			later = append(later, filepath.Join(dir, entry.Name()))
+		}
+	}
+	return later
 }
 
 // program is a program that envtest starts.

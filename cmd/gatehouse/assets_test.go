@@ -154,6 +154,21 @@ func TestAssetsKeepFiles(t *testing.T) {
 	}
 }
 
+// setup-envtest takes the latest patch release in its directory, so the links could stay unused.
+func TestAssetsNameLaterReleases(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"1.36.0" + platform, "1.36.10" + platform, "1.37.0" + platform, "1.36.3-plan9-386"} {
+		check(t, os.MkdirAll(filepath.Join(dir, "k8s", name), 0o700))
+	}
+	var stdout, stderr bytes.Buffer
+	status := run(t.Context(), []string{"assets", dir, "--kubernetes-version", "1.36.2"}, &stdout, &stderr)
+	want := "gatehouse: warning: setup-envtest prefers " + filepath.Join(dir, "k8s", "1.36.10"+platform) +
+		", which is a later release: remove it to test on the fake API server\n"
+	if status != 0 || stderr.String() != want {
+		t.Errorf("got the status %d and %q, want 0 and %q", status, &stderr, want)
+	}
+}
+
 // denySecrets returns a configuration that sends new secrets to the path /deny.
 func denySecrets() *admissionregistrationv1.ValidatingWebhookConfiguration {
 	return &admissionregistrationv1.ValidatingWebhookConfiguration{
