@@ -44,6 +44,10 @@ runs:
         echo "version: got \"$VERSION\", want a release, such as v0.2.0" >&2
         exit 2
       fi
+      if [ -z "$RELEASES" ]; then
+        echo 'releases: got "", want the address of a mirror; leave it out to use github.com' >&2
+        exit 2
+      fi
       from=${RELEASES%/}/$VERSION
       machine=$(uname -m)
       case $machine in

@@ -37,7 +37,11 @@ func (m *machine) runAction(t *testing.T, inputs map[string]string) (status int,
 	decode(t, "../action/action.yaml", &action)
 	values := map[string]string{}
 	for name, input := range action.Inputs {
-		values["inputs."+name] = cmp.Or(inputs[name], input.Default)
+		value, isGiven := inputs[name]
+		if !isGiven { // the runner keeps an empty value
+			value = input.Default
+		}
+		values["inputs."+name] = value
 	}
 	expression := regexp.MustCompile(`^\$\{\{ (.*) \}\}(.*)`)
 	for _, step := range action.Runs.Steps {
@@ -133,6 +137,7 @@ echo '{manifests: [pod.yaml], run: {command: ["true"]}}' >gatehouse.yaml`
 		},
 		"version without v": {inputs{"version": "0.1.0"}, 2, `version: got "0.1.0", want a release`},
 		"latest version":    {inputs{"version": "latest"}, 2, `version: got "latest", want a release`},
+		"empty mirror":      {inputs{"releases": ""}, 2, `releases: got "", want the address`},
 		// The error of the fake curl shows the address.
 		"mirror": {
 			inputs{"version": "v1.2.3", "releases": "https://mirror.example.com/"},
