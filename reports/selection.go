@@ -28,6 +28,8 @@ type Selection struct {
 	OnlyCases bool `json:"onlyCases,omitempty"`
 	// FewerInputs is the value of --inputs, if that is between 0 and its default.
 	FewerInputs int `json:"fewerInputs,omitempty"`
+	// Without lists the samples and the tests of gatehouse.yaml that --samples or --tests has replaced.
+	Without string `json:"without,omitempty"`
 }
 
 // Partial reports whether the selection excludes any cases.
@@ -48,6 +50,9 @@ func (s Selection) String() string {
 	}
 	if s.OnlyCases || s.FewerInputs > 0 {
 		flags = append(flags, fmt.Sprint("--inputs ", s.FewerInputs))
+	}
+	if s.Without != "" {
+		flags = append(flags, "without "+s.Without)
 	}
 	return strings.Join(flags, " ")
 }

@@ -53,8 +53,8 @@ func (j *job) read() error {
 	if j.LongWaits && j.Target.Name != target.Kubeconfig {
 		return fmt.Errorf("--long-waits is for --target kubeconfig: %s has only one API server", j.Target.Name)
 	}
-	if s := j.Selection; s.OnlyCases || s.FewerInputs != 0 || s.Ginkgo != "" {
-		return errors.New("the fields OnlyCases, FewerInputs and Ginkgo of Selection select nothing: " +
+	if s := j.Selection; s.OnlyCases || s.FewerInputs != 0 || s.Without != "" || s.Ginkgo != "" {
+		return errors.New("the fields OnlyCases, FewerInputs, Without and Ginkgo of Selection select nothing: " +
 			"use Focus, Skip or Labels")
 	}
 	if t := j.Target; t.Isolated || t.NoHistory || t.Reachable != nil || t.CredentialsPort != 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // This file merges the options with gatehouse.yaml.
@@ -69,11 +70,20 @@ func (o Options) setPaths(file *config.File) {
 		file.Manifests, file.ManifestsFrom = o.Manifests, ""
 	}
 	if o.Tests != nil {
+		file.Replaced = append(file.Replaced, outside(o.Tests, file.Tests)...)
 		file.Tests = o.Tests
 	}
 	if o.Samples != nil {
+		file.Replaced = append(file.Replaced, outside(o.Samples, file.Samples)...)
 		file.Samples = o.Samples
 	}
+}
+
+// outside returns the paths that are not at or below one of the roots.
+func outside(roots, paths []string) []string {
+	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+		return slices.ContainsFunc(roots, func(root string) bool { return project.IsInside(root, path) })
+	})
 }
 
 // setServer applies the options that say how the webhook runs (Image, Program, Handler and so on)

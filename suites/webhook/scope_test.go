@@ -19,6 +19,33 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
+// TestReplacedPathsAreASelection checks that a flag cannot drop a sample of gatehouse.yaml silently.
+func TestReplacedPathsAreASelection(t *testing.T) {
+	t.Chdir(filepath.Dir(project(t, nil, map[string]string{
+		"more/sea.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: sea}}",
+		"more/all.yaml": "{cases: [{create: sea.yaml}]}",
+	}).ConfigFile))
+	absolute, err := filepath.Abs("blue.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		samples, tests []string
+		want           string
+	}{
+		{want: "(a selection: --inputs 0)"},
+		{samples: []string{absolute, "more/sea.yaml"}, tests: []string{"."}, want: "(a selection: --inputs 0)"},
+		{samples: []string{"more/sea.yaml"}, want: "(a selection: --inputs 0 without blue.yaml)"},
+		{tests: []string{"more"}, want: "(a selection: --inputs 0 without test.yaml)"},
+	} {
+		o := project(t, nil, nil)
+		o.ConfigFile, o.Samples, o.Tests, o.Inputs = "gatehouse.yaml", test.samples, test.tests, webhook.NoInputs
+		if got := check(t, o).Summary; !strings.HasSuffix(got, test.want) {
+			t.Errorf("samples %q and tests %q: got %q, want %q at its end", test.samples, test.tests, got, test.want)
+		}
+	}
+}
+
 // TestSmallerRunKeepsEntries has a side effect that only one variation causes. A run that does not
 // send it must not take the bug for fixed.
 func TestSmallerRunKeepsEntries(t *testing.T) {

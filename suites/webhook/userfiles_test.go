@@ -197,7 +197,7 @@ func TestUnusedFiles(t *testing.T) {
 				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
 				"s/dispatch.yaml": configMapNamed("a"),
 			},
-			map[string]int{"^partial: 1 gap": 1, "does not list it": 1},
+			map[string]int{"^partial: 1 gap": 1, "does not list it": 1, "add it to the resources": 1},
 		},
 		"a case uses the unlisted sample": {
 			map[string]string{

@@ -28,7 +28,8 @@ func KindItem(r *Resource) reports.Item {
 
 const (
 	allowedSampleKey = "allowed-sample"
-	addSamples       = "Give an allowed example of each kind with --samples, such as one from the project's documentation."
+	addSamples       = "Add an allowed example of each kind to the samples, in gatehouse.yaml or else with --samples. " +
+		"The project's documentation may have one."
 )
 
 // NeedsAllowedSample returns the outcome of a rule that cannot go on because the sample is not

@@ -74,9 +74,9 @@ func (p *Project) readManifests(stdin io.Reader) (source.Content, error) {
 func (p *Project) isTestInput(file string) bool {
 	isCloser := func(root string) bool {
 		keepsFile := func(path string) bool {
-			return p.Sandbox.HasKustomization(path) || (isInside(path, file) && isInside(root, path))
+			return p.Sandbox.HasKustomization(path) || (IsInside(path, file) && IsInside(root, path))
 		}
-		return isInside(root, file) && !slices.ContainsFunc(p.Config.Manifests, keepsFile)
+		return IsInside(root, file) && !slices.ContainsFunc(p.Config.Manifests, keepsFile)
 	}
 	return slices.ContainsFunc(slices.Concat(p.Config.Samples, p.Config.Tests), isCloser)
 }

@@ -44,6 +44,8 @@ type File struct {
 	// ManifestsFrom is Path, or "" if the manifests are named elsewhere. It is the position of the
 	// findings that have none in the manifests.
 	ManifestsFrom string `json:"-"`
+	// Replaced are the file's paths of tests and samples that the options leave out.
+	Replaced []string `json:"-"`
 }
 
 // User is what webhooks get as request.userInfo.
