@@ -69,6 +69,11 @@ func TestWrite(t *testing.T) {
 				"checked 6 of 6 behaviors", "The slowest cases"},
 			[]string{`id="problems"`},
 		},
+		"a selection that has passed": {
+			[]reports.Report{reports.New(samples.Selected(reports.Selection{Labels: "!slow"}, samples.Passing()...))},
+			[]string{"Nothing failed in this selection. A whole run may find more."},
+			[]string{"nothing is left to check"},
+		},
 		"what a server sent is shown, never run": {
 			[]reports.Report{reports.New(samples.Run(append(samples.Passing(), hostile)...))},
 			[]string{"&lt;img src=x onerror=alert(1)&gt;", "&lt;/pre&gt;&lt;b&gt;", "\u2400", "# &lt;/script&gt;"},

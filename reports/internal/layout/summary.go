@@ -193,6 +193,9 @@ func Meaning(r reports.Report) string {
 	case reports.VerdictNotConformant:
 		return "Admission on this API server differs from what is documented."
 	case reports.VerdictPassed:
+		if r.Selection.Partial() {
+			return "Nothing failed in this selection" + except + ". A whole run may find more."
+		}
 		return "Nothing failed, and nothing is left to check" + except + "."
 	case reports.VerdictPartial:
 		return "Nothing failed, but not everything was checked. " + AboutGaps(r)
