@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -147,6 +148,10 @@ func TestPausesDelayTheProgram(t *testing.T) {
 	resumeFirst()
 	isAllowed := make(chan bool, 1)
 	go func() { isAllowed <- f.allows(programUser, "deny") }()
+	// A request that arrives during the review of the step is not delayed, so it must come first.
+	for !f.IsDelaying() && len(isAllowed) == 0 {
+		runtime.Gosched()
+	}
 	if !f.allows("cleaner", "deny") || f.allows(user, "deny") || len(isAllowed) > 0 {
 		t.Error("want that only the step reaches the webhook during a pause")
 	}
