@@ -290,5 +290,5 @@ func (s *Server) DecisionsOn(kind, namespace, name string) []decision.Record {
 // shortly after the client gets the response.
 func (s *Server) AuditEvents(auditID string) []auditv1.Event { return s.recorder.Events(auditID) }
 
-// Version returns the gitVersion that the server reports, such as v1.37.3+gatehouse.
+// Version returns the gitVersion that the server reports, such as v1.37.4+gatehouse.
 func (s *Server) Version() string { return server.Version().GitVersion }

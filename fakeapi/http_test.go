@@ -63,7 +63,7 @@ func do(t testing.TB, server *fakeapi.Server, method, path, body string, headers
 	return response{received.StatusCode, received.Header, string(content)}
 }
 
-// The server returns the same errors for invalid requests as kube-apiserver v1.37.3.
+// The server returns the same errors for invalid requests as kube-apiserver v1.37.4.
 func TestErrors(t *testing.T) {
 	const (
 		notFound        = "the server could not find the requested resource"

@@ -12,7 +12,7 @@ import (
 )
 
 // TestInitialObjects checks objects that every server starts with. The expected values are from
-// kube-apiserver v1.37.3.
+// kube-apiserver v1.37.4.
 func TestInitialObjects(t *testing.T) {
 	server := start(t, fakeapi.Options{})
 	for _, test := range []struct{ path, want string }{

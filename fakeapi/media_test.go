@@ -73,7 +73,7 @@ func TestLargeResponsesAreCompressed(t *testing.T) {
 }
 
 // The maximum size of a request body is 3 MiB. For larger ones, the server returns the same error
-// as kube-apiserver v1.37.3.
+// as kube-apiserver v1.37.4.
 func TestRequestBodyLimit(t *testing.T) {
 	server := start(t, fakeapi.Options{})
 	const limit = 3 << 20

@@ -16,7 +16,7 @@ if [[ $* == *setup-envtest* && $* != *--use-env=false* && -n ${ENVTEST_USE_ENV:-
   echo "$KUBEBUILDER_ASSETS" && exit
 fi
 case " $* " in
-*'{{.Version}}'*) echo v1.37.3 ;;
+*'{{.Version}}'*) echo v1.37.4 ;;
 *'{{.GoMod}}'*) echo /dev/null ;;
 *' setup-envtest use 1.33.0 '*) : >"$HOME/kube-apiserver" && chmod +x "$HOME/kube-apiserver" && echo "$HOME" ;;
 *' setup-envtest '*) exit 1 ;;

@@ -58,7 +58,7 @@ func TestExclusion(t *testing.T) {
 		version  string
 		want     string
 	}{
-		"always":                   {model.Behavior{ID: "webhook.c"}, "v1.37.3", ""},
+		"always":                   {model.Behavior{ID: "webhook.c"}, "v1.37.4", ""},
 		"before since":             {since, "v1.29.9", "only in Kubernetes 1.30 and later"},
 		"at since":                 {since, "v1.30.0", ""},
 		"a pre-release of since":   {since, "v1.30.0-alpha.1", ""},

@@ -128,7 +128,7 @@ func TestMergeRejects(t *testing.T) {
 		"another target": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Target.Name = "fakeapi" })},
 			`1.json and 2.json cannot be merged: their target is different: "envtest" and "fakeapi"`},
 		"another version": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Target.Version = "v1.36.0" })},
-			`their version is different: "v1.37.3" and "v1.36.0"`},
+			`their version is different: "v1.37.4" and "v1.36.0"`},
 		"another server": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Target.Server = "https://x" })},
 			`their server is different: "" and "https://x"`},
 		"another Gatehouse": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Suite = "v0.2.0" })},

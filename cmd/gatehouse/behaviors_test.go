@@ -29,7 +29,7 @@ behaviors:
   sources: [k8s.io/api RuleWithOperations.operations, the server]
   api: [v1]
   since: "1.30"
-  confirmed: v1.37.3
+  confirmed: v1.37.4
   notes: Not an update.
 - {id: hook.rules.update, area: rules, statement: S., level: may, kind: observed, sources: [the server], api: [v1, v1beta1]}
 - {id: hook.order, area: order, statement: S., level: must, kind: observed, sources: [the server], api: [v1]}
@@ -90,7 +90,7 @@ covered in total: must 1 of 2, may 0 of 1
 Area:        rules (Rules)
 Level:       must
 Profile:     api
-Kind:        documented, confirmed on kube-apiserver v1.37.3
+Kind:        documented, confirmed on kube-apiserver v1.37.4
 Applies to:  v1, since Kubernetes 1.30
 Listed at:   dir/behaviors.yaml:6:3
 Sources:     k8s.io/api RuleWithOperations.operations

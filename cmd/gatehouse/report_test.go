@@ -24,7 +24,7 @@ func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shar
 	t.Helper()
 	dir := t.TempDir()
 	listed := &model.BehaviorList{Areas: []model.Area{{ID: "area", Title: "Area"}}}
-	run := reports.Result{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Start: time.Unix(0, 0),
+	run := reports.Result{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.4"}, Start: time.Unix(0, 0),
 		End: time.Unix(60, 0)}
 	for i, o := range outcomes {
 		id := string(rune('a' + i))
@@ -138,7 +138,7 @@ func TestReportSideBySide(t *testing.T) {
 		if got := strings.Count(stdout, " behaviors (profile"); got != len(tc.from) {
 			t.Errorf("%d runs: %d verdicts are shown", len(tc.from), got)
 		}
-		last := fmt.Sprintf("fakeapi v1.37.3 (%d)", len(tc.from))
+		last := fmt.Sprintf("fakeapi v1.37.4 (%d)", len(tc.from))
 		for _, file := range []string{page, summary} {
 			if !strings.Contains(readFile(t, file), last) {
 				t.Errorf("%d runs: %s does not show %q", len(tc.from), file, last)

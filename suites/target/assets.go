@@ -68,7 +68,7 @@ func findAssets(dir string) (binaries, error) {
 // versionOf returns the version of a kube-apiserver. It returns an error if the program is gatehouse
 // itself, as `gatehouse assets` provides it.
 func versionOf(ctx context.Context, apiServer string) (*version.Version, error) {
-	output, err := exec.CommandContext(ctx, apiServer, "--version").Output() // such as "Kubernetes v1.37.3"
+	output, err := exec.CommandContext(ctx, apiServer, "--version").Output() // such as "Kubernetes v1.37.4"
 	if err != nil {
 		return nil, fmt.Errorf("run %s --version: %w", apiServer, err)
 	}

@@ -32,7 +32,7 @@ type sections struct {
 }
 
 // TestCustom compares the documents of custom resources with recordings from a kube-apiserver
-// v1.37.3.
+// v1.37.4.
 func TestCustom(t *testing.T) {
 	var recorded struct {
 		V3 map[string]any

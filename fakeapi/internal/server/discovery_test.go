@@ -23,7 +23,7 @@ import (
 // aggregatedType is the media type of aggregated discovery.
 const aggregatedType = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
-// TestDiscovery compares all discovery documents with recordings from a kube-apiserver v1.37.3 with
+// TestDiscovery compares all discovery documents with recordings from a kube-apiserver v1.37.4 with
 // default settings.
 func TestDiscovery(t *testing.T) {
 	recorded := recordedDiscovery(t)

@@ -20,7 +20,7 @@ func Version() version.Info {
 	effective := compatibility.DefaultComponentGlobalsRegistry.EffectiveVersionFor(
 		basecompatibility.DefaultKubeComponent)
 	info := *effective.Info()
-	release := utilversion.MustParse("v1.37.3")
+	release := utilversion.MustParse("v1.37.4")
 	if binary := effective.BinaryVersion(); binary.Minor() != release.Minor() { // it acts as an older release
 		release = binary
 	}

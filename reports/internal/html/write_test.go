@@ -65,7 +65,7 @@ func TestWrite(t *testing.T) {
 	}{
 		"conformant": {
 			[]reports.Report{reports.New(samples.Run(samples.Passing()...))},
-			[]string{`Admission of envtest v1.37.3 <span class="badge good">conformant</span></h1>`,
+			[]string{`Admission of envtest v1.37.4 <span class="badge good">conformant</span></h1>`,
 				"checked 6 of 6 behaviors", "The slowest cases"},
 			[]string{`id="problems"`},
 		},
@@ -91,8 +91,8 @@ func TestWrite(t *testing.T) {
 		"two targets side by side": {
 			[]reports.Report{reports.New(samples.BadRun()), other},
 			[]string{
-				`<th scope="colgroup" colspan="2">envtest v1.37.3</th><th scope="colgroup" colspan="2">envtest v1.36.0</th>`,
-				`<span class="badge bad" title="envtest v1.37.3">failed</span> <span class="badge good" title="envtest v1.36.0">passed</span>`,
+				`<th scope="colgroup" colspan="2">envtest v1.37.4</th><th scope="colgroup" colspan="2">envtest v1.36.0</th>`,
+				`<span class="badge bad" title="envtest v1.37.4">failed</span> <span class="badge good" title="envtest v1.36.0">passed</span>`,
 			},
 			nil,
 		},
@@ -117,7 +117,7 @@ func TestWrite(t *testing.T) {
 		"hostile findings": {[]reports.Report{reports.New(samples.HostileRun())}, nil, []string{"<script>`", "\x1b"}},
 		"two runs on one target are told apart": {
 			[]reports.Report{reports.New(samples.BadRun()), reports.New(samples.BadRun())},
-			[]string{">Admission of envtest v1.37.3 (1) <", ">Admission of envtest v1.37.3 (2) <"},
+			[]string{">Admission of envtest v1.37.4 (1) <", ">Admission of envtest v1.37.4 (2) <"},
 			nil,
 		},
 	} {

@@ -112,7 +112,7 @@ func TestTestGridReader(t *testing.T) {
 	about := map[string][]string{
 		"area": {"matching-rules"}, "behavior": {"webhook.match.scope.namespaced", "webhook.match.wildcard"},
 		"level":              {"must"},
-		"kubernetes-version": {"v1.37.3"}, "duration-seconds": {"0.010"}, "slowest-request-seconds": {"0.001"},
+		"kubernetes-version": {"v1.37.4"}, "duration-seconds": {"0.010"}, "slowest-request-seconds": {"0.001"},
 	}
 	if diff := cmp.Diff(about, update.properties); diff != "" {
 		t.Errorf("properties (-want +got):\n%s", diff)

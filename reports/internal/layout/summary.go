@@ -93,7 +93,7 @@ func countsOf(r reports.Result) string {
 }
 
 // Effort returns the lines of Statistics, followed by a line such as "checked 7 cases in 1.2s on
-// fakeapi v1.37.3".
+// fakeapi v1.37.4".
 func Effort(r reports.Report) []string {
 	took := r.End.Sub(r.Start).Round(100 * time.Millisecond).Seconds()
 	return append(Statistics(r), Line(fmt.Sprintf("checked %s in %.1fs on %s %s", cmp.Or(countsOf(r.Result), "nothing"),

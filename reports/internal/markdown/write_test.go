@@ -37,11 +37,11 @@ func TestWrite(t *testing.T) {
 	several := write(t, reports.New(samples.Run(samples.Passing()...)),
 		reports.New(samples.Run(append(samples.Passing(), fenced)...)))
 	for _, want := range []string{
-		"✅ **Admission of envtest v1.37.3 (1)**: conformant: checked 6 of 6 behaviors (profile server)\n",
-		"❌ **Admission of envtest v1.37.3 (2)**: not conformant:",
+		"✅ **Admission of envtest v1.37.4 (1)**: conformant: checked 6 of 6 behaviors (profile server)\n",
+		"❌ **Admission of envtest v1.37.4 (2)**: not conformant:",
 		"  got @everyone | <b>\n",
 		"  a: 1\n- '''\n-   b: 2\n+   b: 3\n```\n",
-		"<details><summary><b>FAIL</b> on envtest v1.37.3 (2) <code>case matching-rules/operations/update</code></summary>",
+		"<details><summary><b>FAIL</b> on envtest v1.37.4 (2) <code>case matching-rules/operations/update</code></summary>",
 		"| Rules | 2 of 2 | 3 of 3 | 2 of 3 (1 failed) | 2 of 3 |",
 	} {
 		if !strings.Contains(several, want) {

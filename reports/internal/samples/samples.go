@@ -51,7 +51,7 @@ func BehaviorList() *model.BehaviorList {
 
 // Target returns the target of the sample runs.
 func Target() reports.TargetInfo {
-	return reports.TargetInfo{Name: "envtest", Version: "v1.37.3", Flags: []string{"--audit-log-path=audit.log"}}
+	return reports.TargetInfo{Name: "envtest", Version: "v1.37.4", Flags: []string{"--audit-log-path=audit.log"}}
 }
 
 // Result returns the result of a case that took 10 ms.
@@ -101,7 +101,7 @@ func Selected(selection reports.Selection, cases ...reports.Case) reports.Result
 }
 
 func withBehaviors(listed *model.BehaviorList, selection reports.Selection, cases []reports.Case) reports.Result {
-	r := begin("conformance", "Admission of envtest v1.37.3", reports.KindBehavior)
+	r := begin("conformance", "Admission of envtest v1.37.4", reports.KindBehavior)
 	r.Target, r.End, r.Selection = Target(), Start.Add(83*time.Second), selection
 	r.Command = []string{"gatehouse", "conformance", "--target", "envtest"}
 	r.AddCases(cases)
@@ -112,7 +112,7 @@ func withBehaviors(listed *model.BehaviorList, selection reports.Selection, case
 func begin(name, subject string, unit reports.ItemKind) reports.Result {
 	return reports.Result{
 		Name: name, Subject: subject, Unit: unit, Suite: "v0.1.0", Start: Start, End: Start.Add(3 * time.Second),
-		Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Command: strings.Fields("gatehouse " + name),
+		Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.4"}, Command: strings.Fields("gatehouse " + name),
 	}
 }
 

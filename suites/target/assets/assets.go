@@ -16,7 +16,7 @@ import (
 const Variable = "KUBEBUILDER_ASSETS"
 
 // Version is the version of the binaries that hack/envtest-assets/build creates.
-const Version = "v1.37.3"
+const Version = "v1.37.4"
 
 // Directory returns the directory of the binaries: KUBEBUILDER_ASSETS if it is set, otherwise the
 // cache directory that hack/envtest-assets/build writes to. The directory may not exist.

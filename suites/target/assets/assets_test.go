@@ -9,7 +9,7 @@ import (
 )
 
 func TestDirectory(t *testing.T) {
-	platform := "1.37.3-" + runtime.GOOS + "-" + runtime.GOARCH
+	platform := "1.37.4-" + runtime.GOOS + "-" + runtime.GOARCH
 	for name, test := range map[string]struct{ variable, cache, want string }{
 		"given":             {"/assets", "/cache", "/assets"},
 		"the cache":         {"", "/cache", filepath.Join("/cache", "gatehouse", "envtest", platform)},

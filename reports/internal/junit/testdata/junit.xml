@@ -3,7 +3,7 @@
   <testsuite name="envtest/run" tests="1" failures="0" errors="0" skipped="0" time="82.960" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
-      <property name="kubernetes-version" value="v1.37.3"></property>
+      <property name="kubernetes-version" value="v1.37.4"></property>
       <property name="verdict" value="not conformant"></property>
       <property name="exit-status" value="1"></property>
       <property name="gatehouse-version" value="v0.1.0"></property>
@@ -12,7 +12,7 @@
     <testcase classname="gatehouse.envtest.run" name="run" time="82.960">
       <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
 NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
-checked 3 behaviors in 83.0s on envtest v1.37.3
+checked 3 behaviors in 83.0s on envtest v1.37.4
 not conformant: 1 failure, 1 error, 3 gaps, 1 accepted by the baseline; checked 3 of 6 behaviors (profile server)
 </system-out>
     </testcase>
@@ -20,7 +20,7 @@ not conformant: 1 failure, 1 error, 3 gaps, 1 accepted by the baseline; checked 
   <testsuite name="envtest/matching-rules" tests="5" failures="1" errors="1" skipped="2" time="0.040" timestamp="2026-03-01T12:00:12">
     <properties>
       <property name="target" value="envtest"></property>
-      <property name="kubernetes-version" value="v1.37.3"></property>
+      <property name="kubernetes-version" value="v1.37.4"></property>
       <property name="title" value="Rules"></property>
       <property name="behaviors-passed" value="0"></property>
       <property name="behaviors-failed" value="3"></property>
@@ -112,7 +112,7 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
   <testsuite name="envtest/rules" tests="1" failures="1" errors="0" skipped="0" time="0.000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
-      <property name="kubernetes-version" value="v1.37.3"></property>
+      <property name="kubernetes-version" value="v1.37.4"></property>
     </properties>
     <testcase classname="gatehouse.envtest.gap" name="gap" time="0.000">
       <failure message="not checked: a case ended in an error" type="gap">not checked: a case ended in an error

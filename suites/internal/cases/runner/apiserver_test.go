@@ -71,7 +71,7 @@ func newAPIServer(t *testing.T) (*apiServer, *fakeTarget) {
 	if s.client, err = client.New(config); err != nil {
 		t.Fatal(err)
 	}
-	return s, &fakeTarget{api: s, config: config, version: "v1.37.3"}
+	return s, &fakeTarget{api: s, config: config, version: "v1.37.4"}
 }
 
 // die makes the server stop responding, even to requests in progress.

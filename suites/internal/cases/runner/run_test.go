@@ -123,7 +123,7 @@ steps:
 		},
 		"a later version": {
 			file: "since: \"1.40\"\nsteps: [{create: " + configMap + "}]", outcome: reports.NotRun,
-			message: "applies to Kubernetes 1.40 and later, but the target is v1.37.3",
+			message: "applies to Kubernetes 1.40 and later, but the target is v1.37.4",
 		},
 		"a step with a need that the target does not meet": {
 			file: `

@@ -123,7 +123,7 @@ func paramProbe(s *sentinels, kind policyKind, mapping *meta.RESTMapping) probe 
 	}
 	if manifest.BuiltInTypes().IsGroupRegistered(mapping.Resource.Group) {
 		// Keep the sentinel. When the last policy with params of a built-in kind is deleted,
-		// kube-apiserver (v1.37.3) never watches that kind again, and later policies would see old
+		// kube-apiserver (v1.37.4) never watches that kind again, and later policies would see old
 		// params forever. See format.NeedDisposable.
 		return result
 	}
