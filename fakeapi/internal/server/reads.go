@@ -63,7 +63,7 @@ func (r reader) serveWatch(w http.ResponseWriter, req *http.Request) {
 	if err == nil && !isTable(accepted) { // the ages in a table follow the clock
 		req = req.WithContext(store.WithReading(req.Context(), &store.Reading{Decorate: r.decorate}))
 	}
-	compressWatch(r.next, w, req)
+	r.next.ServeHTTP(w, req)
 }
 
 // serveObjects handles a get or a list.

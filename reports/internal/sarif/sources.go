@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
@@ -62,30 +60,6 @@ func (s sources) fileOf(crash model.Position, manifest string) string {
 		return ""
 	}
 	return file
-}
-
-// canCommit reports whether a file is outside of submodules, and no .gitignore excludes it or one of its
-// directories. Code scanning cannot show other files, such as the output of a compiler.
-func canCommit(repository *os.Root, file string) bool {
-	names := strings.Split(file, "/")
-	var patterns []gitignore.Pattern
-	for depth := range names {
-		directory := path.Join(names[:depth]...)
-		if _, err := repository.Lstat(path.Join(directory, ".git")); err == nil && depth > 0 {
-			return false
-		}
-		text, _ := repository.ReadFile(path.Join(directory, ".gitignore")) // most directories have none
-		for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
-			if !strings.HasPrefix(line, "#") {
-				patterns = append(patterns, gitignore.ParsePattern(strings.TrimRight(line, "\r\n"), names[:depth]))
-			}
-		}
-		isDirectory := depth < len(names)-1
-		if gitignore.NewMatcher(patterns).Match(names[:depth+1], isDirectory) {
-			return false
-		}
-	}
-	return true
 }
 
 // find returns the path in the repository of a file that a stack trace names, or "" if no file or

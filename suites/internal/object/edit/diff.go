@@ -9,9 +9,7 @@ import (
 	"strings"
 	"time"
 
-	jsonpatch "github.com/evanphx/json-patch/v5"
 	"k8s.io/apimachinery/pkg/api/resource"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -268,26 +266,4 @@ func between(path Path, from, to any) (edits Edits) {
 		edits = Edits{{Op: Set, Path: path, Value: to}}
 	}
 	return edits
-}
-
-// MergePatch returns the JSON merge patch that makes one object into another.
-func MergePatch(from, to Object) Object { return inJSON(jsonpatch.CreateMergePatch, from, to) }
-
-// Merged returns a copy of an object with the changes of a JSON merge patch.
-func Merged(object, patch Object) Object { return inJSON(jsonpatch.MergePatch, object, patch) }
-
-// inJSON encodes two objects as JSON, calls combine with them, and decodes the result. It ignores
-// errors, because objects that came from JSON can always be encoded again.
-func inJSON(combine func(a, b []byte) ([]byte, error), a, b Object) Object {
-	encode := func(object Object) []byte {
-		if object == nil {
-			return []byte("{}")
-		}
-		data, _ := utiljson.Marshal(object)
-		return data
-	}
-	data, _ := combine(encode(a), encode(b))
-	var result Object
-	_ = utiljson.Unmarshal(data, &result)
-	return result
 }

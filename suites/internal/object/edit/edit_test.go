@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -79,6 +80,10 @@ func TestMergePatch(t *testing.T) {
 	got := MergePatch(parse[Object](t, `{a: {b: 1, c: 2}, d: [1], e: 1}`), parse[Object](t, `{a: {b: 1, f: 3}, d: [2], e: 1}`))
 	if diff := cmp.Diff(parse[Object](t, `{a: {c: null, f: 3}, d: [2]}`), got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+	from, to := Object{"size": int64(math.MaxInt64 - 1)}, Object{"size": int64(math.MaxInt64)}
+	if diff := cmp.Diff(to, Merged(from, MergePatch(from, to))); diff != "" {
+		t.Errorf("a large integer (-want +got):\n%s", diff)
 	}
 }
 
