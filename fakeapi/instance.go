@@ -81,7 +81,7 @@ func (s *Server) startCollector() error {
 	if !s.options.GarbageCollector {
 		return nil
 	}
-	stop, err := controllers.StartGarbageCollector(s.RESTConfig(), s.options.Logger)
+	stop, err := controllers.StartGarbageCollector(s.RESTConfig(), s.running.registry.KindsChanged(), s.options.Logger)
 	if err != nil {
 		return err
 	}

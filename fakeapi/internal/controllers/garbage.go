@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
@@ -17,7 +17,6 @@ import (
 	"k8s.io/client-go/metadata/metadatainformer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
-	"k8s.io/client-go/tools/cache"
 	"k8s.io/controller-manager/pkg/informerfactory"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/controller/garbagecollector"
@@ -30,8 +29,11 @@ const (
 )
 
 // StartGarbageCollector starts the controller that deletes objects when their owners are gone. admin
-// configures a client for the administrator of the server. stop returns when all goroutines have ended.
-func StartGarbageCollector(admin *rest.Config, logger logr.Logger) (stop func(), _ error) {
+// configures a client for the administrator of the server. kindsChanged receives a value after the
+// served kinds have changed. stop returns when all goroutines have ended.
+func StartGarbageCollector(
+	admin *rest.Config, kindsChanged <-chan struct{}, logger logr.Logger,
+) (stop func(), _ error) {
 	const workers = 5
 	tls, err := rest.TLSConfigFor(admin)
 	if err != nil {
@@ -44,10 +46,6 @@ func StartGarbageCollector(admin *rest.Config, logger logr.Logger) (stop func(),
 	mapper := restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client.Discovery()))
 	builtin := informers.NewSharedInformerFactory(client, resyncPeriod)
 	custom := metadatainformer.NewSharedInformerFactory(metadataClient, resyncPeriod)
-	crdsChanged, err := watchCRDs(custom)
-	if err != nil {
-		return nil, err
-	}
 
 	ctx, cancel := context.WithCancel(klog.NewContext(context.Background(), logger))
 	started := make(chan struct{})
@@ -61,12 +59,13 @@ func StartGarbageCollector(admin *rest.Config, logger logr.Logger) (stop func(),
 	running.Go(func() { collector.Run(ctx, workers, discoveryPeriod) })
 	running.Go(func() {
 		// Sync discovers new kinds when it starts, and then only every discoveryPeriod. Restart it
-		// when a CRD changes, so that tests do not have to wait.
-		restartOn(ctx, crdsChanged, func(ctx context.Context) {
-			collector.Sync(ctx, client.Discovery(), discoveryPeriod)
-		})
+		// for a new kind, so that tests do not have to wait. Without its methods that take a context,
+		// a discovery ends normally at a restart, and the server logs no canceled request.
+		kinds := struct {
+			discovery.ServerResourcesInterface
+		}{client.Discovery()}
+		restartOn(ctx, kindsChanged, func(ctx context.Context) { collector.Sync(ctx, kinds, discoveryPeriod) })
 	})
-	custom.Start(ctx.Done())
 	close(started)
 	return func() {
 		cancel()
@@ -105,20 +104,4 @@ func restartOn(ctx context.Context, changes <-chan struct{}, run func(context.Co
 		cancel()
 		running.Wait()
 	}
-}
-
-// watchCRDs returns a channel that receives a value after CustomResourceDefinitions changed.
-func watchCRDs(factory metadatainformer.SharedInformerFactory) (<-chan struct{}, error) {
-	changes := make(chan struct{}, 1)
-	notify := func() {
-		select {
-		case changes <- struct{}{}:
-		default: // the receiver has not handled the last change yet
-		}
-	}
-	crds := apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
-	_, err := factory.ForResource(crds).Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc: func(any) { notify() }, UpdateFunc: func(_, _ any) { notify() }, DeleteFunc: func(any) { notify() },
-	})
-	return changes, err
 }

@@ -92,6 +92,8 @@ type Registry struct {
 	custom customKinds
 	// serving lets one call of serveCRD run at a time.
 	serving sync.Mutex
+	// kindsChanged has room for one value; see KindsChanged.
+	kindsChanged chan struct{}
 
 	inFlight inFlight
 
@@ -152,7 +154,10 @@ func New(options Options) (*Registry, error) {
 	if err := checkRanges(options.ServiceRanges); err != nil {
 		return nil, fmt.Errorf("ranges of cluster IPs: %w", err)
 	}
-	r := &Registry{options: options, enabled: enabled, tables: map[string]table{}, followed: map[types.UID][]string{}}
+	r := &Registry{
+		options: options, enabled: enabled, tables: map[string]table{}, followed: map[types.UID][]string{},
+		kindsChanged: make(chan struct{}, 1),
+	}
 	r.options.Services.Objects = r.Sources()
 	r.equivalents = runtime.NewEquivalentResourceRegistryWithIdentity(storagePrefix)
 	r.groups = r.builtinGroups()
