@@ -88,7 +88,7 @@ func mayImport(path, imported string) bool {
 		"suites/target":         {shared + "cases"},
 		shared + "cluster":      {shared + "cases", "suites/target"},
 		shared + "object":       {shared + "cases", shared + "lint", shared + "installation"},
-		shared + "driver":       {shared + "cases", shared + "lint", shared + "installation"},
+		shared + "driver":       {shared + "cases", shared + "lint", shared + "installation", "suites/target"},
 		shared + "installation": {shared + "cases", shared + "lint"},
 		shared + "lint":         {shared + "cases"},
 		shared + "cases":        {shared + "lint", shared + "installation"},

@@ -121,7 +121,7 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	return driver.Run(ctx, driver.Options{
 		Name: "preflight", Subject: reports.Some(names, maxNames), Unit: reports.KindObject,
 		Selection: reports.Selection{Focus: o.Focus, Exclude: strings.Join(o.Exclude, " --exclude ")},
-		Reporting: o.Reporting, Target: "fakeapi",
+		Reporting: o.Reporting, Target: reports.FakeAPI,
 	}, driver.Job{Read: j.read, Run: j.run, Scope: o.scope})
 }
 

@@ -10,7 +10,6 @@ import (
 	baseversion "k8s.io/component-base/version"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // This file decides whether a run has tested an entry of the baseline again. The key alone cannot
@@ -42,7 +41,7 @@ func (s Scope) wouldFind(r reports.Result, key string) bool {
 // command returns the first element of an origin.
 func (s Scope) command(r reports.Result) string {
 	words := []string{"gatehouse", r.Name}
-	if r.Target.Name != "" && r.Target.Name != target.FakeAPI {
+	if r.Target.Name != "" && r.Target.Name != reports.FakeAPI {
 		words = append(words, "--target", r.Target.Name)
 	}
 	if emulated := emulatedBy(r.Target); emulated != "" {
@@ -54,7 +53,7 @@ func (s Scope) command(r reports.Result) string {
 // emulatedBy returns the older version that a server emulates, or "". fakeapi reports it as its own.
 func emulatedBy(t reports.TargetInfo) string {
 	own, err := version.ParseMajorMinor(t.Version)
-	if err == nil && t.Name == target.FakeAPI && own.String() != baseversion.DefaultKubeBinaryVersion {
+	if err == nil && t.Name == reports.FakeAPI && own.String() != baseversion.DefaultKubeBinaryVersion {
 		return own.String()
 	}
 	return t.EmulatedVersion
