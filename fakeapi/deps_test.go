@@ -66,8 +66,8 @@ func mayImport(path, imported string) bool {
 	}
 	// Each part of the webhook check imports only those before it.
 	order := []string{
-		"check", "project", "crash", "apiclient", "program", "forwarder", "registration", "reach", "sender",
-		"samples", "cases", "footprint", "undertest", "report",
+		"check", "project", "reach", "report", "crash", "apiclient", "program", "forwarder", "registration", "sender",
+		"samples", "cases", "footprint", "undertest",
 	}
 	indexOf := func(path string) int {
 		return slices.IndexFunc(order, func(part string) bool { return path == webhook+part })

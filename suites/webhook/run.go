@@ -127,9 +127,9 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	if first := s.webhook.Cases.Run(ctx, c); s.result.Verdict == "" && s.webhook.Cases.MayWithdraw(ctx, first) {
 		s.finish(ctx, t)
 	}
-	switch result := report.CaseOf(s.webhook.Cases.ResultOf(c.ID)); {
-	case result.Outcome == reports.NotRun || report.GapOf(s.webhook, c).Reason != "":
-		gap := report.GapOf(s.webhook, c)
+	ran := s.webhook.Cases.ResultOf(c.ID).CaseResult
+	switch result, gap := report.CaseOf(ran), report.GapOf(c, ran); {
+	case result.Outcome == reports.NotRun || gap.Reason != "":
 		key := reports.GapRule().ID + " " + result.Item().String()
 		endUnchecked(t, cmp.Or(gap.Reason, result.NotRunReason()), gap.IsNote || baseline.Accepts(key))
 	case result.Outcome == reports.Fail && baseline.Accepts(result.Key()):

@@ -225,34 +225,15 @@ func haveSameCalls(a, b Result) bool {
 	})
 }
 
-// Result is the outcome of a case, with the requests that it made.
+// Result is the outcome of a case, with what the Runner must remember about it.
 type Result struct {
-	reports.Case
-	// Namespace is the name of the namespace that was created for the case.
-	Namespace string
-	// Requests are the results of the requests of the case's steps, including those that read a
-	// stored object back. Setup requests are left out.
-	Requests []*check.Result
-	// Explanations describe the responses of the webhooks for each step, for --explain.
-	Explanations []reports.Evidence
-	// Gap says why the case counts as not checked although it was sent. Normally its Reason is empty.
-	Gap reports.Gap
-	// IsSporadic means that the case has failed, but has passed in RepeatCrash.
-	IsSporadic bool
+	check.CaseResult
 
 	// isHurried means that a step was sent before the full wait for the caches had passed.
 	isHurried bool
 	// writes are the allowed create and update requests of the case. They are set only if it
 	// passed.
 	writes []expectedWrite
-}
-
-// Last returns the result of the case's last request, or an empty result if it made none.
-func (c Result) Last() *check.Result {
-	if len(c.Requests) == 0 {
-		return &check.Result{}
-	}
-	return c.Requests[len(c.Requests)-1]
 }
 
 func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) Result {
@@ -301,9 +282,4 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) 
 		}
 	}
 	return result
-}
-
-// HasOtherMessage reports whether the case got the denial that it expects, but with another text.
-func (c Result) HasOtherMessage() bool {
-	return c.Last().Denied() && len(c.Failures) > 0 && c.Failures[0].Path == "expect.denied"
 }

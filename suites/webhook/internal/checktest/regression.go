@@ -23,7 +23,7 @@ func (r *regression) expectFailure(w *undertest.Webhook, summaries []check.Summa
 	if i < 0 || found[i].Check.Expect == nil || found[i].IsSporadic() {
 		return
 	}
-	r.text = w.RegressionCase(found[i])
+	r.text = w.CaseWriter().RegressionCase(found[i])
 	if (r.text == "") != r.bug.HasNoCase {
 		r.t.Errorf("got the case %q, but HasNoCase is %t", r.text, r.bug.HasNoCase)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // StartError says why a process has not become ready.
@@ -152,7 +153,7 @@ func (p *Program) causeInSetup(output string) string {
 	if p.project.Config.Run.ContainerPaths || p.info.Images != nil {
 		return ""
 	}
-	end := LastLines(output)
+	end := stacktrace.LastLines(output)
 	signs := []string{pod.ServiceAccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
 	for _, m := range p.info.Container.Mounts {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
@@ -170,7 +171,7 @@ func (p *Program) causeInName(output string) string {
 	const cause = "the name " + name + " does not resolve here: "
 	const useVariables = "make the program use KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT"
 	switch {
-	case !strings.Contains(LastLines(output), name):
+	case !strings.Contains(stacktrace.LastLines(output), name):
 		return ""
 	case p.info.Images != nil:
 		return cause + useVariables + ", or run it as a local program, which gets KUBECONFIG and no token file"
@@ -178,11 +179,4 @@ func (p *Program) causeInName(output string) string {
 		return cause + useVariables + ", or remove --container-paths, so that it finds only KUBECONFIG"
 	}
 	return cause + "make the program use KUBECONFIG"
-}
-
-// LastLines returns the lines in which a program says why it fails. Earlier ones may be warnings.
-func LastLines(output string) string {
-	const count = 5
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	return strings.Join(lines[max(len(lines)-count, 0):], "\n")
 }

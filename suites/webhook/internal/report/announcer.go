@@ -6,15 +6,13 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // Announcer prints a line for each failure as soon as it is confirmed, because the report can come
 // minutes later. Failures with one cause share a line, as they share an entry in the report.
 type Announcer struct {
-	webhook *undertest.Webhook
+	webhook func() Webhook
 	print   func(line string)
 	redact  func(string) string
 	// accepted are the keys that the baseline accepts.
@@ -22,13 +20,14 @@ type Announcer struct {
 	announced []reports.Finding
 }
 
-// NewAnnouncer returns an Announcer that leaves out the failures with some keys.
-func NewAnnouncer(w *undertest.Webhook, accepted []string, print func(line string)) *Announcer {
-	return &Announcer{webhook: w, print: print, redact: w.Redactor().Text, accepted: accepted}
+// NewAnnouncer returns an Announcer that leaves out the failures with some keys. w returns what is known
+// about the webhook at the time of the call.
+func NewAnnouncer(w func() Webhook, accepted []string, print func(line string)) *Announcer {
+	return &Announcer{webhook: w, print: print, redact: w().Redactor.Text, accepted: accepted}
 }
 
 // Case announces the failure of a case, if it has one.
-func (a *Announcer) Case(c cases.Result) {
+func (a *Announcer) Case(c check.CaseResult) {
 	var result reports.Result
 	result.AddCases([]reports.Case{CaseOf(c)})
 	a.announce(result.Findings)
@@ -40,7 +39,7 @@ func (a *Announcer) Finding(f check.Finding) {
 	isOfRule := func(key string) bool { return strings.HasPrefix(key+" ", f.Check.ID+" ") }
 	if !slices.ContainsFunc(a.accepted, isOfRule) {
 		var result reports.Result
-		result.Add(f.Check.Documented(), newFinding(a.webhook, f))
+		result.Add(f.Check.Documented(), newFinding(a.webhook(), f))
 		a.announce(result.Findings)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // that the program changed in its configurations, its command line and images, and the number of
 // requests.
 func (b *builder) describe(result *reports.Result) {
-	for _, h := range b.Webhook.Manifests.AllWebhooks() {
+	for _, h := range b.Project.Manifests.AllWebhooks() {
 		if len(h.Rewritten) > 0 {
 			result.Add(storedRule(), reports.Finding{
 				Key: h.Title(), Item: check.WebhookItem(h), Position: h.Position,
@@ -29,26 +29,22 @@ func (b *builder) describe(result *reports.Result) {
 		message := "the selected rules do not start the program, so Gatehouse checked only the manifests"
 		result.Add(storedRule(), reports.Finding{Message: message})
 	}
-	result.Subject = cmp.Or(subjectOf(b.Webhook.Manifests, result.Tallies()), result.Subject)
-	result.Decisions, result.Kinds = b.Webhook.Decisions(), b.Webhook.Kinds()
-	if b.Webhook.Target.Name != "" {
-		result.Target = b.Webhook.Target
+	result.Subject = cmp.Or(subjectOf(b.Project.Manifests, result.Tallies()), result.Subject)
+	result.Decisions, result.Kinds = b.Decisions, b.Kinds
+	if b.Target.Name != "" {
+		result.Target = b.Target
 	}
-	info := b.Webhook.Program.Info()
-	isInError := info.StartError != nil && info.StartError.Forbidden == ""
-	if words := info.CommandLine; words != nil && !isInError {
+	if words := b.Program.CommandLine; words != nil && !b.Program.IsCommandInError {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
-			Title: "the command", Text: output.CommandLine(b.Webhook.Redactor().Texts(words)),
+			Title: "the command", Text: output.CommandLine(b.Redactor.Texts(words)),
 		})
 	}
-	if images := info.Images; images != nil {
-		for _, name := range slices.Sorted(maps.Keys(images.ByName)) {
-			id := strings.TrimPrefix(images.ByName[name].ID, "sha256:") // only docker has the prefix
-			result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))
-		}
+	for _, name := range slices.Sorted(maps.Keys(b.Program.ImageIDs)) {
+		id := strings.TrimPrefix(b.Program.ImageIDs[name], "sha256:") // only docker has the prefix
+		result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))
 	}
-	if b.Webhook.Counts.Requests() > 0 {
-		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(b.Webhook.Counts.Requests(), "request"))
+	if b.Requests > 0 {
+		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(b.Requests, "request"))
 	}
 }
 

@@ -13,8 +13,7 @@ import (
 
 // noteProcessDifferences adds a note for each way in which the webhook did not run as in its pod.
 func (b *builder) noteProcessDifferences(result *reports.Result) {
-	info := b.Webhook.Program.Info()
-	if info.HasExitedOnce {
+	if b.Program.HasExitedOnce {
 		result.Add(podRule(), reports.Finding{
 			Key:     "restart",
 			Message: "the program exited with status 0 before it was ready, so Gatehouse started it again",
@@ -22,17 +21,17 @@ func (b *builder) noteProcessDifferences(result *reports.Result) {
 		})
 	}
 	needsProcess := func(o check.Summary) bool { return o.Check.Needs == check.NeedProcess }
-	if b.Webhook.Handler != nil && slices.ContainsFunc(b.Summaries, needsProcess) {
+	if b.Project.Handler != nil && slices.ContainsFunc(b.Summaries, needsProcess) {
 		result.Add(podRule(), reports.Finding{
 			Key: "handler", Message: "the rules about the webhook's process do not apply to Options.Handler",
 			Fix: "Nothing. To check the process too, run the program with gatehouse webhook.",
 		})
 	}
-	if info.CommandLine == nil || b.Webhook.Manifests.ServerWorkload() == nil {
+	if b.Program.CommandLine == nil || b.Project.Manifests.ServerWorkload() == nil {
 		return
 	}
-	item := objectItem(&b.Webhook.Manifests.ServerWorkload().Object)
-	for _, omitted := range info.Container.Omitted {
+	item := objectItem(&b.Project.Manifests.ServerWorkload().Object)
+	for _, omitted := range b.Program.Omitted {
 		result.Add(podRule(), reports.Finding{
 			Key: omitted, Item: item, Position: item.Position, Message: omitted,
 			Fix: "Nothing, unless the webhook depends on this difference from a cluster. If it does, provide " +
@@ -44,8 +43,8 @@ func (b *builder) noteProcessDifferences(result *reports.Result) {
 // noteRequestDifferences adds a note for each way in which the webhook was not called as in a cluster.
 func (b *builder) noteRequestDifferences(result *reports.Result) {
 	const maxNames = 2
-	placeholders := b.Webhook.Manifests.Placeholders
-	if slices.ContainsFunc(b.Webhook.Manifests.All, olm.IsServiceVersion) { // OLM replaces them
+	placeholders := b.Project.Manifests.Placeholders
+	if slices.ContainsFunc(b.Project.Manifests.All, olm.IsServiceVersion) { // OLM replaces them
 		placeholders = nil
 	}
 	for _, o := range placeholders {
@@ -55,15 +54,15 @@ func (b *builder) noteRequestDifferences(result *reports.Result) {
 			Fix:     "Nothing, if a script or a program replaces it in a cluster.",
 		})
 	}
-	if added := b.Webhook.Counts.ContainersWithoutToken(); len(added) > 0 {
+	if added := b.ContainersWithoutToken; len(added) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "token-mount",
 			Message: "unlike in a cluster, the containers that a webhook added got no service account token mount: " +
-				b.Webhook.Redactor().Text(reports.Some(added, maxNames)),
+				b.Redactor.Text(reports.Some(added, maxNames)),
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
 	}
-	if unserved := b.Webhook.Samples().Unserved; len(unserved) > 0 {
+	if unserved := b.UnservedSetup; len(unserved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "setup",
 			Message: "Gatehouse checked the properties without these setup objects of your cases, because the " +
@@ -72,7 +71,7 @@ func (b *builder) noteRequestDifferences(result *reports.Result) {
 				"that object first.",
 		})
 	}
-	if unvaried := b.Webhook.Samples().Unvaried; len(unvaried) > 0 && !result.Selection.OnlyCases {
+	if unvaried := b.UnvariedCases; len(unvaried) > 0 && !result.Selection.OnlyCases {
 		result.Add(check.InputsRule(), reports.Finding{
 			Key: "patches",
 			Message: "Gatehouse did not vary the patched objects of these cases, because only the API server knows " +
@@ -85,10 +84,10 @@ func (b *builder) noteRequestDifferences(result *reports.Result) {
 // noteSideEffects says what a webhook with side effects at a URL did not get, and what it may have kept.
 func (b *builder) noteSideEffects(result *reports.Result) {
 	const maxNames = 5
-	if !b.Webhook.HasRemoteSideEffects() || b.Webhook.Counts.Requests() == 0 {
+	if !b.Project.HasRemoteSideEffects() || b.Requests == 0 {
 		return
 	}
-	if steps := b.Webhook.Forwarder.RealRequests(); len(steps) > 0 {
+	if steps := b.RealRequests; len(steps) > 0 {
 		count := reports.Count(len(steps), "step")
 		result.Add(remoteRule(), reports.Finding{
 			Key: "real", Message: "the side effects of " + count + " may remain: " + reports.Some(steps, maxNames),
@@ -106,7 +105,7 @@ func (b *builder) noteSideEffects(result *reports.Result) {
 
 // noteDebugging marks the result of Debug, and names the rules that it has left out.
 func (b *builder) noteDebugging(result *reports.Result) {
-	result.Debug = b.Webhook.Debugging != nil
+	result.Debug = b.Project.Debugging != nil
 	if len(b.LeftOut) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "debug", Fix: "To check them, run the command without --debug.",

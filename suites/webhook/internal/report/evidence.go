@@ -12,13 +12,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // This file shows the requests and the responses of a finding.
 
 // evidenceOf returns the objects of a finding's request, the webhook's response and its output.
-func evidenceOf(w *undertest.Webhook, f check.Finding) (evidence []reports.Evidence) {
+func evidenceOf(w Webhook, f check.Finding) (evidence []reports.Evidence) {
 	r := f.Result
 	if r == nil {
 		return nil
@@ -54,10 +53,10 @@ func evidenceOf(w *undertest.Webhook, f check.Finding) (evidence []reports.Evide
 		}}
 	}
 	if f.ShowsCase {
-		add("if that is deliberate, add this case", w.AcceptingCase(f))
+		add("if that is deliberate, add this case", w.CaseWriter.AcceptingCase(f))
 	}
 	if f.ShowsRegression {
-		add(regressionTitle, w.RegressionCase(f))
+		add(regressionTitle, w.CaseWriter.RegressionCase(f))
 	}
 	add("output of the webhook", stacktrace.WithOwnFrames(cmp.Or(f.StackTraces.String(), r.LastOutput, r.Output)))
 	if step.Request != "" {
@@ -126,8 +125,8 @@ func decidingCall(f check.Finding) *check.Call {
 }
 
 // yamlOf returns the objects of a request as YAML. format gets each of them after its redaction.
-func yamlOf(w *undertest.Webhook, step check.Step, format func(check.Object) string) string {
-	step.Body, step.Old = w.Redactor().Object(step.Body, step.Old), w.Redactor().Object(step.Old, nil)
+func yamlOf(w Webhook, step check.Step, format func(check.Object) string) string {
+	step.Body, step.Old = w.Redactor.Object(step.Body, step.Old), w.Redactor.Object(step.Old, nil)
 	var parts []string
 	add := func(comment string, object check.Object) {
 		if edit.IsZero(object) && object["metadata"] == nil {

@@ -9,10 +9,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // This file chooses the evidence that a terminal shows.
@@ -20,7 +18,7 @@ import (
 // excerptOf returns the essential evidence of a finding: where the webhook crashed, the faulty patch
 // operation, the request, and for a failure its object. isRepeated means that the request has caused
 // the finding more than once.
-func excerptOf(w *undertest.Webhook, f check.Finding, isRepeated bool) []reports.Evidence {
+func excerptOf(w Webhook, f check.Finding, isRepeated bool) []reports.Evidence {
 	r, level := f.Result, cmp.Or(f.Level, f.Check.Level)
 	if r == nil || level == reports.LevelNote {
 		return nil
@@ -29,7 +27,7 @@ func excerptOf(w *undertest.Webhook, f check.Finding, isRepeated bool) []reports
 	add := func(title, text string) {
 		excerpt = append(excerpt, reports.Evidence{Title: title, Text: shorten(strings.TrimRight(text, "\n"))})
 	}
-	if last := program.LastLines(r.LastOutput); last != "" && f.Place() == "" {
+	if last := stacktrace.LastLines(r.LastOutput); last != "" && f.Place() == "" {
 		add("its last output", last)
 	}
 	if f.Operation != nil {
@@ -57,7 +55,7 @@ func excerptOf(w *undertest.Webhook, f check.Finding, isRepeated bool) []reports
 		add("if that is deliberate, add the case that --all shows", "")
 	}
 	if f.ShowsRegression {
-		add(regressionTitle, w.RegressionCase(f))
+		add(regressionTitle, w.CaseWriter.RegressionCase(f))
 	}
 	if f.IsCrash() && isBypassed(f) {
 		add("with failurePolicy Ignore, a cluster admits the request without the webhook", "")

@@ -16,7 +16,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // This file turns the summaries of the checks into findings and items.
@@ -71,8 +70,8 @@ func (b *builder) otherBugs(findings []check.Finding, index int) (evidence []rep
 	return evidence
 }
 
-func newFinding(w *undertest.Webhook, f check.Finding) reports.Finding {
-	redact := w.Redactor().ServerText // for the paths in a patch
+func newFinding(w Webhook, f check.Finding) reports.Finding {
+	redact := w.Redactor.ServerText // for the paths in a patch
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position(), Message: f.Message, Fix: f.Fix,
 		Level: f.Level, Effect: f.Effect, Cause: redact(f.Cause()), Field: f.Field, Version: f.Version,
@@ -97,7 +96,7 @@ func newFinding(w *undertest.Webhook, f check.Finding) reports.Finding {
 		finding.Item = cmp.Or(f.Input.Sample.Workload, f.Input.Sample).Item()
 	}
 	if finding.Position.IsGenerated() {
-		finding.Source = w.Config.ManifestsFrom
+		finding.Source = w.ManifestsFrom
 	}
 	if f.Result.IsUntrusted() {
 		finding.Fix = f.Result.FixForCertificate()
@@ -105,8 +104,7 @@ func newFinding(w *undertest.Webhook, f check.Finding) reports.Finding {
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
-	server := w.Program.Endpoint()
-	if server != nil && server.IsGo && finding.Fix == "" && f.Check.InGo != "" {
+	if w.IsGo && finding.Fix == "" && f.Check.InGo != "" {
 		finding.Fix = f.Check.Fix + " " + f.Check.InGo
 	}
 	return finding
@@ -176,9 +174,9 @@ func isBypassed(f check.Finding) bool {
 // testsOf returns the JUnit tests of a rule: one for each webhook. The rule that samples must be
 // allowed also gets a test for each sample.
 func (b *builder) testsOf(summary check.Summary) []reports.Test {
-	all := b.Webhook.Manifests.AllWebhooks()
+	all := b.Project.Manifests.AllWebhooks()
 	if summary.Check.ID == properties.SamplesRule {
-		return append(b.Webhook.SampleTests(), summary.Tests(all)...)
+		return append(slices.Clone(b.SampleTests), summary.Tests(all)...)
 	}
 	return summary.Tests(all)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/olm"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
 // This file reports on the user's samples and manifests.
@@ -37,8 +36,8 @@ func (b *builder) listInput(result *reports.Result, list *reports.Checklist) {
 // listObjects marks the objects of the manifests, and the samples that no check sends, as checked.
 // An object that was not installed because its CRD is missing gets a note instead.
 func (b *builder) listObjects(result *reports.Result, list *reports.Checklist) {
-	unused := sets.New(b.Webhook.Undefined...)
-	for _, o := range b.Webhook.Manifests.All {
+	unused := sets.New(b.Undefined...)
+	for _, o := range b.Project.Manifests.All {
 		item := objectItem(&o)
 		if unused.Has(o) && !olm.IsServiceVersion(o) {
 			driver.AddUnused(result, item, "Gatehouse does not install this object, because the manifests have no "+
@@ -47,8 +46,8 @@ func (b *builder) listObjects(result *reports.Result, list *reports.Checklist) {
 			list.Check(item)
 		}
 	}
-	for _, s := range b.Webhook.Samples().Written {
-		if s.Role == samples.OnlySetup || s.Role == samples.Rejected {
+	for _, s := range b.Samples {
+		if s.IsOnlySetup || s.Rejection != nil {
 			item := s.Item()
 			item.Kind = reports.KindObject
 			list.Check(item)
@@ -63,11 +62,11 @@ func objectItem(o *manifest.Object) reports.Item {
 // addSampleFindings adds a finding for each sample that the API server rejects, and for each sample
 // that is only accepted after a later sample was created.
 func (b *builder) addSampleFindings(result *reports.Result) {
-	for _, s := range b.Webhook.Samples().Written {
+	for _, s := range b.Samples {
 		key := filepath.ToSlash(s.Position.File) + " " + s.String()
 		f := reports.Finding{Key: key, Item: s.Item(), Position: s.Position}
 		switch {
-		case s.Role == samples.Rejected:
+		case s.Rejection != nil:
 			f.Message = s.Rejection.Error()
 			result.Add(reports.ValidRule(), f)
 		case s.EarlyRejection != "":

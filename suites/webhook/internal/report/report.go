@@ -1,5 +1,5 @@
 // Package report puts the results of a webhook check into words: its findings with their evidence and
-// their fixes, its notes, and its gaps. It sends no requests. Start with [Build].
+// their fixes, its notes, and its gaps. It sends no requests. Start with [Run] and [Build].
 package report
 
 import (
@@ -7,34 +7,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
-
-// Run is what a webhook check has selected and seen.
-type Run struct {
-	Webhook *undertest.Webhook
-	// Cases are the selected cases. LeftOut has the ids of the selected rules that debugging leaves out.
-	Cases   []*format.LoadedCase
-	LeftOut []string
-	// Summaries has an entry for each selected check. Calls, if not nil, is about the failed calls that
-	// no check has reported.
-	Summaries []check.Summary
-	Calls     *check.Summary
-	// Reached says which kinds, webhooks and samples the requests have reached.
-	Reached undertest.Listing
-
-	// IsStarted means that the run needed the servers. IsInstalled means that no error has kept it from
-	// installing the manifests.
-	IsStarted, IsInstalled bool
-	// Explain adds the responses in the cases that pass.
-	Explain     bool
-	HasBaseline bool
-}
 
 // EndedEarly is the reason for what an error has kept a run from checking.
 const EndedEarly = "the run ended early"
@@ -48,9 +25,9 @@ type builder struct {
 // Build adds a run to its result, and withdraws what early has announced in vain. It returns the requests
 // of the findings.
 func Build(result *reports.Result, run Run, early *Announcer) *Requests {
-	b := &builder{Run: run, requests: newRequests(run.Webhook)}
+	b := &builder{Run: run, requests: newRequests(run)}
 	var list reports.Checklist
-	driver.AddInvalid(result, b.Webhook.Unreadable...) // first, because other findings may follow from them
+	driver.AddInvalid(result, b.Project.Unreadable...) // first, because other findings may follow from them
 	b.addCases(result, &list)
 	list.Append(b.Reached.Checklist)
 	if result.Selection.Focus == "" {
@@ -64,7 +41,7 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 		b.addFindings(result, *b.Calls)
 	}
 	result.AddChecklist(&list)
-	driver.AddInvalid(result, b.Webhook.Rejected...)
+	driver.AddInvalid(result, b.Rejected...)
 	b.addSampleFindings(result)
 	b.addProgramFindings(result)
 	b.noteProcessDifferences(result)
@@ -72,12 +49,12 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 	b.noteSideEffects(result)
 	b.noteDebugging(result)
 	b.describe(result)
-	result.Waits = waitsLine(b.Webhook.Waits.Spent.ByPurpose(), time.Since(result.Start), b.Webhook.Program.Slowness())
-	if b.Webhook.Program.Endpoint() != nil { // otherwise, the notes can say why the program did not start
+	result.Waits = waitsLine(b.Project.Waits.Spent.ByPurpose(), time.Since(result.Start), b.Program.Slowness)
+	if b.Program.HasStarted { // otherwise, the notes can say why the program did not start
 		markNotesAboutRun(result.Findings)
 	}
 	early.withdraw(result.Findings)
-	redactResult(b.Webhook.Redactor(), result)
+	redactResult(b.Redactor, result)
 	return b.requests
 }
 

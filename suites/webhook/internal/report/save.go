@@ -12,8 +12,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // maxSaved limits how many findings are saved for each rule.
@@ -24,13 +24,17 @@ type Requests struct {
 	// FirstReviews has the path of the first review that Save has written for each webhook.
 	FirstReviews map[*installation.Webhook]string
 
-	webhook *undertest.Webhook
+	writer casetext.Writer
+	cases  map[string]check.CaseResult
 	// byFinding has the findings of checks, by their indexes in the result.
 	byFinding map[int]check.Finding
 }
 
-func newRequests(w *undertest.Webhook) *Requests {
-	return &Requests{FirstReviews: map[*installation.Webhook]string{}, webhook: w, byFinding: map[int]check.Finding{}}
+func newRequests(run Run) *Requests {
+	return &Requests{
+		FirstReviews: map[*installation.Webhook]string{}, writer: run.CaseWriter, cases: run.CaseResults,
+		byFinding: map[int]check.Finding{},
+	}
 }
 
 // Save writes the requests of failures, warnings and inconclusive findings below root, or if that is "",
@@ -59,7 +63,7 @@ func (q *Requests) Save(result *reports.Result, root string) (err error) {
 		}
 		bundle := output.Bundle{Review: q.reviewOf(result.Findings[i], decidingCall(found))}
 		if isOfCheck {
-			bundle.Case = tableOf(q.webhook.RegressionCase(found))
+			bundle.Case = tableOf(q.writer.RegressionCase(found))
 		}
 		err = errors.Join(err, bundle.Save(*result, result.Findings[i]))
 	}
@@ -69,7 +73,7 @@ func (q *Requests) Save(result *reports.Result, root string) (err error) {
 // reviewOf returns the body of the review that reproduces a finding. It returns "" for a finding
 // without a review. call may be nil.
 func (q *Requests) reviewOf(finding reports.Finding, call *check.Call) string {
-	deciding := cmp.Or(call, q.webhook.Cases.ResultOf(finding.Case).Last().Deciding())
+	deciding := cmp.Or(call, q.cases[finding.Case].Last().Deciding())
 	if deciding == nil {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package undertest
+package casetext
 
 import (
 	"cmp"
@@ -11,16 +11,27 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// This file writes the requests of findings as cases for the user's tables.
+// Writer writes the requests of findings as cases for the user's tables.
+type Writer struct {
+	Redactor secrets.Redactor
+	// User sends the requests that name no user. Controller is the service account of the program.
+	User, Controller *check.User
+	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
+	ResourceOf func(object) *check.Resource
+	// Mutates reports whether a mutating webhook names a resource.
+	Mutates func(*check.Resource) bool
+	// NamespaceFor returns the Namespace with a name, as it is during the steps for a sample.
+	NamespaceFor func(sample *check.Sample, name string) object
+}
 
 // AcceptingCase returns a case that repeats the request of a finding and expects its current outcome.
 // Authors can add it to a table to declare that the behavior is deliberate.
-func (w *Webhook) AcceptingCase(f check.Finding) string {
+func (w Writer) AcceptingCase(f check.Finding) string {
 	context, step := w.caseContext(f)
 	step.User = f.Input.Sample.User
 	expect := "allowed"
@@ -29,12 +40,12 @@ func (w *Webhook) AcceptingCase(f check.Finding) string {
 	} else if !f.Result.HasReached() {
 		expect = "skipped"
 	}
-	return context.Case(new(casetext.List).NewName(step.ID+" "+f.Field+" is "+expect), step, expect)
+	return context.Case(new(List).NewName(step.ID+" "+f.Field+" is "+expect), step, expect)
 }
 
 // RegressionCase returns a case that fails for the bug of a finding, and passes after its fix. It
 // returns "" if no case can do that, such as one whose request needs a simulated webhook.
-func (w *Webhook) RegressionCase(f check.Finding) string {
+func (w Writer) RegressionCase(f check.Finding) string {
 	r := f.Result
 	if f.Check.Expect == nil || r == nil || f.IsSporadic() || w.ResourceOf(r.Subject()) == nil {
 		return ""
@@ -44,33 +55,33 @@ func (w *Webhook) RegressionCase(f check.Finding) string {
 	if isStaged || expect == nil {
 		return ""
 	}
-	if e, _ := expect.(format.Expect); !slices.Equal(w.Redactor().Texts(e.Assert), e.Assert) {
+	if e, _ := expect.(format.Expect); !slices.Equal(w.Redactor.Texts(e.Assert), e.Assert) {
 		return ""
 	}
 	text := w.regression(f, expect)
-	if text != "" && slices.ContainsFunc(append([]Object{r.Body, r.Old}, r.Setup...), w.hasSecretValues) {
+	if text != "" && slices.ContainsFunc(append([]object{r.Body, r.Old}, r.Setup...), w.hasSecretValues) {
 		return "# Secret values are redacted. If the bug depends on one, the case fails only with that value.\n" + text
 	}
 	return text
 }
 
-func (w *Webhook) hasSecretValues(object Object) bool {
-	return !reflect.DeepEqual(w.Redactor().Object(object, nil), object)
+func (w Writer) hasSecretValues(o object) bool {
+	return !reflect.DeepEqual(w.Redactor.Object(o, nil), o)
 }
 
 // regression returns a case for the request of a finding, or "" if a case cannot send it.
-func (w *Webhook) regression(f check.Finding, expect any) string {
+func (w Writer) regression(f check.Finding, expect any) string {
 	r := f.Result
 	context, step := w.caseContext(f)
 	resource := w.ResourceOf(step.Subject())
 	context.StoresRaw = step.Verb != check.Get && (step.IsOlder || (resource.CRD != nil && w.Mutates(resource)))
-	name := new(casetext.List).NewName(strings.TrimPrefix(f.Check.ID, "contract."), resource.Kind, step.ID, f.Field)
+	name := new(List).NewName(strings.TrimPrefix(f.Check.ID, "contract."), resource.Kind, step.ID, f.Field)
 	step.Version = path.Join(resource.Group, cmp.Or(f.Version, step.Version))
 	if step.Verb == check.Get && f.Change.Path != nil {
 		return context.RoundTrip(name, step.Old, step.Version, expect)
 	}
 	if r.Circumstance == check.FromProgram {
-		step.User, step.Subresource = w.Environment().Controller, r.Calls[0].Request.SubResource
+		step.User, step.Subresource = w.Controller, r.Calls[0].Request.SubResource
 	}
 	if u := step.User; u != nil && slices.Contains(u.Groups, check.ControllerGroup) {
 		step.User = &check.User{Username: u.Username} // a case grants permissions itself
@@ -79,16 +90,16 @@ func (w *Webhook) regression(f check.Finding, expect any) string {
 }
 
 // caseContext returns the redacted request of a finding, and what a case needs to send it.
-func (w *Webhook) caseContext(f check.Finding) (casetext.Context, check.Step) {
-	step, redactor := f.Result.Step, w.Redactor()
+func (w Writer) caseContext(f check.Finding) (Context, check.Step) {
+	step, redactor := f.Result.Step, w.Redactor
 	object := step.Subject()
 	name, _ := edit.Get(object, "metadata", "namespace").(string)
-	namespace := w.Samples().NamespaceFor(&check.Sample{Namespaces: step.Namespaces}, name)
+	namespace := w.NamespaceFor(&check.Sample{Namespaces: step.Namespaces}, name)
 	namespace = edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)
 	if !strings.HasPrefix(name, check.Namespace) { // the user has chosen it, so the case names it
 		namespace = edit.Without(namespace, "metadata", "name")
 	}
-	context := casetext.Context{Namespace: namespace, Resource: w.ResourceOf(object).Resource}
+	context := Context{Namespace: namespace, Resource: w.ResourceOf(object).Resource}
 	for _, object := range step.Setup {
 		context.Setup = append(context.Setup, redactor.Object(check.AsWritten(object), nil))
 	}
@@ -97,7 +108,7 @@ func (w *Webhook) caseContext(f check.Finding) (casetext.Context, check.Step) {
 	if step.Old != nil {
 		step.Old = check.AsWritten(step.Old)
 	}
-	if reflect.DeepEqual(step.User, w.API.User()) {
+	if reflect.DeepEqual(step.User, w.User) {
 		step.User = nil
 	}
 	return context, step

@@ -1,0 +1,19 @@
+package reach
+
+import "github.com/gatehouse-dev/gatehouse/reports"
+
+// Listing says which kinds, webhooks and samples the requests have reached.
+type Listing struct {
+	Checklist reports.Checklist
+	// Omitted are the items that are not on the checklist.
+	Omitted []Omission
+}
+
+// Omission is a webhook, or a resource in its webhook rules, that was not checked but is reported
+// as a note instead of a gap.
+type Omission struct {
+	Item reports.Item
+	// Only one of these is set. Reason says why no request can reach the item. Cause names an
+	// object that Gatehouse generated, if the item was registered only while that object existed.
+	Reason, Cause string
+}
