@@ -12,7 +12,9 @@ import (
 func parse(t *testing.T, text string) manifest.Object {
 	t.Helper()
 	file := input.Parser().Parse("file.yaml", []byte("{apiVersion: v1, "+text+"}"))
-	must(t, file.Err)
+	if file.Err != nil {
+		t.Fatal(file.Err)
+	}
 	return file.Objects[0]
 }
 

@@ -9,7 +9,8 @@ import (
 )
 
 // This file lists what the API server, its admission plugins, the scheduler and the controllers of
-// Kubernetes write into an object. TestCleanUndoesACluster compares it with a real cluster.
+// Kubernetes write into an object. TestCleanUndoesACluster in suites/preflight compares it with a
+// real cluster.
 
 // writtenInCreation returns the paths at which the API server may write when it creates an object, except
 // for the fields that each object has.

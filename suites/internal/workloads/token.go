@@ -15,7 +15,8 @@ import (
 // This file imitates the admission plugin ServiceAccount. Most API servers for tests run without
 // that plugin, because it rejects a pod whose service account does not exist.
 
-const tokenVolume = serviceaccount.ServiceAccountVolumeName + "-x7k2p"
+// TokenVolume is the name of the volume that WithToken adds. In a cluster, its suffix is random.
+const TokenVolume = serviceaccount.ServiceAccountVolumeName + "-x7k2p"
 
 // ServiceAccountOf returns the name of the service account of a pod.
 func ServiceAccountOf(pod edit.Object) string {
@@ -52,19 +53,19 @@ func mountToken(spec edit.Object) (edits edit.Edits) {
 			if indexOf(edit.Path{"volumeMounts"}.Get(container), "mountPath", path) < 0 {
 				edits = append(edits, edit.Edit{
 					Op: edit.Append, Path: edit.Path{field, edit.Index(i), "volumeMounts"},
-					Value: edit.Object{"name": tokenVolume, "mountPath": path, "readOnly": true},
+					Value: edit.Object{"name": TokenVolume, "mountPath": path, "readOnly": true},
 				})
 			}
 		}
 	}
-	if edits == nil || indexOf(spec["volumes"], "name", tokenVolume) >= 0 {
+	if edits == nil || indexOf(spec["volumes"], "name", TokenVolume) >= 0 {
 		return edits
 	}
 	var source corev1.ProjectedVolumeSource // these conversions cannot fail
 	_ = api.Convert_core_ProjectedVolumeSource_To_v1_ProjectedVolumeSource(serviceaccount.TokenVolumeSource(),
 		&source, nil)
 	projected, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&source)
-	volume := edit.Object{"name": tokenVolume, "projected": projected}
+	volume := edit.Object{"name": TokenVolume, "projected": projected}
 	return append(edits, edit.Edit{Op: edit.Append, Path: edit.Path{"volumes"}, Value: volume})
 }
 
@@ -73,7 +74,7 @@ func mountToken(spec edit.Object) (edits edit.Edits) {
 // reinvoked and adds the mount.
 func AddedWithoutToken(sent, mutated edit.Object) (names []string) {
 	spec, _ := mutated["spec"].(edit.Object)
-	if indexOf(spec["volumes"], "name", tokenVolume) < 0 {
+	if indexOf(spec["volumes"], "name", TokenVolume) < 0 {
 		return nil
 	}
 	for _, mount := range mountToken(spec) {
@@ -108,7 +109,7 @@ func WithTokenOf(pod, stored edit.Object) edit.Object {
 	copyToken := func(from, to edit.Path) {
 		storedItems, _ := from.Get(storedSpec).([]any)
 		items, _ := to.Get(spec).([]any)
-		if i := indexOf(storedItems, "name", tokenVolume); i >= 0 && indexOf(items, "name", tokenVolume) < 0 {
+		if i := indexOf(storedItems, "name", TokenVolume); i >= 0 && indexOf(items, "name", TokenVolume) < 0 {
 			spec = edit.With(spec, slices.Insert(slices.Clone(items), min(i, len(items)), storedItems[i]), to...)
 		}
 	}
@@ -130,7 +131,7 @@ func WithoutToken(object edit.Object) edit.Object {
 	for _, path := range slices.Backward(edit.Leaves(object)) {
 		item := path[:len(path)-1]
 		isItem := len(item) > 0 && edit.IsIndex(item[len(item)-1])
-		if !isItem || path[len(item)] != "name" || path.Get(object) != tokenVolume {
+		if !isItem || path[len(item)] != "name" || path.Get(object) != TokenVolume {
 			continue
 		}
 		object = edit.Without(object, item...)

@@ -26,9 +26,9 @@ import (
 //go:embed inert.yaml
 var inertYAML string
 
-// inertObjects returns the objects in inert.yaml, which have no effect on a cluster. Their names
+// InertObjects returns the objects in inert.yaml, which have no effect on a cluster. Their names
 // are derived from name.
-func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
+func InertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
 	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(inertYAML, "NAME", name)), &objects); err != nil {
 		return nil, fmt.Errorf("inert.yaml: %w", err)
 	}
@@ -51,7 +51,7 @@ func (p *Prober) TryDeletions(ctx context.Context, kinds sets.Set[string], names
 		return fmt.Errorf("each case needs a namespace, but %w: exempt namespaces with the label %s from it, "+
 			"and remove the empty namespace %s with gatehouse conformance cleanup", err, cluster.RunLabel, name)
 	}
-	objects, err := inertObjects(name)
+	objects, err := InertObjects(name)
 	for _, object := range objects {
 		if kinds.Has(object.GetKind()) {
 			object.SetLabels(s.labels)

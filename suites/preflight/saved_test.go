@@ -1,4 +1,4 @@
-package input_test
+package preflight_test
 
 import (
 	"context"
@@ -18,7 +18,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	_ "github.com/gatehouse-dev/gatehouse/fakeapi" // registers the defaults of all kinds
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/input"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -26,7 +25,7 @@ import (
 )
 
 // TestCleanUndoesACluster creates objects on a real kube-apiserver with all its controllers and default
-// admission plugins. What it stores must, after Clean, be the file with the defaults of its kind.
+// admission plugins. What it stores must, after input.Clean, be the file with the defaults of its kind.
 func TestCleanUndoesACluster(t *testing.T) {
 	assets := os.Getenv("KUBEBUILDER_ASSETS")
 	manager := filepath.Join(assets, "kube-controller-manager")

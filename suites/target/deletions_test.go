@@ -1,4 +1,4 @@
-package probe
+package target
 
 import (
 	"slices"
@@ -6,11 +6,13 @@ import (
 
 	"github.com/onsi/gomega"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/dynamic"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/target/internal/probe"
 )
 
 // TestInertObjects checks that inert.yaml has a valid object for each kind that a case creates in a cluster.
@@ -19,9 +21,10 @@ func TestInertObjects(t *testing.T) {
 	server, err := fakeapi.Start(t.Context(), fakeapi.Options{})
 	g.Expect(err).NotTo(gomega.HaveOccurred())
 	defer server.Stop()
-	objects, err := inertObjects("test")
+	objects, err := probe.InertObjects("test")
 	g.Expect(err).NotTo(gomega.HaveOccurred())
 	kinds := sets.New("Namespace", "ClusterParam") // a ClusterParam is deleted with its CRD
+	dryRun := metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}
 	for _, object := range objects {
 		resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
 		_, err := dynamic.NewForConfigOrDie(server.RESTConfig()).Resource(resource).Create(t.Context(), object, dryRun)
