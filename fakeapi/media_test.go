@@ -24,6 +24,7 @@ const protobuf = "application/vnd.kubernetes.protobuf"
 
 // The server compresses large responses if the client supports it.
 func TestLargeResponsesAreCompressed(t *testing.T) {
+	t.Parallel()
 	server := start(t, fakeapi.Options{})
 	const path = "/api/v1/namespaces/default/configmaps"
 	for _, object := range []struct {

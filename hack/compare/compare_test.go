@@ -38,12 +38,18 @@ var explained = map[string]string{
 	"ValidatingAdmissionPolicy": "fakeapi writes the status that kube-controller-manager writes in a cluster",
 }
 
+func TestMain(m *testing.M) {
+	klog.SetLogger(logr.Discard()) // the libraries in fakeapi log some of the errors that they return
+	m.Run()
+}
+
 // TestRandomObjects makes random changes to the objects in testdata/objects.yaml. It creates and
 // patches them in a kube-apiserver and in fakeapi, and compares the responses.
 func TestRandomObjects(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it needs a real kube-apiserver")
 	}
+	t.Parallel()
 	reference, server := startServers(t)
 	kubeAPIServer, fake := newClient(t, reference.RESTConfig()), newClient(t, server.RESTConfig())
 	codes := map[int]int{}
@@ -123,7 +129,6 @@ func startServers(t *testing.T) (target.Target, *fakeapi.Server) {
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
 	}
-	klog.SetLogger(logr.Discard()) // the libraries in fakeapi log some of the errors that they return
 	envtest, err := target.Open(t.Context(), target.Options{Name: target.Envtest})
 	if err != nil {
 		t.Fatal(err)

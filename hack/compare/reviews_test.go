@@ -74,6 +74,7 @@ func TestReviewsOfPods(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it needs a real kube-apiserver")
 	}
+	t.Parallel()
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
 	}

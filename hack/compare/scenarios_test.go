@@ -37,6 +37,7 @@ func TestRandomScenarios(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it needs a real kube-apiserver")
 	}
+	t.Parallel()
 	reference, server := startServers(t)
 	kubeAPIServer, fake := newClient(t, reference.RESTConfig()), newClient(t, server.RESTConfig())
 	webhooks := startWebhooks(t)

@@ -147,6 +147,7 @@ func binding(kind, spec string) string {
 // each WaitUntilEffective, it checks that the server uses the change. GATEHOUSE_SETTLE_ROUNDS sets
 // the number of rounds.
 func TestEnvtestNeverReturnsEarly(t *testing.T) {
+	t.Parallel()
 	server := openForTest(t)
 	checkNeverEarly(t, server, effectCases, 3)
 }
@@ -154,6 +155,7 @@ func TestEnvtestNeverReturnsEarly(t *testing.T) {
 // TestProberOnFakeAPI runs the same check with a prober on a fakeapi server. Users get this
 // combination if they test a fakeapi by its kubeconfig.
 func TestProberOnFakeAPI(t *testing.T) {
+	t.Parallel()
 	fake, err := fakeapi.Start(t.Context(), fakeapi.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ func TestTimeoutAnswersOnce(t *testing.T) {
 			})
 			client := httpClient(t, identity, http2)
 			var requests errgroup.Group
+			requests.SetLimit(20) // or each request would need a handshake
 			for range 500 {
 				requests.Go(func() error {
 					response, err := client.Get(url + "/api/v1/pods?timeout=1ms")
