@@ -57,9 +57,7 @@ func TestEnvtest(t *testing.T) {
 		},
 	}
 	config, err := environment.Start()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	stopped := false
 	stop := func() {
 		if stopped {
@@ -119,9 +117,7 @@ func TestEnvtest(t *testing.T) {
 	})
 	t.Run("add a user", func(t *testing.T) {
 		user, err := environment.AddUser(envtest.User{Name: "guest", Groups: []string{"visitors"}}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check(t, err)
 		guest := kubernetes.NewForConfigOrDie(user.Config())
 		_, err = guest.CoreV1().ConfigMaps("default").List(t.Context(), metav1.ListOptions{})
 		if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), `User "guest"`) {
@@ -143,9 +139,7 @@ func TestAssetsKeepFiles(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(strings.TrimSpace(runCommand(t, "assets", dir)), "kube-apiserver")
 	runCommand(t, "assets", dir) // replaces its own links
-	if err := os.Remove(path); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.Remove(path))
 	writeFile(t, filepath.Dir(path), filepath.Base(path), "real")
 	var stdout, stderr bytes.Buffer
 	if status := run(t.Context(), []string{"assets", dir}, &stdout, &stderr); status == 0 ||
@@ -197,9 +191,7 @@ func serveDenial(t *testing.T, options envtest.WebhookInstallOptions) {
 	t.Helper()
 	address := net.JoinHostPort(options.LocalServingHost, strconv.Itoa(options.LocalServingPort))
 	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	deny := func(context.Context, admission.Request) admission.Response {
 		return admission.Denied("no secrets here")
 	}

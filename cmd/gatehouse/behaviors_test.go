@@ -43,9 +43,7 @@ cases:
 - name: two
 `)},
 	}, "dir")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return set
 }
 
@@ -113,9 +111,7 @@ Source:  reports/README.md
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var out bytes.Buffer
-			if err := behaviors(set, behaviorsFlags{area: test.area}, test.id, &out); err != nil {
-				t.Fatal(err)
-			}
+			check(t, behaviors(set, behaviorsFlags{area: test.area}, test.id, &out))
 			got, _, hasRules := strings.Cut(out.String(), "\nrules that Gatehouse checks:\n  case ")
 			if got != test.want || hasRules != (test.area+test.id == "") {
 				t.Errorf("got:\n%s\nwant:\n%s", got, test.want)

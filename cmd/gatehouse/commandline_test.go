@@ -28,6 +28,7 @@ func shellWords(t *testing.T, command string) []string {
 // case, in the same way.
 func TestRunAgain(t *testing.T) {
 	skipIfShort(t, "it makes many whole runs")
+	t.Parallel()
 	const rows = `
 - {name: right, set: {want: "y"}}
 - {name: wrong, set: {want: z}}
@@ -64,9 +65,7 @@ func TestRunAgain(t *testing.T) {
 					t.Fatalf("%q: exit status %d; said %s%s", args, status, &stdout, &stderr)
 				}
 				r, err := reports.ReadJSON("report.json", []byte(readFile(t, filepath.Join(out, "report.json"))))
-				if err != nil {
-					t.Fatal(err)
-				}
+				check(t, err)
 				return r, stdout.String(), out
 			}
 			_, stdout, out := runIn(test.args)

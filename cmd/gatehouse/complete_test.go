@@ -108,9 +108,7 @@ func TestWriteVersion(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
-			if err := writeVersion(&out, &test.info); err != nil {
-				t.Fatal(err)
-			}
+			check(t, writeVersion(&out, &test.info))
 			var lines []string
 			for line := range strings.Lines(out.String()) {
 				lines = append(lines, strings.Join(strings.Fields(line), " "))

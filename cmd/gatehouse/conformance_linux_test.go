@@ -90,6 +90,7 @@ func expectClean(t *testing.T, cluster testCluster) {
 }
 
 func TestHangupCleansUp(t *testing.T) {
+	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) { // as under nohup; the command would inherit that
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
@@ -105,6 +106,7 @@ func TestHangupCleansUp(t *testing.T) {
 }
 
 func TestCleanupAfterKill(t *testing.T) {
+	t.Parallel()
 	cluster, command := startHeldRun(t)
 	check(t, command.Process.Kill())
 	_ = command.Wait()
@@ -126,6 +128,7 @@ func TestCleanupAfterKill(t *testing.T) {
 }
 
 func TestQuestionOnTerminal(t *testing.T) {
+	t.Parallel()
 	for response, want := range map[string]int{"y\n": 0, "n\n": exitEnvironment, "\n": exitEnvironment} {
 		keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 		check(t, err)

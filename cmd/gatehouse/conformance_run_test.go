@@ -22,8 +22,7 @@ import (
 // any other value.
 func writeFixtures(t *testing.T, rows string) string {
 	t.Helper()
-	dir := t.TempDir()
-	for name, text := range map[string]string{
+	return writeFiles(t, t.TempDir(), map[string]string{
 		"behaviors.yaml": `
 prefix: demo
 areas: [{id: demo-objects, title: Objects, description: What is written can be read.}]
@@ -37,16 +36,7 @@ steps:
   expect: {object: {data: {x: "${want}"}}}
 cases:
 ` + rows,
-	} {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
+	})
 }
 
 // conformanceResult is the result of a run of gatehouse conformance.
@@ -78,11 +68,7 @@ func runConformance(t *testing.T, ctx context.Context, args ...string) conforman
 	if r.report, err = reports.ReadJSON("report.json", data); err != nil {
 		t.Fatal(err)
 	}
-	junit, err := os.ReadFile(filepath.Join(out, "junit.xml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.junit = string(junit)
+	r.junit = readFile(t, filepath.Join(out, "junit.xml"))
 	return r
 }
 
@@ -242,9 +228,7 @@ func TestMergedShards(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := reports.ReadJSON("merged", []byte(readFile(t, merged)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	if diff := cmp.Diff(withoutTimes(whole.report), withoutTimes(got)); diff != "" {
 		t.Errorf("(-one run +merged):\n%s", diff)
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,12 +10,10 @@ import (
 
 func TestConformanceUsage(t *testing.T) {
 	t.Parallel()
-	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	if err := os.WriteFile(kubeconfig,
-		[]byte(
-			`{clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}], contexts: [{name: c, context: {cluster: c}}], current-context: c}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	dir := t.TempDir()
+	absent := filepath.Join(dir, "absent")
+	kubeconfig := writeFile(t, dir, "kubeconfig", `{clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}],
+contexts: [{name: c, context: {cluster: c}}], current-context: c}`)
 	for name, test := range map[string]struct {
 		args []string
 		want string
@@ -40,17 +37,17 @@ func TestConformanceUsage(t *testing.T) {
 		"near a flag": {[]string{"--tarjet", "x"}, `unknown flag: --tarjet; did you mean "--target"?`},
 		"flavor": {[]string{"--junit-flavor", "gitlub"},
 			`--junit-flavor is "gitlub": want portable, gitlab, github or testgrid; did you mean`},
-		"missing baseline": {[]string{"--baseline", "/nonexistent"}, "open /nonexistent"},
+		"missing baseline": {[]string{"--baseline", absent}, "open " + absent},
 		"shard":            {[]string{"--shard", "3/2"}, `--shard: shard "3/2": want I/N`},
 		"procs":            {[]string{"--procs", "-1"}, "--procs is -1: want 1 or more"},
-		"no kubeconfig": {[]string{"--target", "kubeconfig", "--kubeconfig", "/nonexistent"},
-			"--target kubeconfig: stat /nonexistent"},
+		"no kubeconfig": {[]string{"--target", "kubeconfig", "--kubeconfig", absent},
+			"--target kubeconfig: stat " + absent},
 		"no context": {[]string{"--target", "kubeconfig", "--kubeconfig", kubeconfig, "--context", "d"},
 			`--target kubeconfig: context "d" does not exist`},
 		"nothing selected": {[]string{"--focus", "^no such case$"},
 			"--focus ^no such case$ selects 0 of the "},
 		"a new table":      {[]string{"--focus", "^no such case$"}, "add --builtin fixtures"},
-		"missing fixtures": {[]string{"--fixtures", "/nonexistent"}, "/nonexistent"},
+		"missing fixtures": {[]string{"--fixtures", absent}, absent},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer
@@ -67,12 +64,10 @@ func TestConformanceUsage(t *testing.T) {
 
 func TestConformanceUnwritableOut(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := writeFile(t, t.TempDir(), "file", "")
 	var stdout, stderr bytes.Buffer
-	status := run(context.Background(), []string{"conformance", "--out", filepath.Join(file, "out")}, &stdout, &stderr)
+	args := []string{"conformance", "--focus", deniedCase, "--out", filepath.Join(file, "out")}
+	status := run(t.Context(), args, &stdout, &stderr)
 	if status != exitEnvironment || !strings.Contains(stderr.String(), "--out: ") {
 		t.Errorf("exit status %d, stderr %q; want %d and an error about --out", status, stderr.String(),
 			exitEnvironment)

@@ -27,9 +27,7 @@ func TestConformanceExact(t *testing.T) {
 		t.Errorf("want a conformant run with one note, got:\n%s", noted.stdout)
 	}
 	page, err := os.ReadFile(filepath.Join(noted.out, "report.html"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	for name, text := range map[string]string{"stdout": noted.stdout, "junit.xml": noted.junit, "page": string(page)} {
 		if !strings.Contains(text, "case.wording") {
 			t.Errorf("%s does not show the note:\n%s", name, text)
@@ -82,9 +80,7 @@ func TestConformanceEmulation(t *testing.T) {
 		t.Fatalf("exit status %d, want a run that names the emulated version:\n%s", status, output)
 	}
 	read, err := readReports([]string{out})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	got := map[string]reports.Outcome{}
 	for _, result := range read[0].Report.Cases {
 		if result.Cause != reports.CauseDeselected {

@@ -28,6 +28,7 @@ import (
 // must have the result of every write that succeeded.
 func TestKilledServer(t *testing.T) {
 	skipIfShort(t, "it kills and restarts a server many times")
+	t.Parallel()
 	const kills, writers, writes = 3, 4, 100
 	directory := t.TempDir()
 	args := []string{"serve", "--data", filepath.Join(directory, "data"), "--kubeconfig-out",
@@ -62,6 +63,7 @@ func TestKilledServer(t *testing.T) {
 }
 
 func TestServeWithLockedDirectory(t *testing.T) {
+	t.Parallel()
 	directory := t.TempDir()
 	args := []string{"--data", directory, "--kubeconfig-out", filepath.Join(directory, "kubeconfig")}
 	first := startServe(t, args...)
@@ -78,14 +80,7 @@ func TestServeWithLockedDirectory(t *testing.T) {
 func TestServeWithFullDisk(t *testing.T) {
 	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	directory := t.TempDir()
-	program := filepath.Join(directory, "gatehouse") // see TestMain
-	executable, err := os.Executable()
-	if err == nil {
-		err = os.Symlink(executable, program)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := gatehouseProgram(t).Path
 	var objects strings.Builder
 	for i := range 10 {
 		fmt.Fprintf(&objects, "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: c%d}, data: {a: %s}}\n",
@@ -118,9 +113,7 @@ func startServeProcess(t *testing.T, args []string) (*serveProcess, *os.Process)
 	command.Args[0] = "gatehouse" // see TestMain
 	r := &serveProcess{stdout: gbytes.NewBuffer(), stderr: gbytes.NewBuffer(), status: make(chan int, 1)}
 	command.Stdout, command.Stderr = r.stdout, r.stderr
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	check(t, command.Start())
 	go func() {
 		_ = command.Wait() // the status says it, too
 		r.status <- command.ProcessState.ExitCode()
@@ -162,9 +155,7 @@ func writeUntilError(ctx context.Context, configMaps typedcorev1.ConfigMapInterf
 func checkVersions(t *testing.T, configMaps typedcorev1.ConfigMapInterface, want map[string]string) {
 	t.Helper()
 	list, err := configMaps.List(t.Context(), metav1.ListOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	got := map[string]string{}
 	for _, object := range list.Items {
 		got[object.Name] = object.ResourceVersion
@@ -183,39 +174,27 @@ func checkVersions(t *testing.T, configMaps typedcorev1.ConfigMapInterface, want
 // TestEtcd starts etcd as envtest does. It must end when the process that started it has ended.
 func TestEtcd(t *testing.T) {
 	executable, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	program := filepath.Join(t.TempDir(), "etcd")
-	if err := os.Symlink(executable, program); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.Symlink(executable, program))
 	help, err := exec.CommandContext(t.Context(), program, "--help").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	if !regexp.MustCompile(`(?m)^\s*--unsafe-no-fsync\b`).Match(help) {
 		t.Errorf("envtest does not find --unsafe-no-fsync in\n%s", help)
 	}
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0") // finds a free port
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	listener.Close()
 	url := "http://" + listener.Addr().String()
 	parent := exec.CommandContext(t.Context(), "sh", "-c", `"$0" "$@" & read line`, program, "--data-dir="+t.TempDir(),
 		"--unsafe-no-fsync=true", "--listen-peer-urls=http://127.0.0.1:0", "--advertise-client-urls="+url,
 		"--listen-client-urls="+url)
 	stdin, err := parent.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	var output bytes.Buffer
 	parent.Stdout, parent.Stderr = &output, &output
-	if err := parent.Start(); err != nil {
-		t.Fatal(err)
-	}
+	check(t, parent.Start())
 	for end := time.Now().Add(testTimeout); ; time.Sleep(10 * time.Millisecond) {
 		response, err := http.Get(url + "/health")
 		if err == nil {

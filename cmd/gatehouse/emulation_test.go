@@ -4,12 +4,10 @@ import (
 	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 )
 
 func TestKubernetesVersion(t *testing.T) {
@@ -18,7 +16,7 @@ func TestKubernetesVersion(t *testing.T) {
 	t.Cleanup(server.Close)
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	// New expressions can use sort from Kubernetes 1.35 on.
-	files := map[string]string{
+	dir := writeFiles(t, t.TempDir(), map[string]string{
 		"policy/policy.yaml": `
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -46,17 +44,7 @@ spec:
 		"webhook/gatehouse.yaml": "manifests: [colors.yaml]\nurl: " + server.URL + "\nca: ca.crt",
 		"webhook/ca.crt":         string(certificate),
 		"webhook/colors.yaml":    colorsManifest + `  matchConditions: [{name: a, expression: "[2, 1].sort() == [1, 2]"}]`,
-	}
-	dir := t.TempDir()
-	for name, content := range files {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 	for _, command := range [][]string{
 		{"policy", "test", filepath.Join(dir, "policy")}, {"crd", "test", filepath.Join(dir, "crd")},
 		{"webhook", "--config", filepath.Join(dir, "webhook", "gatehouse.yaml"), "--focus", "registration.accepted"},
@@ -91,9 +79,8 @@ spec:
 // TestFaultBeginsWithItsRelease runs a correct policy that meets the known fault value-after-condition of 1.37.
 func TestFaultBeginsWithItsRelease(t *testing.T) {
 	skipIfShort(t, "it starts a process for each version")
-	dir := t.TempDir()
-	err := os.CopyFS(dir, fstest.MapFS{
-		"policy.yaml": {Data: []byte(`
+	dir := writeFiles(t, t.TempDir(), map[string]string{
+		"policy.yaml": `
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: {name: copy}
@@ -103,17 +90,14 @@ spec:
   matchConditions: [{name: always, expression: "true"}]
   mutations:
   - patchType: JSONPatch
-    jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data', value: object.metadata.labels}]"}`)},
-		"test.yaml": {Data: []byte(`
+    jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data', value: object.metadata.labels}]"}`,
+		"test.yaml": `
 bind: true
 cases:
 - name: a
   create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, labels: {team: red}}}
-  expect: {object: {data: {team: red}}}`)},
+  expect: {object: {data: {team: red}}}`,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for release, want := range map[string]int{"1.36": 0, "1.37": exitNotConformant} {
 		process, _ := startServeProcess(t, []string{"policy", "test", dir, "--kubernetes-version", release})
 		if status := <-process.status; status != want {

@@ -26,6 +26,7 @@ const registration = "POST /apis/admissionregistration.k8s.io/"
 // responses are those of a kube-apiserver with the same flags. Gates apply to a whole process, so each
 // server has its own.
 func TestFeatureGates(t *testing.T) {
+	t.Parallel()
 	cbor := map[string]string{"Accept": "application/cbor"}
 	unreachable := func(name, resource string) string {
 		return `{"metadata": {"name": "` + name + `"}, "webhooks": [{"name": "down.example.com", "sideEffects": "None",
@@ -91,9 +92,7 @@ func TestFeatureGates(t *testing.T) {
 			args := []string{"serve", "--kubeconfig-out", filepath.Join(t.TempDir(), "kubeconfig")}
 			server, _ := startServeProcess(t, append(args, test.flags...))
 			config, err := clientcmd.BuildConfigFromFlags("", server.kubeconfig(t))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check(t, err)
 			for _, e := range test.exchanges {
 				e.check(t, config)
 			}
@@ -105,28 +104,20 @@ func TestFeatureGates(t *testing.T) {
 func (e exchange) check(t *testing.T, config *rest.Config) {
 	t.Helper()
 	client, err := rest.HTTPClientFor(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	method, path, _ := strings.Cut(e.request, " ")
 	request, err := http.NewRequestWithContext(t.Context(), method, strings.TrimSuffix(config.Host, "/")+path,
 		strings.NewReader(e.body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	request.Header.Set("Content-Type", "application/json")
 	for name, value := range e.headers {
 		request.Header.Set(name, value)
 	}
 	response, err := client.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	got := response.Status[:4] + response.Header.Get("Content-Type") + " " + string(body)
 	if text, isAbsent := strings.CutPrefix(e.want, "!"); strings.Contains(got, text) == isAbsent {
 		t.Errorf("%s: got %.500s, want %q", e.request, got, e.want)

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
+	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +14,11 @@ import (
 
 	"github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // testImage is the image of testdata/image, in a real engine.
@@ -62,46 +70,70 @@ func (i testImage) waitForReview(t *testing.T) {
 // imageRun is a run of gatehouse webhook --image.
 type imageRun struct {
 	name, flags string
-	// files are the manifests, if not manifests.yaml. replace has pairs of old and new texts for them and the cases.
-	files, replace []string
-	status         int
-	want           []string
+	// files are the manifests, if not manifests.yaml.
+	files []string
+	// pod is a strategic merge patch for the spec of the pods of the Deployment guard.
+	pod string
+	// patches are strategic merge patches for other objects, by their kinds and names.
+	patches map[string]string
+	// uid is the user that the webhook must run as, if not that of the image.
+	uid    string
+	status int
+	want   []string
 }
 
+// imageCases has a place for the id of a user.
 const imageCases = `cases:
 - {name: good, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {size: "1"}}, expect: allowed}
 - name: bad
   create: {apiVersion: v1, kind: ConfigMap, metadata: {name: b}, data: {password: x, token: x}}
-  expect: {denied: uid=65532 file=false port=false variable=false networks=0}
+  expect: {denied: uid=%s file=false port=false variable=false networks=0}
 `
 
 // forgedVerdict is a line that testdata/image prints.
 const forgedVerdict = "passed: says the image"
 
-// inServer returns the replacement that adds fields to the container of the server.
-func inServer(fields ...string) []string {
-	return []string{"- name: server", strings.Join(append([]string{"- name: server"}, fields...), "\n        ")}
+// inServer returns the patch of a pod that sets fields of the container of the server.
+func inServer(fields string) string { return "containers: [{name: server, " + fields + "}]" }
+
+func withBugs(bugs string) string { return inServer("env: [{name: BUGS, value: " + bugs + "}]") }
+
+var shortTimeout = map[string]string{
+	"ValidatingWebhookConfiguration guard": "webhooks: [{name: guard.example.com, timeoutSeconds: 1}]",
 }
 
-func withBugs(bugs string) []string { return inServer("env: [{name: BUGS, value: " + bugs + "}]") }
-
-// withHang returns the replacements for a webhook that does not answer within its short timeout.
-func withHang() []string {
-	return append(withBugs("hangs"), "sideEffects:", "timeoutSeconds: 1\n  sideEffects:")
-}
-
-func (i testImage) command(t *testing.T, r imageRun) *exec.Cmd {
+// manifests returns the patched objects of a run, with the name of the image.
+func (i testImage) manifests(t *testing.T, r imageRun) (text string) {
 	if r.files == nil {
 		r.files = []string{"manifests.yaml"}
 	}
-	replace := strings.NewReplacer(append(r.replace, "localhost/guard:1", i.name)...).Replace
-	cmd, manifests := gatehouseProgram(t), ""
+	patches := map[string]string{"Deployment guard": "spec: {template: {spec: {" + r.pod + "}}}"}
+	maps.Copy(patches, r.patches)
 	for _, file := range r.files {
-		manifests += "---\n" + replace(readFile(t, "testdata/image/"+file))
+		objects, err := manifest.Parse(file, []byte(readFile(t, "testdata/image/"+file)))
+		check(t, err)
+		for _, o := range objects {
+			if patch, has := patches[o.GetKind()+" "+o.GetName()]; has {
+				var fields map[string]any
+				check(t, yaml.Unmarshal([]byte(patch), &fields))
+				typed, err := scheme.Scheme.New(o.GroupVersionKind())
+				check(t, err)
+				o.Object, err = strategicpatch.StrategicMergeMapPatch(o.Object, fields, typed)
+				check(t, err)
+			}
+			data, err := yaml.Marshal(o.Object)
+			check(t, err)
+			text += "---\n" + string(data)
+		}
 	}
-	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(manifests)
+	return strings.ReplaceAll(text, "localhost/guard:1", i.name)
+}
+
+func (i testImage) command(t *testing.T, r imageRun) *exec.Cmd {
+	cmd := gatehouseProgram(t)
+	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(i.manifests(t, r))
 	cmd.Env = append(os.Environ(), "TOKEN=canary", "no_proxy=canary")
-	writeFile(t, cmd.Dir, "test.yaml", replace(imageCases))
+	writeFile(t, cmd.Dir, "test.yaml", fmt.Sprintf(imageCases, cmp.Or(r.uid, "65532")))
 	writeFile(t, cmd.Dir, "ready.conf", "run: {image: true, ready: {timeout: 2s}}")
 	cmd.Args = strings.Fields("gatehouse webhook --manifests - --image --tests test.yaml --all --out out " + r.flags)
 	return cmd
@@ -112,42 +144,46 @@ func imageRuns(t *testing.T) []imageRun {
 	const onlyCases = "--inputs 0"
 	return []imageRun{
 		{name: "correct", flags: "--strict --inputs 3", want: []string{"passed: checked 1 of 1 webhook", "sha256:"}},
-		{name: "bugs", flags: "--inputs 25 --rotation-wait 1s", replace: withBugs("exits writes stale abrupt"),
+		{name: "bugs", flags: "--inputs 25 --rotation-wait 1s", pod: withBugs("exits writes stale abrupt"),
 			status: 1, want: []string{
 				"the webhook's process ends", "last words", "FAIL contract.no-side-effects",
 				"WARN contract.availability.cert-rotation", "WARN contract.availability.graceful-shutdown",
 			}},
-		{name: "permissions", flags: "--focus process.starts", replace: []string{"[list, ", "["},
+		{name: "permissions", flags: "--focus process.starts",
+			patches: map[string]string{
+				"Role guard": `rules: [{apiGroups: [""], resources: [configmaps], verbs: [create, update]}]`,
+			},
 			status: 1, want: []string{"is not allowed to GET"}},
 		{name: "confined", flags: onlyCases, want: []string{"passed:", "server: hostNetwork, hostPath, privileged"},
-			replace: append(
-				inServer("securityContext: {privileged: true, runAsUser: 0}",
-					"env: [{name: OUTSIDE, value: '"+outside+"'}, {name: DOCKER_HOST, value: a}, {name: CONTAINER_HOST, value: a}]"),
-				"uid=65532", "uid=0", "volumeMounts:", "volumeMounts:\n        - {name: host, mountPath: /host}",
-				"volumes:", "hostNetwork: true\n      volumes:\n      - {name: host, hostPath: {path: "+host+"}}")},
+			uid: "0", pod: "hostNetwork: true, volumes: [{name: host, hostPath: {path: '" + host + "'}}], " + inServer(`
+  securityContext: {privileged: true, runAsUser: 0}, volumeMounts: [{name: host, mountPath: /host}],
+  env: [{name: OUTSIDE, value: '`+outside+`'}, {name: DOCKER_HOST, value: a}, {name: CONTAINER_HOST, value: a}]`)},
 		{name: "another address", flags: onlyCases, files: []string{"manifests.yaml", "second.yaml"},
-			replace: []string{"service: {name: second, namespace: guard, path: /token}", "url: 'https://" + outside + "'"},
-			status:  exitPartial, want: []string{"partial:", "does not point to the pod"}},
+			patches: map[string]string{"ValidatingWebhookConfiguration second": `
+webhooks: [{name: second.example.com, clientConfig: {service: null, url: 'https://` + outside + `'}}]`},
+			status: exitPartial, want: []string{"partial:", "does not point to the pod"}},
 		{name: "two workloads", flags: onlyCases + " --workload second", files: []string{"manifests.yaml", "second.yaml"},
 			want: []string{"passed:", "serves the webhook: guard/server", "does not start the Deployment guard"}},
-		{name: "init containers", flags: onlyCases, files: []string{"init.yaml"}, replace: []string{"65532", "1234"},
+		{name: "init containers", flags: onlyCases, files: []string{"init.yaml"}, uid: "1234",
 			want: []string{"passed:", "mesh-init", "mesh-proxy"}},
-		{name: "failed init container", files: []string{"init.yaml"}, replace: []string{"copy, /given", "copy, /lost"},
+		{name: "failed init container", files: []string{"init.yaml"},
+			pod:    "initContainers: [{name: prepare, command: [/app/webhook, copy, /lost.txt, /out/rule]}]",
 			status: 3, want: []string{"the init container prepare", "lost.txt: no such file"}},
-		{name: "endless init container", files: []string{"init.yaml"}, replace: []string{"copy, /given", "wait, /given"},
+		{name: "endless init container", files: []string{"init.yaml"},
+			pod:   "initContainers: [{name: prepare, command: [/app/webhook, wait, /given.txt, /out/rule]}]",
 			flags: "--config ready.conf", status: 3, want: []string{
 				"the init container prepare: it does not end within 2s", forgedVerdict,
 				"its last successful requests: GET /api/v1/namespaces/guard/configmaps",
 			}},
-		{name: "memory", flags: onlyCases, replace: withBugs("grows"),
+		{name: "memory", flags: onlyCases, pod: withBugs("grows"),
 			status: 1, want: []string{"killed at Gatehouse's limit of 2 GiB of memory"}},
-		{name: "hanging webhook", flags: onlyCases + " --focus good", replace: withHang(),
+		{name: "hanging webhook", flags: onlyCases + " --focus good", pod: withBugs("hangs"), patches: shortTimeout,
 			status: 1, want: []string{"no response within"}},
-		{name: "absent image", replace: append(inServer("imagePullPolicy: Never"), "localhost/guard:1", "absent"),
+		{name: "absent image", pod: inServer("image: absent, imagePullPolicy: Never"),
 			status: 3, want: []string{"the image absent is absent"}},
-		{name: "failed pull", replace: []string{"localhost/guard:1", "127.0.0.1:1/absent"},
+		{name: "failed pull", pod: inServer("image: '127.0.0.1:1/absent'"),
 			status: 3, want: []string{"pulling 127.0.0.1:1/absent:latest", "cannot pull the image"}},
-		{name: "absent program", replace: inServer("command: [/absent]"),
+		{name: "absent program", pod: inServer("command: [/absent]"),
 			status: 3, want: []string{"cannot start its program"}},
 	}
 }
@@ -185,7 +221,8 @@ func TestImage(t *testing.T) {
 		imageRun{status: exitPartial, want: []string{image.name}}.expect(t, second)
 	})
 	t.Run("a container that stands still", func(t *testing.T) {
-		g, cmd := gomega.NewWithT(t), image.command(t, imageRun{flags: "--inputs 0", replace: withHang()})
+		g := gomega.NewWithT(t)
+		cmd := image.command(t, imageRun{flags: "--inputs 0", pod: withBugs("hangs"), patches: shortTimeout})
 		output := gbytes.NewBuffer()
 		cmd.Stdout, cmd.Stderr = output, output
 		check(t, cmd.Start())
@@ -213,7 +250,7 @@ func TestImage(t *testing.T) {
 		"the engine ends": func(t *testing.T, _ *os.Process) { mustRun(t, image.engine, "kill", image.containers(t)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, cmd := gomega.NewWithT(t), image.command(t, imageRun{replace: withBugs("stays stale")})
+			g, cmd := gomega.NewWithT(t), image.command(t, imageRun{pod: withBugs("stays stale")})
 			check(t, cmd.Start())
 			g.Eventually(func() string { return image.containers(t) }, time.Minute).ShouldNot(gomega.BeEmpty())
 			image.waitForReview(t)
@@ -254,18 +291,18 @@ func TestImageWithoutAnEngine(t *testing.T) {
 	t.Parallel()
 	for _, r := range []imageRun{
 		{name: "no engine", status: 3, want: []string{"install docker or podman"}},
-		{name: "a file", replace: []string{"localhost/guard:1", "oci-archive:image.tar"},
+		{name: "a file", pod: inServer("image: 'oci-archive:image.tar'"),
 			status: 2, want: []string{"want a name in a registry"}},
-		{name: "a flag", replace: []string{"localhost/guard:1", "--privileged"},
+		{name: "a flag", pod: inServer("image: '--privileged'"),
 			status: 2, want: []string{"want a name in a registry"}},
-		{name: "options in a path", replace: []string{"/certs}", "'/certs:suid'}"},
+		{name: "options in a path", pod: inServer("volumeMounts: [{name: certs, mountPath: '/certs:suid'}]"),
 			status: 2, want: []string{"without colons"}},
 		{name: "unknown workload", flags: "--workload guard/other", status: 2, want: []string{"one of guard/server"}},
 		{name: "envtest", flags: "--target envtest", status: 2, want: []string{"does not work with the target"}},
 		{name: "also a program", flags: "-- true", status: 2, want: []string{"remove the local program"}},
 	} {
 		cmd := testImage{name: "guard"}.command(t, r)
-		cmd.Env = append(cmd.Env, "GATEHOUSE_ENGINE=/absent")
+		cmd.Env = append(cmd.Env, "GATEHOUSE_ENGINE="+filepath.Join(cmd.Dir, "absent"))
 		r.expect(t, cmd)
 	}
 }

@@ -16,15 +16,10 @@ import (
 // reportingCommands returns a command line for each command that writes reports to --out.
 func reportingCommands(t *testing.T) map[string][]string {
 	t.Helper()
-	dir := t.TempDir()
-	for name, text := range map[string]string{
+	dir := writeFiles(t, t.TempDir(), map[string]string{
 		"webhook.yaml":   colorsManifest,
 		"gatehouse.yaml": "manifests: [webhook.yaml]\nurl: https://127.0.0.1:9/\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 	return map[string][]string{
 		"conformance": {"conformance", "--builtin", writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n")},
 		"policy test": {"policy", "test", "../../suites/policy/examples/service-account-use"},
@@ -44,9 +39,7 @@ func TestInterruptedRunsReport(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			out := t.TempDir()
 			for _, file := range reportFiles {
-				if err := os.WriteFile(filepath.Join(out, file), []byte("of an earlier run"), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				check(t, os.WriteFile(filepath.Join(out, file), []byte("of an earlier run"), 0o600))
 			}
 			ctx, cancel := context.WithCancelCause(t.Context())
 			cancel(errors.New("enough of it"))
@@ -64,9 +57,7 @@ func TestInterruptedRunsReport(t *testing.T) {
 				}
 			}
 			report, err := reports.ReadJSON("report.json", []byte(readFile(t, filepath.Join(out, "report.json"))))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check(t, err)
 			if !regexp.MustCompile(`^error: \d gaps?; checked 0 of `).MatchString(report.Summary) {
 				t.Errorf("got %d gaps and %s", len(report.Gaps), report.Summary)
 			}
@@ -82,9 +73,7 @@ func TestUnwritableReports(t *testing.T) {
 		for _, unwritable := range reportFiles {
 			t.Run(name+" "+unwritable, func(t *testing.T) {
 				out := t.TempDir()
-				if err := os.MkdirAll(filepath.Join(out, unwritable, "in-the-way"), 0o755); err != nil {
-					t.Fatal(err)
-				}
+				check(t, os.MkdirAll(filepath.Join(out, unwritable, "in-the-way"), 0o755))
 				var stdout, stderr bytes.Buffer
 				if status := run(t.Context(), append(args, "--out", out), &stdout, &stderr); status != exitEnvironment {
 					t.Errorf("exit status %d, want %d", status, exitEnvironment)

@@ -15,13 +15,13 @@ import (
 // doublingPolicy returns a policy with a validation, for which variables.all has 2^40 items.
 func doublingPolicy(validation string) string {
 	const doublings = 40
-	text := "  variables:\n  - {name: v0, expression: \"['a']\"}\n"
+	text := "variables:\n  - {name: v0, expression: \"['a']\"}\n"
 	for i := range doublings {
 		text += fmt.Sprintf("  - {name: v%d, expression: variables.v%d + variables.v%[2]d}\n", i+1, i)
 	}
 	text += fmt.Sprintf("  - {name: all, expression: variables.v%d}\n", doublings)
 	text += fmt.Sprintf("  validations: [{expression: %q}]", validation)
-	return strings.Replace(plainPolicy, `  validations: [{expression: "true"}]`, text, 1)
+	return policyOf("CREATE", text, "Deny")
 }
 
 // doublingKustomizations returns files in which the directory 0 stands for 2^30 objects.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,11 +19,6 @@ func TestLimitsOfInputs(t *testing.T) {
 	t.Chdir(t.TempDir())
 	aliases := "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\na: &a " + strings.Repeat("x", 1<<20) + "\nb:\n" +
 		strings.Repeat("- *a\n", 33)
-	for _, dir := range []string{"resource", "patch"} {
-		if err := os.Mkdir(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
 	writeFile(t, ".", "aliases.yaml", aliases)
 	writeFile(t, ".", "second.yaml", "{apiVersion: v1, kind: Namespace, metadata: {name: a}}\r\n---\r\n"+aliases)
 	writeFile(t, "resource", "a.yaml", aliases)

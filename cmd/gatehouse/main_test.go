@@ -12,6 +12,29 @@ import (
 // testTimeout only ends a test that hangs.
 const testTimeout = 5 * time.Minute
 
+const (
+	plainObject = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n"
+	plainTable  = "cases: [{name: a, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]\n"
+)
+
+var plainPolicy = policyOf("CREATE", `validations: [{expression: "true"}]`, "Deny")
+
+// policyOf returns a policy for ConfigMaps, whose spec ends with fields, and its binding.
+func policyOf(operation, fields, action string) string {
+	return `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: a}
+spec:
+  matchConstraints: {resourceRules: [{operations: [` + operation + `], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]}
+  ` + fields + `
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: a}
+spec: {policyName: a, validationActions: [` + action + `]}
+`
+}
+
 func TestMain(m *testing.M) {
 	switch filepath.Base(os.Args[0]) {
 	case "gatehouse", "kube-apiserver", "etcd": // tests start this program by these names

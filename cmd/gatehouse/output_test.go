@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"testing"
@@ -19,7 +17,7 @@ import (
 func TestOutputIsEscaped(t *testing.T) {
 	const planted = "\x1b]0;title\a\n::error::planted ##[error]"
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{
+	writeFiles(t, ".", map[string]string{
 		"policy/policy.yaml": `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: a}
@@ -36,10 +34,7 @@ spec: {policyName: a, validationActions: [Deny]}`,
 		"webhook.yaml":   colorsManifest,
 		"output":         planted,
 		"gatehouse.yaml": `{manifests: [webhook.yaml], run: {command: [cat, "${configDir}/output", "${port}"]}}`,
-	} {
-		check(t, os.MkdirAll(filepath.Dir(name), 0o755))
-		check(t, os.WriteFile(name, []byte(text), 0o600))
-	}
+	})
 	outputs := map[string]string{}
 	_, outputs["policy test"] = runLine(t, "policy", "test", "policy")
 	_, outputs["webhook"] = runLine(t, "webhook")

@@ -15,19 +15,14 @@ func TestPolicyTest(t *testing.T) {
 	const examples = "../../suites/policy/examples/"
 	const generated = "../../suites/policy/testdata/generated/"
 	const decided = "../../suites/policy/testdata/decided"
+	absent := filepath.Join(t.TempDir(), "absent")
 	for name, tt := range map[string]struct {
 		args   []string
 		status int
 		stdout string
 		stderr string
 	}{
-		"passed": {[]string{examples + "required-labels"}, 0, "passed: ", ""},
-		"deciding rule": {[]string{examples + "required-labels", "--all"}, 0,
-			"no-labels  denied by required-labels validations[0] (policy.yaml:22)", ""},
-		"coverage": {[]string{examples + "required-labels", "--coverage-min", "100", "--all"}, 0,
-			"required-labels        9 of 9  100%", ""},
-		"explained": {[]string{examples + "required-labels", "--explain"}, 0,
-			"  CREATE deployments.apps all-there-", ""},
+		"passed":              {[]string{examples + "required-labels"}, 0, "passed: ", ""},
 		"a failure":           {[]string{decided, "--focus", "not-as-expected"}, 1, "FAIL case " + decided + "/test/not-as-expected", ""},
 		"too little coverage": {[]string{decided, "--coverage-min", "100"}, 1, "but at least 100% is required", ""},
 		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: checked 1 of 1 case (a selection: --focus /denied)", ""},
@@ -53,8 +48,7 @@ func TestPolicyTest(t *testing.T) {
 			`"x" for "--target" flag: want fakeapi or envtest`},
 		"coverage on envtest": {[]string{decided, "--target", "envtest", "--coverage-min", "1"}, exitUsage, "",
 			"--coverage-min works only with --target fakeapi"},
-		"no assets": {[]string{decided, "--target", "envtest", "--assets", "/nonexistent"}, exitEnvironment,
-			"", "/nonexistent"},
+		"no assets": {[]string{decided, "--target", "envtest", "--assets", absent}, exitEnvironment, "", absent},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer
@@ -70,28 +64,33 @@ func TestPolicyTest(t *testing.T) {
 	}
 }
 
+func TestPolicyTestDetails(t *testing.T) {
+	t.Parallel()
+	got := runCommand(t, "policy", "test", "../../suites/policy/examples/required-labels", "--coverage-min", "100",
+		"--all", "--explain")
+	for _, want := range []string{
+		"no-labels  denied by required-labels validations[0] (policy.yaml:22)", "required-labels        9 of 9  100%",
+		"  CREATE deployments.apps all-there-",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the output does not contain %q:\n%s", want, got)
+		}
+	}
+}
+
 // TestPolicyTestInputs reads policies from standard input and from a kustomization.
 func TestPolicyTestInputs(t *testing.T) {
 	t.Parallel()
 	const example = "../../suites/policy/examples/first-test/"
-	policy, err := os.ReadFile(example + "policy.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"policy.yaml": string(policy), "kustomization.yaml": "resources: [policy.yaml]\nnameSuffix: -built\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	policy, dir := readFile(t, example+"policy.yaml"), t.TempDir()
+	writeFile(t, dir, "policy.yaml", policy)
+	writeFile(t, dir, "kustomization.yaml", "resources: [policy.yaml]\nnameSuffix: -built\n")
 	for source, want := range map[string]string{
 		"-": "denied by team-label validations[0] (stdin:10)", dir: "denied by team-label-built validations[0]",
 	} {
 		var stdout, stderr bytes.Buffer
 		root := rootCommand()
-		root.SetIn(bytes.NewReader(policy))
+		root.SetIn(strings.NewReader(policy))
 		status := execute(t.Context(), root,
 			[]string{"policy", "test", example + "test.yaml", "--all", "--policies", source}, &stdout, &stderr)
 		if status != 0 || !strings.Contains(stdout.String(), want) {
@@ -104,11 +103,11 @@ func TestPolicyTestInputs(t *testing.T) {
 func TestPoliciesReplaceListedOnes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	policy := readFile(t, "../../suites/policy/examples/first-test/policy.yaml")
-	writeFile(t, dir, "policy.yaml", policy)
-	writeFile(t, dir, "bad.yaml", readFile(t, "../../suites/policy/examples/first-test/bad.yaml"))
+	const validations = `validations: [{expression: "object.metadata.name != 'a'"}]`
+	writeFile(t, dir, "policy.yaml", policyOf("CREATE", validations, "Deny"))
+	writeFile(t, dir, "bad.yaml", plainObject)
 	writeFile(t, dir, "test.yaml", "{manifests: [policy.yaml], cases: [{create: bad.yaml, expect: denied}]}")
-	weaker := writeFile(t, t.TempDir(), "policy.yaml", strings.ReplaceAll(policy, "[Deny]", "[Warn]"))
+	weaker := writeFile(t, t.TempDir(), "policy.yaml", policyOf("CREATE", validations, "Warn"))
 	status, output := runLine(t, "policy", "test", "--policies", weaker, dir)
 	if status != exitNotConformant || strings.Contains(output, "NOT CHECKED") {
 		t.Errorf("status %d, want a case that fails, and no gap:\n%s", status, output)
@@ -148,9 +147,7 @@ func TestPolicyTestWithoutPolicies(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	table := "title: No policy\nsteps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: probe}}}]\ncases: [{name: only}]\n"
-	if err := os.WriteFile(filepath.Join(dir, "test.yaml"), []byte(table), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, dir, "test.yaml", table)
 	for coverageMin, tt := range map[string]struct {
 		status int
 		says   string
@@ -179,13 +176,9 @@ func TestPolicyTestReports(t *testing.T) {
 	}
 	name := filepath.Join(out, "report.json")
 	data, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	r, err := reports.ReadJSON(name, data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	if r.Verdict != reports.VerdictFailed || !strings.Contains(r.Summary, ": 2 failures") || len(r.Coverage) != 3 {
 		t.Errorf("%s, with the coverage of %d policies", r.Summary, len(r.Coverage))
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,7 +36,6 @@ func TestPreflightStatus(t *testing.T) {
 	const secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\ntype: "
 	old, changed := writeFile(t, dir, "old.yaml", secret+"a"), writeFile(t, dir, "new.yaml", secret+"b")
 	deprecated := writeFile(t, dir, "endpoints.yaml", "apiVersion: v1\nkind: Endpoints\nmetadata: {name: a}")
-	check(t, os.MkdirAll(filepath.Join(dir, "chart", "templates"), 0o700))
 	writeFile(t, dir, "chart/Chart.yaml", "apiVersion: v2\nname: shop")
 	writeFile(t, dir, "chart/templates/a.yaml", "")
 	rendered := writeFile(t, dir, "rendered.yaml", "# Source: shop/templates/a.yaml\napiVersion: v1\nkind: Secret")

@@ -64,9 +64,7 @@ func (r *serveProcess) kubeconfig(t *testing.T) string {
 func clientOf(t *testing.T, kubeconfig string) *kubernetes.Clientset {
 	t.Helper()
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	config.QPS = -1 // no limit
 	return kubernetes.NewForConfigOrDie(config)
 }
@@ -90,9 +88,7 @@ func TestServe(t *testing.T) {
 		t.Errorf("it prints the path %s, want %s", path, kubeconfig)
 	}
 	info, err := os.Stat(kubeconfig)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	if mode := info.Mode().Perm(); mode != 0o600 {
 		t.Errorf("the kubeconfig has mode %o, want 600", mode)
 	}
@@ -114,9 +110,7 @@ func TestServe(t *testing.T) {
 		t.Errorf("no warning in\n%s", text)
 	}
 	log, err := os.ReadFile(auditLog)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	if !bytes.Contains(log, []byte(`"name":"probe"`)) || bytes.Contains(log, []byte(`"level":"Request"`)) {
 		t.Errorf("the audit log does not follow the policy:\n%s", log)
 	}
@@ -306,10 +300,18 @@ func TestServeReplacesItsOwnKubeconfig(t *testing.T) {
 func writeFile(t *testing.T, dir, name, content string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	check(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
+}
+
+// writeFiles writes files by their paths in dir, and returns dir.
+func writeFiles(t *testing.T, dir string, files map[string]string) string {
+	t.Helper()
+	for name, content := range files {
+		writeFile(t, dir, name, content)
+	}
+	return dir
 }
 
 func TestServeOldVersions(t *testing.T) {
@@ -323,9 +325,7 @@ func TestServeOldVersions(t *testing.T) {
 			args = append(args, flag)
 		}
 		groups, err := clientOf(t, startServe(t, args...).kubeconfig(t)).Discovery().ServerGroups()
-		if err != nil {
-			t.Fatal(err)
-		}
+		check(t, err)
 		var got []string
 		for _, group := range groups.Groups {
 			for _, version := range group.Versions {

@@ -24,20 +24,6 @@ import (
 // These tests give the commands files that a hostile pull request can contain.
 
 const (
-	plainObject = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n"
-	plainTable  = "cases: [{name: a, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]\n"
-	plainPolicy = `apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: a}
-spec:
-  matchConstraints: {resourceRules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]}
-  validations: [{expression: "true"}]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: {name: a}
-spec: {policyName: a, validationActions: [Deny]}
-`
 	// precious is in the files that a command must neither read nor change.
 	precious       = "precious-token"
 	preciousObject = "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + precious + "}}\n"
@@ -142,9 +128,8 @@ func listen(t *testing.T) string {
 
 func TestKustomizationRunsNothing(t *testing.T) {
 	t.Parallel()
-	const base = "file:///none/none.git?ref=--upload-pack=touch%20$PWD/../outside/mark%3B"
 	c := newCheckout(t, map[string]string{"test.yaml": plainTable, "a.yaml": plainObject})
-	remote := strings.ReplaceAll(base, "$PWD", c.dir)
+	remote := "file://" + c.dir + "/none.git?ref=--upload-pack=touch%20" + c.dir + "/../outside/mark%3B"
 	c.write(t, map[string]string{
 		"deploy/kustomization.yaml": fmt.Sprintf("resources: [%q]", remote),
 		"gatehouse.yaml":            "{manifests: [deploy], url: 'https://127.0.0.1:9/'}",
@@ -164,15 +149,15 @@ func TestKustomizationFetchesNothing(t *testing.T) {
 	url := "http://" + listen(t) + "/a/b"
 	files, line, want := map[string]string{}, "preflight", []string{}
 	for name, text := range map[string]string{
-		"resources":    "resources: [URL.yaml]",
-		"components":   "components: [URL.git]",
-		"transformers": "transformers: [URL.yaml]",
-		"patches":      "patches: [{path: URL.yaml}]",
-		"generator":    "configMapGenerator: [{name: a, files: [URL.yaml]}]",
-		"openapi":      "openapi: {path: URL.json}",
-		"inline":       `transformers: ["apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: a}\npath: URL.yaml"]`,
+		"resources":    "resources: [%s.yaml]",
+		"components":   "components: [%s.git]",
+		"transformers": "transformers: [%s.yaml]",
+		"patches":      "patches: [{path: %s.yaml}]",
+		"generator":    "configMapGenerator: [{name: a, files: [%s.yaml]}]",
+		"openapi":      "openapi: {path: %s.json}",
+		"inline":       `transformers: ["apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: a}\npath: %s.yaml"]`,
 	} {
-		files["deploy/"+name+"/kustomization.yaml"] = strings.ReplaceAll(text, "URL", url)
+		files["deploy/"+name+"/kustomization.yaml"] = fmt.Sprintf(text, url)
 		line += " deploy/" + name
 		want = append(want, fmt.Sprintf("%s/kustomization.yaml it needs \"%s", name, url))
 	}
@@ -355,7 +340,7 @@ func TestLongPaths(t *testing.T) {
 
 func TestLinksInsideAreFollowed(t *testing.T) {
 	t.Parallel()
-	object := func(name string) string { return strings.Replace(plainObject, "name: a", "name: "+name, 1) }
+	object := func(name string) string { return "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + name + "}}" }
 	c := newCheckout(t, map[string]string{
 		"shared/1.yaml": object("one"), "shared/2.yaml": object("two"), "shared/dir/3.yaml": object("three"),
 		"shared/4.yaml": object("four"), "../named/5.yaml": object("five"),
@@ -384,13 +369,14 @@ func TestErrorsShowNoSecret(t *testing.T) {
 	t.Parallel()
 	files, dirs := map[string]string{"policy.yaml": plainPolicy}, ""
 	for i, typo := range []string{
-		"\n  a: *V", "\n  a: {V}", "\n  a: [V]", "\n  a: {{V}}", "\n  a: [{b: V}]", "\n  a: !!int V", "\n  a: 'V",
-		"\n  a: b: V", "\n  a:V", "\n  - a: V", " {a:V}", " {null: V}", "\n\ta: V", "\n  a: {V: {V}}", "\n  a:V: b",
+		"\n  a: *%[1]s", "\n  a: {%[1]s}", "\n  a: [%[1]s]", "\n  a: {{%[1]s}}", "\n  a: [{b: %[1]s}]",
+		"\n  a: !!int %[1]s", "\n  a: '%[1]s", "\n  a: b: %[1]s", "\n  a:%[1]s", "\n  - a: %[1]s",
+		" {a:%[1]s}", " {null: %[1]s}", "\n\ta: %[1]s", "\n  a: {%[1]s: {%[1]s}}", "\n  a:%[1]s: b",
 	} {
 		for _, field := range []string{"data", "stringData"} {
 			name := fmt.Sprint(strings.ToLower(field), i)
 			files["plain/"+name+".yaml"] = "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\n" + field + ":" +
-				strings.ReplaceAll(typo, "V", precious) + "\n"
+				fmt.Sprintf(typo, precious) + "\n"
 			files[name+"/kustomization.yaml"] = "resources: [../plain/" + name + ".yaml]"
 			dirs += " " + name
 		}
@@ -417,7 +403,6 @@ func TestMisplacedValuesAreRedacted(t *testing.T) {
 	const (
 		value   = precious + "="
 		secret  = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: " + value + "}}"
-		pod     = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a, env: [{name: V}]}]}}"
 		invalid = `Invalid value: "[redacted]"`
 		unknown = `unknown field "[redacted]"`
 	)
@@ -427,7 +412,11 @@ func TestMisplacedValuesAreRedacted(t *testing.T) {
 	webhook := "url: " + server.URL + "\nca: ca.crt\nmanifests: [webhook.yaml"
 	encoded := base64.StdEncoding.EncodeToString([]byte(value))
 	leak := regexp.MustCompile(precious + "|" + encoded)
-	podWith := func(name string) string { return strings.Replace(pod, "name: V", "name: "+name, 1) }
+	podWith := func(variable string) string {
+		return "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a, env: [{name: " +
+			variable + "}]}]}}"
+	}
+	pod := podWith("V")
 	c := newCheckout(t, map[string]string{
 		"policy.yaml": plainPolicy, "test.yaml": plainTable, "webhook.yaml": colorsManifest, "secret.yaml": secret,
 		"copy/a.yaml": secret + "\n---\n" + pod,
@@ -437,7 +426,7 @@ replacements:
   targets: [{select: {kind: Pod}, fieldPaths: [spec.containers.0.env.0.name]}]`,
 		"pod.yaml": pod, "encoded.yaml": podWith(encoded + "="), "changed.yaml": podWith("V, value: " + value),
 		"config.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {" + value + ": a}}",
-		"bad-policy.yaml":   strings.Replace(plainPolicy, "CREATE", value, 1),
+		"bad-policy.yaml":   policyOf(value, `validations: [{expression: "true"}]`, "Deny"),
 		"key.yaml":          "apiVersion: v1\nkind: Secret\nmetadata:\n  name: a\n  b:" + precious + ": x\nstrngData:\na:" + precious + ": x",
 		"copy-test.yaml":    "cases: [{name: a, setup: [secret.yaml], create: " + podWith(value) + "}]",
 		"key-test.yaml":     "cases: [{create: key.yaml}]",
@@ -470,16 +459,20 @@ replacements:
 
 func TestReferencesShowNoSecret(t *testing.T) {
 	t.Parallel()
-	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: V}}"
+	const value = `"a${` + precious + `}"`
+	secret := func(value string) string {
+		return "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: " + value + "}}"
+	}
 	for _, fields := range []string{
-		"create: " + secret,
-		"set: {unused: a}, create: " + secret,
-		"set: {a: V}, create: " + strings.Replace(secret, ": V", `: "${a}"`, 1),
-		"patch: secret.yaml, merge: {data: {a: V}}",
-		"patch: secret.yaml, json: [{op: add, path: /data/a, value: V}]",
+		"create: " + secret(value),
+		"set: {unused: a}, create: " + secret(value),
+		"set: {a: " + value + "}, create: " + secret(`"${a}"`),
+		"patch: secret.yaml, merge: {data: {a: " + value + "}}",
+		"patch: secret.yaml, json: [{op: add, path: /data/a, value: " + value + "}]",
 	} {
-		table := "cases: [{name: a, " + strings.Replace(fields, ": V", `: "a${`+precious+`}"`, 1) + "}]"
-		c := newCheckout(t, map[string]string{"policy.yaml": plainPolicy, "secret.yaml": secret, "test.yaml": table})
+		c := newCheckout(t, map[string]string{
+			"policy.yaml": plainPolicy, "secret.yaml": secret("V"), "test.yaml": "cases: [{name: a, " + fields + "}]",
+		})
 		c.expect(t, "policy test .", exitUsage, "test.yaml:1:", "write $${")
 	}
 }
@@ -495,7 +488,7 @@ func TestCommandsAreQuoted(t *testing.T) {
 func TestOutputHasNoCommands(t *testing.T) {
 	t.Parallel()
 	const name = `name: "###[error]a ##vso[task.a]b \e[2J \x7f \x9b \u202e"`
-	c := newCheckout(t, map[string]string{"a.yaml": strings.Replace(plainObject, "name: a", name, 1)})
+	c := newCheckout(t, map[string]string{"a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {" + name + "}}"})
 	for _, format := range output.Outputs() {
 		output, _ := c.command(t, "preflight a.yaml --output "+format).CombinedOutput() // the name is invalid
 		expectTexts(t, format, string(output), "task.a")

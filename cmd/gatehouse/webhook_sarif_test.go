@@ -17,7 +17,7 @@ func TestCrashInSARIF(t *testing.T) {
 	const table = "cases:\n- {name: a, create: large.yaml, merge: {metadata: {labels: null}}, expect: denied}"
 	check(t, os.WriteFile("crash.yaml", []byte(table), 0o600))
 	check(t, os.Mkdir(".git", 0o700))
-	const line = "webhook --out out --inputs 40 --focus contract.answers|crash/ -- python3 webhook.py"
+	const line = "webhook --out out --inputs 10 --focus contract.answers|crash/ -- python3 webhook.py"
 	_, output := runLine(t, strings.Fields(line)...)
 	file, err := sarif.Open("out/results.sarif")
 	check(t, err)

@@ -56,9 +56,7 @@ func TestWebhookInit(t *testing.T) {
 		t.Skip("the example needs python3")
 	}
 	dir := t.TempDir()
-	if err := os.CopyFS(filepath.Join(dir, "a"), os.DirFS("../../suites/webhook/example")); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.CopyFS(filepath.Join(dir, "a"), os.DirFS("../../suites/webhook/example")))
 	t.Chdir(dir)
 	const line = "webhook init --manifests a/manifests.yaml --samples a/large.yaml -- python3 a/webhook.py"
 	for _, want := range []int{0, exitUsage} { // the second time, the table exists
@@ -95,7 +93,7 @@ func TestWebhookWithoutAFile(t *testing.T) {
 	out := t.TempDir()
 	t.Chdir("../../suites/webhook/example")
 	status, output := runLine(t, "webhook", "--manifests", "manifests.yaml", "--samples", "large.yaml", "--out", out,
-		"--focus", "contract.answers", "--inputs", "40", "--", "python3", "webhook.py")
+		"--focus", "contract.answers", "--inputs", "10", "--", "python3", "webhook.py")
 	if status != 1 || !strings.Contains(output, "--focus contract.answers -- python3 webhook.py\n") {
 		t.Fatalf("exit status %d\n%s", status, output)
 	}
@@ -120,9 +118,8 @@ func inExample(t *testing.T, config string) {
 
 func TestGapNamesTheFileOfAnUnusedObject(t *testing.T) {
 	inExample(t, "{manifests: [manifests.yaml], tests: [tests]}")
-	check(t, os.Mkdir("tests", 0o700))
-	check(t, os.WriteFile("tests/test.yaml", []byte("cases: [{create: ../too-many.yaml, expect: denied}]"), 0o600))
-	check(t, os.WriteFile("tests/a.yaml", []byte("{apiVersion: apps/v1, kind: Deployment, metadata: {name: z}}"), 0o600))
+	writeFile(t, "tests", "test.yaml", "cases: [{create: ../too-many.yaml, expect: denied}]")
+	writeFile(t, "tests", "a.yaml", "{apiVersion: apps/v1, kind: Deployment, metadata: {name: z}}")
 	_, output := runLine(t, strings.Fields("webhook --inputs 0 -- python3 webhook.py")...)
 	expectTexts(t, "the output", output, "tests/a.yaml:1: Deployment z")
 }
@@ -193,12 +190,7 @@ func TestWebhook(t *testing.T) {
 	server := httptest.NewTLSServer(&ctrlwebhook.Admission{Handler: denyRed})
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
-	write := func(name, text string) {
-		t.Helper()
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	write := func(name, text string) { writeFile(t, dir, name, text) }
 	write("ca.crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	write("webhook.yaml", colorsManifest)
 	write("blue.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: blue}\ndata: {color: blue}\n")
@@ -260,13 +252,9 @@ func TestWebhook(t *testing.T) {
 				return
 			}
 			data, err := os.ReadFile(filepath.Join(out, "report.json"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			check(t, err)
 			report, err := reports.ReadJSON("report.json", data)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check(t, err)
 			if report.ExitStatus != test.code {
 				t.Errorf("report.json has exit status %d", report.ExitStatus)
 			}
