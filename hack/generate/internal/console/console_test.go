@@ -41,7 +41,7 @@ func TestPlay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	outputs, err := Player{Kubectl: "/nowhere/kubectl", Config: &rest.Config{Host: "https://host"},
+	outputs, err := Player{Kubectl: t.TempDir() + "/kubectl", Config: &rest.Config{Host: "https://host"},
 		Directory: t.TempDir()}.Play(t.Context(), session)
 	if err != nil {
 		t.Fatal(err)
