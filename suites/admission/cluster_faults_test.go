@@ -72,9 +72,10 @@ func rejecting(code int, matches func(*http.Request) bool) middleware {
 
 // rewriting returns a middleware that replaces the matches of a pattern in the bodies of POST, PUT and PATCH.
 func rewriting(pattern, replacement string) middleware {
+	expression := regexp.MustCompile(pattern)
 	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		body, _ := io.ReadAll(r.Body) // the server rejects an incomplete one
-		body = regexp.MustCompile(pattern).ReplaceAll(body, []byte(replacement))
+		body = expression.ReplaceAll(body, []byte(replacement))
 		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 		next.ServeHTTP(w, r)
 	}

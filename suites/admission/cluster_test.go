@@ -22,6 +22,7 @@ import (
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
+	"time"
 
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc/test/bufconn"
@@ -29,6 +30,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cluster"
 )
@@ -141,7 +143,7 @@ func (n *network) serve(t *testing.T, handle http.HandlerFunc) *httptest.Server 
 	check(t, err)
 	certificate, err := authority.Server("127.0.0.1") // handshakes with the RSA key of httptest are slow
 	check(t, err)
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}, CurvePreferences: []tls.CurveID{tls.X25519}}
 	server.StartTLS()
 	t.Cleanup(func() { check(t, server.Config.Close()) })
 	return server
@@ -171,11 +173,44 @@ func startCluster(t *testing.T, options fakeapi.Options, handle middleware) test
 	check(t, err)
 	next := httputil.NewSingleHostReverseProxy(address)
 	next.ErrorLog = log.New(io.Discard, "", 0)
+	c.config.Wrap(server.Shortcut)
 	next.Transport, err = rest.TransportFor(c.config)
 	check(t, err)
-	proxy := n.serve(t, func(w http.ResponseWriter, r *http.Request) { handle(w, r, next) })
+	pause := slowingPolls(t)
+	proxy := n.serve(t, func(w http.ResponseWriter, r *http.Request) {
+		pause(r)
+		handle(w, r, next)
+	})
 	c.config = &rest.Config{Host: proxy.URL, Dial: n.dial, TLSClientConfig: rest.TLSClientConfig{Insecure: true}}
 	return c
+}
+
+// slowingPolls returns a function that delays a request that the suite keeps repeating. In a bubble, a response
+// takes no time, so a wait that runs out would otherwise send more than a thousand requests.
+func slowingPolls(t *testing.T) func(*http.Request) {
+	const maxFast, delay = 40, 730 * time.Millisecond
+	type series struct {
+		count int
+		last  time.Time
+	}
+	var mu sync.Mutex
+	polls := map[string]series{}
+	return func(r *http.Request) {
+		if r.Method != http.MethodGet && !r.URL.Query().Has("dryRun") {
+			return
+		}
+		key := r.Method + r.RequestURI + peekBody(t, r)
+		mu.Lock()
+		poll := polls[key]
+		if time.Since(poll.last) > 2*delay {
+			poll.count = 0
+		}
+		polls[key] = series{count: poll.count + 1, last: time.Now()}
+		mu.Unlock()
+		if poll.count > maxFast {
+			cluster.Sleep(r.Context(), delay)
+		}
+	}
 }
 
 // result is that of a run, with what the command would print.
@@ -196,6 +231,8 @@ func (c testCluster) run(t *testing.T, args string) result {
 	o, err := f.Options(t.Context(), nil, &stderr)
 	check(t, err)
 	o.Target.Config, o.Reports = c.config, f.Reports.Files()
+	o.loaded, err = format.Builtin()
+	check(t, err)
 	j, err := newJob(o)
 	check(t, err)
 	j.listen = c.network.listen

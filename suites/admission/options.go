@@ -45,6 +45,9 @@ type Options struct {
 	// Reports says where to write junit.xml and the other reports. The zero value writes none.
 	Reports output.Files
 	reports.Reporting
+
+	// loaded has all built-in cases if the caller has loaded them before, as tests with many runs do.
+	loaded *format.Set
 }
 
 // load returns the built-in cases and the cases in o.Fixtures. To save time, it may leave out
@@ -53,6 +56,8 @@ func (o Options) load(focus string) (set *format.Set, err error) {
 	switch {
 	case o.Builtin != "":
 		set, err = format.LoadFocus(os.DirFS(o.Builtin), filepath.ToSlash(filepath.Clean(o.Builtin)), focus)
+	case o.loaded != nil:
+		set = o.loaded
 	case focus != "":
 		set, err = format.LoadFocus(fixtures.FS(), "fixtures", focus)
 	default:
