@@ -3,7 +3,6 @@ package cases_test
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -11,9 +10,6 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
-	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -22,12 +18,10 @@ import (
 )
 
 // cached is a webhook with a cache that lags. It denies a ConfigMap if one named "lock" was stored that
-// long ago, or if it has allowed the same name since. It is also the clock of the check, so it knows
-// what was stored at each time.
+// long ago, or if it has allowed the same name since. It notes in each wait what is stored.
 type cached struct {
-	clock.WithDelayedExecution
-	lag  time.Duration
-	list func() (names []string)
+	*checktest.Clock
+	lag time.Duration
 
 	mu        sync.Mutex
 	history   []snapshot
@@ -37,16 +31,6 @@ type cached struct {
 type snapshot struct {
 	at    time.Time
 	names []string
-}
-
-// After implements clock.Clock.
-func (c *cached) After(d time.Duration) <-chan time.Time {
-	c.mu.Lock()
-	if c.list != nil {
-		c.history = append(c.history, snapshot{c.Now(), c.list()})
-	}
-	c.mu.Unlock()
-	return c.WithDelayedExecution.After(d)
 }
 
 // Handle implements admission.Handler.
@@ -74,18 +58,19 @@ func (c *cached) Handle(_ context.Context, r admission.Request) admission.Respon
 func runCached(t *testing.T, lag time.Duration, cacheWait string, cases ...string) ([]reports.Outcome, time.Duration) {
 	t.Parallel()
 	p := checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
-	c := &cached{WithDelayedExecution: p.Waits.Clock, lag: lag, allowedAt: map[string]time.Time{}}
+	c := &cached{Clock: checktest.ClockOf(p), lag: lag, allowedAt: map[string]time.Time{}}
 	for i := range cases {
 		cases[i] = fmt.Sprintf("{name: case%d, %s}", i, cases[i])
 	}
-	p.Waits.Clock, p.Config.CacheWait, p.Tables = c, cacheWait, checktest.Tables(t, strings.Join(cases, ", "))
-	p.Waits.Interval = time.Millisecond
-	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
-		return &admission.Webhook{Handler: c}, err
-	}
+	p.Config.CacheWait, p.Tables = cacheWait, checktest.Tables(t, strings.Join(cases, ", "))
+	p.Waits.Interval, p.Handler = time.Millisecond, checktest.Caching(c.Handle)
 	w := checktest.Start(t, p)
-	c.list = storedNames(t, w)
+	list := storedNames(t, w)
+	c.OnWait(func(time.Duration) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.history = append(c.history, snapshot{c.Now(), list()})
+	})
 	w.Program.WaitForCaches(t.Context())
 	start := c.Now()
 	for _, loaded := range w.Tables.Cases {
@@ -100,7 +85,7 @@ func runCached(t *testing.T, lag time.Duration, cacheWait string, cases ...strin
 }
 
 func storedNames(t *testing.T, w *undertest.Webhook) func() []string {
-	client := checktest.Client(w.API.RESTConfig())
+	client := checktest.Client(w.API.FastConfig())
 	return func() (names []string) {
 		list, _ := client.List(t.Context(), metav1.ListOptions{}) // empty after the end of the test
 		for _, item := range list.Items {

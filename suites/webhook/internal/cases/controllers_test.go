@@ -2,42 +2,27 @@ package cases_test
 
 import (
 	"context"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
-	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// slowController labels a ConfigMap after it has worked on it silently for a while. It is also the
-// clock of the check, and runs whenever the check waits.
-type slowController struct {
-	clock.WithDelayedExecution
-	reconcile func()
-}
-
-// After implements clock.Clock.
-func (c *slowController) After(d time.Duration) <-chan time.Time {
-	c.reconcile()
-	defer c.reconcile()
-	return c.WithDelayedExecution.After(d)
-}
-
+// TestStepWaitsForASilentController has a controller that labels a ConfigMap after it has worked on it
+// silently for a while. It runs whenever the check waits.
 func TestStepWaitsForASilentController(t *testing.T) {
 	t.Parallel()
 	const work = 100 * time.Millisecond
 	p := checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
-	c := &slowController{WithDelayedExecution: p.Waits.Clock, reconcile: func() {}}
+	c := checktest.ClockOf(p)
 	object := configMap("a")
-	idle := strings.Replace(object, "kind:", "data: {idle: x}, kind:", 1)
+	idle := checktest.With(object, "{data: {idle: x}}")
 	const pause = "{apiVersion: v1, kind: Secret, metadata: {name: pause, namespace: default}}"
 	unlabeled := "{patch: " + object + ", merge: {}, expect: {assert: ['!has(object.metadata.labels)']}}"
 	cases := []string{ // the controller has no work in those named idle
@@ -51,18 +36,15 @@ func TestStepWaitsForASilentController(t *testing.T) {
 		"{name: again, steps: [{create: " + object + "}, " + unlabeled + "]}",
 		"{name: raw, steps: [{raw: " + object + "}, " + unlabeled + "]}",
 	}
-	newHandler := p.Handler
-	p.Waits.Clock, p.Waits.Interval, p.Tables = c, work/10, checktest.Tables(t, strings.Join(cases, ", "))
-	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
-		checktest.NoError(t, err)
-		return newHandler(ctx, config)
-	}
+	p.Waits.Interval, p.Tables = work/10, checktest.Tables(t, strings.Join(cases, ", "))
+	p.Handler = checktest.Caching(func(context.Context, admission.Request) admission.Response {
+		return admission.Allowed("")
+	})
 	w := checktest.Start(t, p)
 	ofProgram, seenAt := checktest.Client(w.Program.Proxy().RESTConfig()), map[types.UID]time.Time{}
-	stored := checktest.Client(w.API.RESTConfig())
+	stored := checktest.Client(w.API.FastConfig())
 	var isIdle bool
-	c.reconcile = func() {
+	reconcile := func() {
 		object, err := stored.Get(t.Context(), "a", metav1.GetOptions{})
 		switch {
 		case err != nil, object.Labels != nil, isIdle:
@@ -72,6 +54,11 @@ func TestStepWaitsForASilentController(t *testing.T) {
 			object.Labels = map[string]string{"ready": "true"}
 			_, _ = ofProgram.Update(t.Context(), object, metav1.UpdateOptions{}) // without it, the cases pass
 		}
+	}
+	c.Pass = func(d time.Duration) {
+		reconcile()
+		c.Step(d)
+		reconcile()
 	}
 	for _, loaded := range w.Tables.Cases {
 		isIdle = strings.Contains(loaded.ID, "idle")

@@ -3,15 +3,10 @@ package cases_test
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 
 	"gomodules.xyz/jsonpatch/v2"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -41,7 +36,7 @@ func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
 		for period, want := range map[int64]reports.Outcome{10: reports.Fail, 1000: reports.Pass} {
 			t.Run(fmt.Sprint(name, " ", period), func(t *testing.T) {
 				var reviews atomic.Int64
-				got := runWith(t, test.operation, test.request, func(r admission.Request) admission.Response {
+				review := func(_ context.Context, r admission.Request) admission.Response {
 					if r.Name != "a" {
 						return allowed
 					}
@@ -53,8 +48,8 @@ func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
 						response = test.wrong
 					}
 					return response.WithWarnings(fmt.Sprint("shard ", count%3)) // no case depends on it
-				})
-				if got != want {
+				}
+				if got := runWith(t, test.operation, test.request, review); got != want {
 					t.Errorf("got the outcome %s, want %s", got, want)
 				}
 			})
@@ -64,17 +59,13 @@ func TestOnlyASteadyAnswerOutweighsAMismatch(t *testing.T) {
 
 // runWith runs a case for a mutating webhook whose program lists ConfigMaps. An earlier case has just written one.
 func runWith(
-	t *testing.T, operation, request string, handle func(admission.Request) admission.Response,
+	t *testing.T, operation, request string, handle admission.HandlerFunc,
 ) reports.Outcome {
 	t.Parallel()
-	manifests := strings.NewReplacer("Validating", "Mutating", "CREATE", operation).Replace(checktest.ConfigMaps)
+	manifests := checktest.Configuration{IsMutating: true, Rules: checktest.Rule(operation, "v1", "configmaps")}.String()
 	p := checktest.NewProject(t, manifests+checktest.Administrator)
 	p.Tables = checktest.Tables(t, "{name: earlier, create: "+configMap("b")+"}, {name: test, "+request+"}")
-	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
-		handler := func(_ context.Context, r admission.Request) admission.Response { return handle(r) }
-		return &admission.Webhook{Handler: admission.HandlerFunc(handler)}, err
-	}
+	p.Handler = checktest.Caching(handle)
 	w := checktest.Start(t, p)
 	w.Cases.Run(t.Context(), w.Tables.Cases[0])
 	return w.Cases.Run(t.Context(), w.Tables.Cases[1]).Outcome

@@ -1,4 +1,7 @@
-// Package checktest tests the rules for webhooks, as analysistest does for analyzers. A [Bug]
+// Package checktest is the harness for the tests of the webhook check. It has their fake [Clock], writes
+// their manifests, and starts the parts of the check with [Start].
+//
+// It tests the rules for webhooks as analysistest does for analyzers. A [Bug]
 // describes a webhook with one bug, its fixed version, and the edit of a sample that triggers the
 // bug. [Run] checks such webhooks behind fakeapi.
 //
@@ -62,9 +65,27 @@ type Bug struct {
 	// Serve, if not nil, makes the webhook run as a separate process. It is called in that process
 	// before the server starts.
 	Serve func(*Server)
-	// Replace lists pairs of old and new strings to replace in the manifests. Fix lists further
-	// pairs that apply only to the fixed webhook.
-	Replace, Fix []string
+
+	// The following fields say how the manifests differ from the usual ones; see manifests.go. Their
+	// strings are YAML.
+
+	// Rules replace the webhook rule Widgets. MutatingRules replace it only for Mutate.
+	Rules, MutatingRules string
+	// Fields and SideEffects are those of a [Configuration]. Reinvocation replaces the reinvocationPolicy
+	// IfNeeded of Mutate, and Path the path of Validate.
+	Fields, SideEffects, Reinvocation, Path string
+	// IsValidateMutating registers Validate as a second mutating webhook.
+	IsValidateMutating bool
+	// Schema is a merge patch for the schema of widgets, and Spec for only the properties of their spec.
+	Schema, Spec string
+	// SchemaOfV2 replaces the schema in version v2. That version is always served if widgets are converted.
+	SchemaOfV2         string
+	ServesV2, StoresV2 bool
+	// Role replaces the ClusterRole cluster-admin of the program. Manifests are further ones.
+	Role, Manifests string
+	// Fix, if not nil, changes these fields for the fixed webhook.
+	Fix func(*Bug)
+
 	// The samples, as YAML. The default of Admitted is a widget.
 	Admitted, Denied, Setup string
 	// Cases, if not "", lists cases as YAML. They replace the default case, which expects the
@@ -93,77 +114,6 @@ func Describe(findings []check.Finding) (text string) {
 	}
 	return text
 }
-
-const (
-	// Widget and Pod are samples.
-	Widget = `{apiVersion: example.com/v1, kind: Widget, metadata: {name: small}, spec: {size: 3, color: green}}`
-	Pod    = `{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: "web:v1"}]}}`
-
-	// Widgets is the default webhook rule of the test webhooks. [ForPods] replaces it with Pods.
-	Widgets = `{operations: [CREATE, UPDATE, DELETE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets]}`
-	Pods    = `{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}`
-
-	// OnlySpec is a schema without a status, which a test can use for version v2 of the Widget CRD.
-	OnlySpec = "{openAPIV3Schema: {type: object, properties: " +
-		"{spec: {type: object, x-kubernetes-preserve-unknown-fields: true}}}}"
-
-	crd = `
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: {name: widgets.example.com, annotations: {cert-manager.io/inject-ca-from: webhook/webhook}}
-spec:
-  group: example.com
-  scope: Namespaced
-  names: {plural: widgets, kind: Widget}
-  conversion: {strategy: None}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}, scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas}}
-    schema: &schema
-      openAPIV3Schema:
-        type: object
-        properties:
-          spec:
-            type: object
-            properties:
-              size: {type: integer}
-              replicas: {type: integer}
-              color: {type: string, minLength: 1}
-              lid: {type: object, properties: {weight: {type: integer}}}
-              ports: {type: array, items: {type: object, properties: {name: {type: string}}}}
-          status:
-            type: object
-            properties:
-              conditions: {type: array, items: {type: object, properties: {type: {type: string}, status: {type: string}}}}
-  - {name: v2, served: false, storage: false, subresources: {status: {}}, schema: *schema}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata: {name: webhook}
-roleRef: {kind: ClusterRole, name: cluster-admin}
-subjects: [{kind: ServiceAccount, name: default, namespace: webhook}]
-`
-	configuration = `---
-apiVersion: admissionregistration.k8s.io/v1
-kind: %sWebhookConfiguration
-metadata: {name: test, annotations: {cert-manager.io/inject-ca-from: webhook/webhook}}
-webhooks:
-- name: %s.example.com
-  clientConfig: {service: {name: webhook, namespace: webhook, path: /%[2]s}}
-  rules: [` + Widgets + `]
-  sideEffects: None
-  admissionReviewVersions: [v1]
-`
-)
-
-// Values for [Bug.Replace]. ForPods registers the webhooks for pods instead of widgets, and
-// TwoVersions also serves version v2 of widgets.
-var (
-	ForPods     = []string{Widgets, Pods}
-	TwoVersions = []string{"served: false", "served: true"}
-)
 
 // Options says how a Bug is tested. The zero value runs only the check for Bug.Rule, on the faulty
 // webhook, with Bug.Edit as the variation.
@@ -308,13 +258,13 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 	}
 	// The forwarder keeps this first clock. It also waits during the controller's requests, so it
 	// cannot wait for the controller.
-	env.Waits.Clock = waitingClock{timers.clock, program.Sleep}
+	env.Waits.Clock = &Clock{timers.clock, program.Sleep}
 	options := target.Options{Name: target.FakeAPI, NoHistory: true, Needs: sets.New(format.NeedRawStore)}
 	if err := env.Start(ctx, options); err != nil {
 		stop()
 		t.Fatal(err)
 	}
-	env.Waits.Clock = waitingClock{timers.clock, func(d time.Duration) {
+	env.Waits.Clock = &Clock{timers.clock, func(d time.Duration) {
 		awaitWatches(ctx, env, program)
 		program.Sleep(d)
 	}}
@@ -322,29 +272,10 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 }
 
 func (f Bug) manifests(t testing.TB, isFixed bool) *installation.Installation {
-	text := crd
-	if f.Bare == "" {
-		text = strings.Replace(text, "properties:\n              size:", projectFields, 1)
+	if isFixed && f.Fix != nil {
+		f.Fix(&f)
 	}
-	if f.Mutate != nil {
-		text += fmt.Sprintf(configuration, "Mutating", "mutate") + "  reinvocationPolicy: IfNeeded\n"
-	}
-	if f.Validate != nil || (f.Mutate == nil && f.Convert == nil) {
-		text += fmt.Sprintf(configuration, "Validating", "validate")
-	}
-	if f.Convert != nil || f.Bare == "" {
-		text = strings.NewReplacer("served: false", "served: true", "{strategy: None}", "{strategy: Webhook, webhook: "+
-			"{conversionReviewVersions: [v1], clientConfig: {service: {name: webhook, namespace: webhook, path: /convert}}}}",
-		).Replace(text)
-	}
-	text = strings.NewReplacer(f.Replace...).Replace(text)
-	if isFixed {
-		text = strings.NewReplacer(f.Fix...).Replace(text)
-	}
-	if f.Bare == "" {
-		text += projectManifests
-	}
-	set, err := installation.New(parse(t, text))
+	set, err := installation.New(parse(t, f.manifestText()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,15 +25,32 @@ import (
 // hangLimit only ends a test that hangs.
 const hangLimit = 10 * time.Minute
 
-// waitingClock is a fake clock that calls pass for each wait. pass must advance the time.
-type waitingClock struct {
+// Clock is the fake clock of a check. It advances only when the check waits, and ends each wait at
+// once. The function of an AfterFunc runs during that wait.
+type Clock struct {
 	*clocktesting.FakeClock
-	pass func(time.Duration)
+	// Pass is called for each wait, and must advance the time.
+	Pass func(time.Duration)
+}
+
+// NewClock returns a Clock whose waits only advance the time.
+func NewClock() *Clock {
+	fake := clocktesting.NewFakeClock(time.Now())
+	return &Clock{fake, fake.Step}
+}
+
+// OnWait calls work at the start of each wait. A program can do there what its controllers would do in
+// that time.
+func (c *Clock) OnWait(work func(time.Duration)) {
+	c.Pass = func(d time.Duration) {
+		work(d)
+		c.Step(d)
+	}
 }
 
 // After implements clock.Clock.
-func (c waitingClock) After(d time.Duration) <-chan time.Time {
-	c.pass(max(d, 0))
+func (c *Clock) After(d time.Duration) <-chan time.Time {
+	c.Pass(max(d, 0))
 	return time.After(0)
 }
 

@@ -8,9 +8,11 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
@@ -41,9 +43,11 @@ webhooks:
 `
 
 // Administrator is a manifest that gives the program all permissions.
-const Administrator = `---
+const Administrator = `
+---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: test},
-  roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}`
+  roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}
+`
 
 // NewProject returns a project with the given manifests and a fake clock, so that waits take no
 // time. Its Handler denies objects named "deny" and panics for objects named "crash".
@@ -60,10 +64,26 @@ func NewProject(t *testing.T, manifestText string) *project.Project {
 	}}
 	p := project.New()
 	p.Config, p.Manifests = &config.File{}, installation
-	timers := newTimers()
-	p.Waits.Clock, p.Waits.Interval = waitingClock{timers.clock, timers.Sleep}, 250*time.Millisecond
-	p.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return byName.handler(&Server{}), nil }
+	p.Waits.Clock, p.Waits.Interval = NewClock(), 250*time.Millisecond
+	handler := byName.handler(&Server{})
+	p.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.URL.Path = "/validate" // whatever path the manifests name
+			handler.ServeHTTP(w, r)
+		}), nil
+	}
 	return p
+}
+
+// ClockOf returns the clock of a result of NewProject.
+func ClockOf(p *project.Project) *Clock { return p.Waits.Clock.(*Clock) }
+
+// Caching returns a Project.Handler whose program lists ConfigMaps at its start, as an informer does.
+func Caching(handle admission.HandlerFunc) func(context.Context, *rest.Config) (http.Handler, error) {
+	return func(ctx context.Context, config *rest.Config) (http.Handler, error) {
+		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
+		return &admission.Webhook{Handler: handle}, err
+	}
 }
 
 // Start starts the webhook of a project behind fakeapi, until the test ends.

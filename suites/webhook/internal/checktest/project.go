@@ -36,14 +36,16 @@ import (
 const (
 	shelf = `{apiVersion: example.com/v1, kind: Shelf, metadata: {name: top}}`
 
-	// projectFields go into the schema of a widget's spec.
-	projectFields = `required: [class]
-            properties:
-              class: {type: string, enum: [plain, fancy]}
-              tier: {type: string}
-              shelf: {type: string}
-              isFragile: {type: boolean}
-              size:`
+	// projectFields is a merge patch for the schema of widgets.
+	projectFields = `
+properties:
+  spec:
+    required: [class]
+    properties:
+      class: {type: string, enum: [plain, fancy]}
+      tier: {type: string}
+      shelf: {type: string}
+      isFragile: {type: boolean}`
 
 	// projectManifests contains the Shelf CRD, the RBAC objects, and the project's correct
 	// webhooks, whose configurations sort after those of the faulty webhook.

@@ -1,10 +1,6 @@
 package contract_test
 
-import (
-	"slices"
-
-	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
-)
+import . "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 
 func conversionBugs() []Bug {
 	return []Bug{
@@ -18,7 +14,8 @@ func conversionBugs() []Bug {
 			}},
 		{Rule: "round-trip.storage", Name: "has no conversion for a field of the second version",
 			Key: "widgets.example.com v2 spec.paint", Want: "spec.paint is lost", Bare: "the project has a conversion",
-			Replace: slices.Concat(TwoVersions, []string{"*schema", OnlySpec}), Fix: []string{"color: {", "paint: {"},
+			ServesV2: true, SchemaOfV2: OnlySpec,
+			Fix:      func(f *Bug) { f.Spec = "color: null, paint: {type: string, minLength: 1}" },
 			Admitted: "{apiVersion: example.com/v2, kind: Widget, metadata: {name: small}, spec: {paint: green}}"},
 	}
 }

@@ -19,10 +19,10 @@ func BenchmarkOptionalFields(b *testing.B) {
 				fields += fmt.Sprintf("option%d: {type: %s}, ", i, []string{"string", "integer", "boolean"}[i%3])
 			}
 			for i := range count / perPart {
-				parts += fmt.Sprintf("part%d: {type: object, properties: {%s}}\n              ", i, fields)
+				parts += fmt.Sprintf("part%d: {type: object, properties: {%s}}, ", i, fields)
 			}
 			wide := Bug{
-				Bare: "only the defaulter is measured", Replace: []string{"size: {", parts + "size: {"}, Inputs: 100,
+				Bare: "only the defaulter is measured", Spec: parts, Inputs: 100,
 				Mutate: func(r *Review) { omitZeros(r.Object) },
 			}
 			b.ReportAllocs()

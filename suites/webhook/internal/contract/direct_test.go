@@ -64,7 +64,7 @@ func directBugs() []Bug {
 		{Rule: "preserves.unknown-fields", Name: "removes unknown fields",
 			Level: reports.LevelNote,
 			Key:   "mutate.example.com dropped-field", Want: "removes an unknown field",
-			Replace: []string{Widgets, Widgets + ", " + Pods}, Admitted: Widget + "\n---\n" + Pod,
+			Rules: Widgets + ", " + Pods, Admitted: Widget + "\n---\n" + Pod,
 			Mutate: func(r *Review) {
 				if r.Get("gatehouseUnknown") != nil && (!r.IsFixed || r.Kind.Kind == "Widget") {
 					r.Object = edit.Without(r.Object, "gatehouseUnknown")
@@ -78,7 +78,7 @@ func directBugs() []Bug {
 			}},
 		{Rule: "time.half-timeout", Name: "handles one request at a time",
 			Key: "validate.example.com concurrent", Want: "more than half of the timeout of 1s",
-			Replace: []string{"sideEffects:", "timeoutSeconds: 1\n  sideEffects:"}, Fix: []string{"timeoutSeconds: 1", "timeoutSeconds: 30"},
+			Fields: "timeoutSeconds: 1", Fix: func(f *Bug) { f.Fields = "timeoutSeconds: 30" },
 			Validate: func(r *Review) {
 				lock, _ := r.Shared.LoadOrStore("lock", &sync.Mutex{})
 				lock.(*sync.Mutex).Lock()
@@ -107,7 +107,7 @@ func TestJoinedStringMayVary(t *testing.T) {
 		"its own result":  func(r *Review) bool { return r.Get("metadata", "annotations", "defaults") != nil },
 		"after the other": func(r *Review) bool { return r.Get("metadata", "labels") != nil },
 	} {
-		f := Bug{Bare: "the defaulter would reinvoke it", Replace: []string{"IfNeeded", "Never"}}
+		f := Bug{Bare: "the defaulter would reinvoke it", Reinvocation: "Never"}
 		f.Mutate = func(r *Review) {
 			text := "cpu,memory"
 			isFirstOfItsKind := isUnusual(r) && countReviews(r, "unusual") == 1

@@ -17,14 +17,14 @@ import (
 )
 
 func processBugs() []Bug {
-	noPermissions, permissions := []string{"cluster-admin", "view"}, []string{"name: view", "name: cluster-admin"}
+	grant := func(f *Bug) { f.Role = "cluster-admin" }
 	return []Bug{
 		{Rule: "process.starts", Name: "needs a permission to start",
 			Key: "start", Want: "is not allowed to GET /api/v1/nodes",
-			Replace: noPermissions, Fix: permissions, Serve: func(s *Server) { Must(listNodes(s)) }},
+			Role: "view", Fix: grant, Serve: func(s *Server) { Must(listNodes(s)) }},
 		{Rule: "process.permissions", Name: "needs a permission for reviews",
 			Key: "GET/nodes", Want: "is not allowed to GET /api/v1/nodes",
-			Replace: noPermissions, Fix: permissions, Validate: func(r *Review) { _ = listNodes(r.Server) }},
+			Role: "view", Fix: grant, Validate: func(r *Review) { _ = listNodes(r.Server) }},
 		{Rule: "endpoint.certificate", Name: "has a certificate that expires next week",
 			Key: "", Want: "expires on", Level: reports.LevelNote,
 			Serve: func(s *Server) { s.OwnCertificate("webhook.webhook.svc", 0, 7) }},
@@ -59,8 +59,8 @@ func processBugs() []Bug {
 			}},
 		{Rule: "process.starts", Name: "needs itself to start",
 			Key: "own-requests", Want: "match its own API requests",
-			Replace: []string{Widgets, Widgets + ", " + strings.Replace(Pods, "pods", "configmaps", 1)},
-			Fix:     []string{"sideEffects:", "failurePolicy: Ignore\n  sideEffects:"},
+			Rules: Widgets + ", " + Rule("CREATE", "v1", "configmaps"),
+			Fix:   func(f *Bug) { f.Fields = "failurePolicy: Ignore" },
 			Serve: func(s *Server) {
 				if err := createLock(s); !apierrors.IsAlreadyExists(err) {
 					Must(err)

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -42,24 +41,27 @@ func TestProjectWithoutABug(t *testing.T) {
 
 // untidyOperator adds to the project what published operators have. Nothing of it is a bug.
 func untidyOperator() Bug {
-	const frameSchema = `frame:
-                type: object
-                required: [material, width, parts]
-                properties:
-                  material: {type: string, enum: [wood, steel]}
-                  width: {type: integer}
-                  height: {type: integer}
-                  parts:
-                    type: array
-                    items:
-                      type: object
-                      required: [side]
-                      properties: {name: {type: string}, side: {type: string, enum: [left, right]}}
-              lid:`
-	const frame = "frame: {material: wood, width: 2, parts: [{side: left}, {name: handle, side: right}]}, size:"
+	const frameSchema = `
+properties:
+  spec:
+    properties:
+      frame:
+        type: object
+        required: [material, width, parts]
+        properties:
+          material: {type: string, enum: [wood, steel]}
+          width: {type: integer}
+          height: {type: integer}
+          parts:
+            type: array
+            items:
+              type: object
+              required: [side]
+              properties: {name: {type: string}, side: {type: string, enum: [left, right]}}`
+	const frame = "{spec: {frame: {material: wood, width: 2, parts: [{side: left}, {name: handle, side: right}]}}}"
 	return Bug{
-		Name: "an untidy operator", Replace: []string{"lid:", frameSchema},
-		Admitted: strings.Replace(Widget, "size:", frame, 1),
+		Name: "an untidy operator", Schema: frameSchema,
+		Admitted: With(Widget, frame),
 		Mutate:   defaultFrame, Validate: func(r *Review) { r.Log("validated " + r.Name) },
 		Serve: func(s *Server) { go reconcileLate(s) }, // ends with the process
 	}

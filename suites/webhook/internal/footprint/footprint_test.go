@@ -63,17 +63,19 @@ func TestScope(t *testing.T) {
 		unlimited = "the namespaceSelector does not limit cluster-scoped objects other than namespaces"
 		none      = "none on this API server"
 	)
-	edited := func(resources, from, to string) string { return strings.Replace(rules(resources), from, to, 1) }
+	rule := func(apiVersion, resources, scope string) string {
+		return "rules: [" + checktest.With(checktest.Rule("*", apiVersion, resources), "{scope: '"+scope+"'}") + "], "
+	}
 	served := checktest.Start(t, checktest.NewProject(t, configuration(rules("pods")))).API.Resources()
 	for name, test := range map[string]struct{ fields, resources, namespaces string }{
 		"nodes":      {rules("nodes") + labeled, "nodes (core)", unlimited},
 		"namespaces": {rules("namespaces") + labeled, "namespaces (core)", "all namespaces with the label a=b"},
 		"a wildcard": {rules(`"*"`) + labeled, "all resources (core)", "all namespaces with the label a=b; " + unlimited},
 		"a wildcard with a scope": {
-			edited(`"*"`, "{", "{scope: Namespaced, "), "all resources (core)", "all namespaces",
+			rule("v1", "*", "Namespaced"), "all resources (core)", "all namespaces",
 		},
 		"an unknown CRD": {
-			edited("stores", `""`, "example.com"), "stores (example.com)",
+			rule("example.com/v1", "stores", "*"), "stores (example.com)",
 			"all namespaces; cluster-scoped objects, if any",
 		},
 		"excluded names": {
@@ -92,10 +94,10 @@ func TestScope(t *testing.T) {
 			"depends on matchConditions, within all namespaces; depends on: request.namespace == 'a'",
 		},
 		"dead entries":      {rules("pods, pods/log, deployments, secret"), "pods (core)", "all namespaces"},
-		"the wrong scope":   {edited("pods", "{", "{scope: Cluster, "), none, "all namespaces"},
-		"the wrong version": {edited("pods", "v1", "v2"), none, "all namespaces"},
+		"the wrong scope":   {rule("v1", "pods", "Cluster"), none, "all namespaces"},
+		"the wrong version": {rule("v2", "pods", "*"), none, "all namespaces"},
 		"policies": {
-			edited("validatingadmissionpolicies", `""`, "admissionregistration.k8s.io"), none, "all namespaces",
+			rule("admissionregistration.k8s.io/v1", "validatingadmissionpolicies", "*"), none, "all namespaces",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package properties_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,8 +14,8 @@ import (
 )
 
 func bypassBugs() []Bug {
-	red, latest := strings.Replace(Widget, "green", "red", 1), strings.Replace(Pod, "web:v1", "web:latest", 1)
-	allOfPods := []string{Widgets, strings.NewReplacer("CREATE", "CREATE, UPDATE", "pods", "pods, pods/ephemeralcontainers").Replace(Pods)}
+	red, latest := With(Widget, "{spec: {color: red}}"), With(Pod, "{spec: {containers: [{name: web, image: 'web:latest'}]}}")
+	allOfPods := Rule("CREATE, UPDATE", "v1", "pods, pods/ephemeralcontainers")
 	return []Bug{
 		{Rule: "no-bypass", Name: "validates only new objects",
 			Key:    "validate.example.com update example.com/v1 Widget spec.color",
@@ -25,27 +26,28 @@ func bypassBugs() []Bug {
 			}},
 		{Rule: "no-bypass", Name: "does not match scale",
 			Key: "validate.example.com scale example.com/v1 Widget spec.replicas", Want: "kubectl scale",
-			Denied: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1), Fix: []string{"[widgets]", "[widgets, widgets/scale]"},
+			Denied:   With(Widget, "{spec: {replicas: 2}}"),
+			Fix:      func(f *Bug) { f.Rules = Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/scale") },
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(2), "no quorum") }},
 		{Rule: "no-bypass", Name: "does not match another version",
 			Key: "validate.example.com create-in-v2 example.com/v1 Widget", Want: "in version v2",
 			Denied:   red,
-			Replace:  slices.Concat(TwoVersions, []string{"sideEffects:", "matchPolicy: Exact\n  sideEffects:"}),
-			Fix:      []string{"Exact", "Equivalent"},
+			Fields:   "matchPolicy: Exact",
+			Fix:      func(f *Bug) { f.Fields = "matchPolicy: Equivalent" },
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "color") == "red", "not red") }},
 		{Rule: "no-bypass", Name: "ignores init containers",
 			Key:      "validate.example.com create-with-initContainers v1 Pod spec.containers",
 			Want:     "in an init container",
 			Admitted: Pod, Denied: latest,
-			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "initContainers") }},
+			Rules: allOfPods, Validate: func(r *Review) { denyLatest(r, "initContainers") }},
 		{Rule: "no-bypass", Name: "ignores ephemeral containers",
 			Key: "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
 			Admitted: Pod, Denied: latest,
-			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
+			Rules: allOfPods, Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
 		{Rule: "no-bypass", Name: "patches an ephemeral container, but not its denied image",
 			FailsCaseIfFixed: true,
 			Key:              "validate.example.com ephemeralcontainers v1 Pod spec.containers", Want: "kubectl debug",
-			Admitted: Pod, Denied: latest, Replace: allOfPods,
+			Admitted: Pod, Denied: latest, Rules: allOfPods,
 			Mutate: func(r *Review) {
 				if r.SubResource == "" {
 					return
@@ -66,15 +68,15 @@ func bypassBugs() []Bug {
 			HasNoCase: true,
 			Edit:      "spec.size: -1",
 			Key:       "validate.example.com Widget create", Want: "not called for CREATE",
-			Replace: []string{"CREATE, UPDATE", "UPDATE"}, Fix: []string{"[UPDATE", "[CREATE, UPDATE"},
+			Rules: Rule("UPDATE, DELETE", "example.com/v1", "widgets"), Fix: func(f *Bug) { f.Rules = Widgets },
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative") }},
 		{Rule: "no-bypass", Name: "checks only the first container",
 			Key:  "validate.example.com create-with-second-container v1 Pod spec.containers",
 			Want: "in a second container", Admitted: Pod, Denied: latest,
-			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "containers", edit.Index(1)) }},
+			Rules: allOfPods, Validate: func(r *Review) { denyLatest(r, "containers", edit.Index(1)) }},
 		{Rule: "no-bypass", Name: "checks only the last container",
 			Key:  "validate.example.com create-with-first-container v1 Pod spec.containers",
-			Want: "the first of two containers", Admitted: Pod, Denied: latest, Replace: allOfPods,
+			Want: "the first of two containers", Admitted: Pod, Denied: latest, Rules: allOfPods,
 			Validate: func(r *Review) {
 				if r.Get("spec", "containers", edit.Index(1)) == nil {
 					denyLatest(r, "none")
@@ -90,7 +92,7 @@ func bypassBugs() []Bug {
 func TestAllBypassesInOneRun(t *testing.T) {
 	t.Parallel()
 	f := Named(bypassBugs(), "ignores init containers")
-	f.Replace = append(f.Replace, "IfNeeded", "Never")
+	f.Reinvocation = "Never"
 	f.Mutate = func(r *Review) {
 		r.Set(string(r.Operation), "metadata", "annotations", "seen")
 		if r.Operation == "CREATE" {
@@ -115,7 +117,7 @@ func TestAllBypassesInOneRun(t *testing.T) {
 // TestInjectorNeedsNoUpdates tests that a mutating webhook may deny the new pods that it cannot change.
 func TestInjectorNeedsNoUpdates(t *testing.T) {
 	t.Parallel()
-	injector := Bug{Rule: "no-bypass.generated", Replace: ForPods, Admitted: Pod, Edit: `metadata.labels.a: "b"`}
+	injector := Bug{Rule: "no-bypass.generated", Rules: Pods, Admitted: Pod, Edit: `metadata.labels.a: "b"`}
 	injector.Mutate = func(r *Review) {
 		r.DenyIf(r.Get("metadata", "annotations") != nil || r.Get("metadata", "labels") != nil, "cannot inject")
 	}
@@ -127,11 +129,11 @@ func TestInjectorNeedsNoUpdates(t *testing.T) {
 func TestInjectorThatDeniesNewPods(t *testing.T) {
 	t.Parallel()
 	const failure = ""
-	annotated := strings.Replace(Pod, "name: web}", "name: web, annotations: {threads: bad}}", 1)
+	annotated := With(Pod, "{metadata: {annotations: {threads: bad}}}")
 	inject := func(r *Review) {
 		r.DenyIf(r.Operation == "CREATE" && strings.Contains(fmt.Sprint(r.Object), "bad"), "cannot inject")
 	}
-	withUpdates := []string{Widgets, strings.Replace(Pods, "CREATE", "CREATE, UPDATE", 1)}
+	withUpdates := Rule("CREATE, UPDATE", "v1", "pods")
 	for name, test := range map[string]struct {
 		Bug
 		want reports.Level
@@ -139,15 +141,16 @@ func TestInjectorThatDeniesNewPods(t *testing.T) {
 	}{
 		"annotation": {Bug{Denied: annotated, Mutate: inject}, reports.LevelWarning, "in a validating webhook"},
 		"label": {
-			Bug{Denied: strings.Replace(annotated, "annotations", "labels", 1), Mutate: inject}, failure, "in a validating webhook",
+			Bug{Denied: With(Pod, "{metadata: {labels: {threads: bad}}}"), Mutate: inject}, failure, "in a validating webhook",
 		},
-		"image":         {Bug{Denied: strings.Replace(Pod, "v1\"", "bad\"", 1), Mutate: inject}, failure, "in a validating webhook"},
+		"image":         {Bug{Denied: With(Pod, "{spec: {containers: [{name: web, image: 'web:bad'}]}}"), Mutate: inject}, failure, "in a validating webhook"},
 		"both webhooks": {Bug{Denied: annotated, Mutate: inject, Validate: inject}, failure, "in a validating webhook"},
-		"updates":       {Bug{Denied: annotated, Mutate: inject, Replace: withUpdates}, failure, "for UPDATE too"},
+		"updates":       {Bug{Denied: annotated, Mutate: inject, Rules: withUpdates}, failure, "for UPDATE too"},
 		"validating":    {Bug{Denied: annotated, Validate: inject}, failure, "match UPDATE"},
 	} {
 		f := test.Bug
-		f.Rule, f.Admitted, f.Replace = "no-bypass", Pod, append(f.Replace, ForPods...)
+		f.Rule, f.Admitted, f.Rules = "no-bypass", Pod, cmp.Or(f.Rules, Pods)
+		f.Bare = onlyPods
 		found := f.Run(t, Options{}).Findings
 		isWrong := func(got check.Finding) bool { return got.Level != test.want || !strings.Contains(got.Fix, test.fix) }
 		if len(found) == 0 || slices.ContainsFunc(found, isWrong) {

@@ -1,8 +1,6 @@
 package properties_test
 
 import (
-	"slices"
-
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
@@ -24,7 +22,7 @@ func consistentBugs() []Bug {
 			}},
 		{Rule: "consistent", Name: "is stricter in another version",
 			Key: "validate.example.com create-in-v2", Want: "in another version",
-			Replace: slices.Concat(TwoVersions, []string{"apiVersions: [v1]", "apiVersions: [v1, v2]"}),
+			Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v1, example.com/v2", "widgets"),
 			Validate: func(r *Review) {
 				r.DenyIf(r.Kind.Version == "v2" && r.Get("spec", "color") != nil && !r.IsFixed, "no colors")
 			}},

@@ -40,7 +40,7 @@ func nearlyWaivedBugs() []Bug {
 		{Rule: "answers", Name: "crashes without a field that the validator needs, or for a value that it denies",
 			Edit: "-spec.tier",
 			Key:  "mutate.example.com create example.com/v1 Widget -spec.tier", Want: "the connection ends",
-			Admitted: strings.Replace(Widget, "size: 3", "tier: premium", 1),
+			Admitted: With(Widget, "{spec: {size: null, tier: premium}}"),
 			Mutate: func(r *Review) {
 				r.CrashIf(r.Get("spec", "color") != nil && r.Get("spec", "tier") == nil)
 				if r.Get("spec", "tier") == generate.Word {
@@ -50,8 +50,8 @@ func nearlyWaivedBugs() []Bug {
 		{Rule: "answers", Name: "crashes for a second item, which needs a default too",
 			Edit: `spec.ports: [{"name":"web"},{"name":"user-web"}]`,
 			Key:  "mutate.example.com create example.com/v1 Widget spec.ports", Want: "the connection ends",
-			Replace:  []string{"properties: {name: {type: string}}", "required: [kind], properties: {name: {type: string}, kind: {type: string}}"},
-			Admitted: strings.Replace(Widget, "size: 3", "ports: [{name: web}]", 1),
+			Spec:     "ports: {items: {required: [kind], properties: {kind: {type: string}}}}",
+			Admitted: With(Widget, "{spec: {size: null, ports: [{name: web}]}}"),
 			Mutate: func(r *Review) {
 				ports, _ := r.Get("spec", "ports").([]any)
 				r.CrashIf(len(ports) > 1)
@@ -62,7 +62,7 @@ func nearlyWaivedBugs() []Bug {
 		{Rule: "answers", Name: "crashes for a pod without labels, or only without an image",
 			Edit: "-metadata.labels.a",
 			Key:  "mutate.example.com create v1 Pod -metadata.labels", Want: "the connection ends",
-			Replace: ForPods, Admitted: strings.Replace(Pod, "name: web}", "name: web, labels: {a: b}}", 1), Inputs: 100,
+			Rules: Pods, Admitted: With(Pod, "{metadata: {labels: {a: b}}}"), Inputs: 100,
 			Mutate: func(r *Review) {
 				r.CrashIf(r.Get("metadata", "labels") == nil)
 				if r.Get("spec", "containers", edit.Index(0), "image") == nil {
@@ -112,7 +112,7 @@ func nearlyWaivedBugs() []Bug {
 			Edit:             "-spec.color",
 			Key:              "validate.example.com create example.com/v1 Widget -spec.color", Want: "an exception: no color",
 			Serve: func(*Server) {},
-			Cases: "{name: red, create: " + strings.Replace(Widget, "green", "red", 1) + ", expect: {denied: color}}",
+			Cases: "{name: red, create: " + With(Widget, "{spec: {color: red}}") + ", expect: {denied: color}}",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "color") == "red", "wrong color")
 				if (r.Operation == "CREATE" && r.Get("spec", "color") == nil) || (r.IsFixed && !r.Response.Allowed) {
@@ -124,7 +124,7 @@ func nearlyWaivedBugs() []Bug {
 			FailsCaseIfFixed: true,
 			Edit:             "spec.size: -1",
 			Key:              "mutate.example.com create example.com/v1 Widget spec.size", Want: "spec.replicas",
-			Replace: []string{"replicas: {type: integer}", "replicas: {type: integer, minimum: 0}"},
+			Spec: "replicas: {minimum: 0}",
 			Mutate: func(r *Review) {
 				if size := r.Get("spec", "size"); size != nil && r.Get("spec", "replicas") == nil {
 					r.Set(size, "spec", "replicas")
@@ -134,7 +134,7 @@ func nearlyWaivedBugs() []Bug {
 		{Rule: "valid-result", Name: "has an invalid default for a required field",
 			Edit: "-spec.class",
 			Key:  "mutate.example.com create example.com/v1 Widget -spec.class", Want: "Unsupported value",
-			Admitted: strings.Replace(Widget, "size: 3", "class: fancy", 1),
+			Admitted: With(Widget, "{spec: {size: null, class: fancy}}"),
 			Mutate: func(r *Review) {
 				if r.Get("spec", "color") != nil && r.Get("spec", "class") == nil && !r.IsFixed {
 					r.Set("plane", "spec", "class")
@@ -144,7 +144,7 @@ func nearlyWaivedBugs() []Bug {
 			FailsCaseIfFixed: true,
 			Edit:             "-spec.size",
 			Key:              "mutate.example.com create example.com/v1 Widget -spec.size", Want: "the size is too small",
-			Admitted: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1),
+			Admitted: With(Widget, "{spec: {replicas: 2}}"),
 			Mutate: func(r *Review) {
 				if r.Get("spec", "color") != nil && r.Get("spec", "size") == nil {
 					r.Set(map[bool]int64{false: -1, true: 1}[r.IsFixed], "spec", "size")
@@ -157,7 +157,7 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "preserves", Name: "moves a value in a struct, or removes nothing",
 			Key: "mutate.example.com Pod spec.securityContext.runAsUser", Want: "the patch removes", Inputs: 1,
-			Replace: ForPods, Admitted: strings.Replace(Pod, "spec: {", "spec: {securityContext: {runAsUser: 1}, ", 1),
+			Rules: Pods, Admitted: With(Pod, "{spec: {securityContext: {runAsUser: 1}}}"),
 			Mutate: func(r *Review) {
 				r.Set(int64(1), "spec", "securityContext", "runAsGroup")
 				if !r.IsFixed {
@@ -174,7 +174,8 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "preserves", Name: "records the user, and removes a field beside that",
 			Key: "mutate.example.com Widget spec.size", Want: "removes spec.size",
-			Replace: []string{"color: {", "username: {"}, Admitted: strings.Replace(Widget, "color", "username", 1),
+			Spec:     "color: null, username: {type: string, minLength: 1}",
+			Admitted: With(Widget, "{spec: {color: null, username: green}}"),
 			Mutate: func(r *Review) {
 				r.Set(r.UserInfo.Username, "spec", "username")
 				if !r.IsFixed {
@@ -192,7 +193,7 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "order.result", Name: "adds a token, and is not called again",
 			Key: "mutate.example.com create-before-peer", Want: "spec.containers[1].workingDir", Admitted: Pod,
-			Replace: []string{Widgets, Pods, "IfNeeded", "Never"}, Fix: []string{"Never", "IfNeeded"},
+			Rules: Pods, Reinvocation: "Never", Fix: func(f *Bug) { f.Reinvocation = "IfNeeded" },
 			Mutate: func(r *Review) {
 				r.Set(rand.Text(), "metadata", "labels", "token")
 				for i := range r.Get("spec", "containers").([]any) {
@@ -207,17 +208,17 @@ func nearlyWaivedBugs() []Bug {
 			}},
 		{Rule: "harmless-update", Name: "gets only updates, and denies all, or only invalid ones",
 			Key: "validate.example.com update-annotation example.com/v1 Widget", Want: "only adds an annotation",
-			Replace:  []string{"CREATE, UPDATE, DELETE", "UPDATE"},
+			Rules:    Rule("UPDATE", "example.com/v1", "widgets"),
 			Validate: func(r *Review) { r.DenyIf(!r.IsFixed || r.Get("spec", "size") == int64(-1), "spec.size is wrong") }},
 		{Rule: "harmless-update", Name: "denies the status only to its own service account", Level: reports.LevelNote,
 			Key: "validate.example.com status-by-account example.com/v1 Widget", Want: "own service account may not",
-			Replace: []string{"[widgets]", "[widgets, widgets/status]"},
+			Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/status"),
 			Validate: func(r *Review) {
 				r.DenyIf(strings.HasPrefix(r.UserInfo.Username, "system:serviceaccount:") && !r.IsFixed, "only people")
 			}},
 		{Rule: "removable.older", Name: "denies a case with the code 400, also while it is deleted",
 			Key: "validate.example.com Widget finalize", Want: "not red",
-			Denied: strings.Replace(Widget, "green", "red", 1),
+			Denied: With(Widget, "{spec: {color: red}}"),
 			Validate: func(r *Review) {
 				isRed := r.Get("spec", "color") == "red" && !(r.IsDeleting() && r.IsFixed)
 				r.DenyIf(isRed || r.Get("spec", "size") == int64(-1), "not red")
@@ -242,7 +243,7 @@ func nearlyWaivedBugs() []Bug {
 		{Rule: "valid-result", Name: "adds a volume to a list that only pods with a token have",
 			Edit: "spec.automountServiceAccountToken: false",
 			Key:  "mutate.example.com create v1 Pod spec.automountServiceAccountToken", Want: "/spec/volumes/-",
-			Replace: ForPods, Admitted: strings.Replace(Pod, "spec: {", "spec: {automountServiceAccountToken: true, ", 1),
+			Rules: Pods, Admitted: With(Pod, "{spec: {automountServiceAccountToken: true}}"),
 			Inputs: 100,
 			Mutate: func(r *Review) {
 				if (r.Get("spec", "volumes") == nil && r.IsFixed) || r.Get("spec", "initContainers") != nil {

@@ -11,7 +11,7 @@ import (
 // TestNoRuleGivesUpSilently has an object of the user that a rule cannot check, and one that it can.
 func TestNoRuleGivesUpSilently(t *testing.T) {
 	t.Parallel()
-	red := strings.NewReplacer("green", "red", "small", "red").Replace(Widget)
+	red := With(Widget, "{metadata: {name: red}, spec: {color: red}}")
 	isRed := func(r *Review) bool { return r.Get("spec", "color") == "red" }
 	denyRed := func(r *Review) {
 		r.DenyIf(isRed(r), "not red")
@@ -40,7 +40,7 @@ func TestNoRuleGivesUpSilently(t *testing.T) {
 func TestLimitOfAProbeIsANote(t *testing.T) {
 	t.Parallel()
 	summary := Bug{
-		Rule: "order", Setup: strings.NewReplacer("green", "red", "small", "red").Replace(Widget),
+		Rule: "order", Setup: With(Widget, "{metadata: {name: red}, spec: {color: red}}"),
 		Validate: func(r *Review) {
 			r.DenyIf(r.Get("spec", "color") == "red" && r.Get("metadata", "labels") != nil, "no labels")
 		},

@@ -2,7 +2,6 @@ package properties_test
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
@@ -19,14 +18,14 @@ func harmlessBugs() []Bug {
 			}},
 		{Rule: "harmless-update", Name: "denies the status to all, or only to users",
 			Key: "validate.example.com status example.com/v1 Widget", Want: "controller writes the status",
-			Replace: []string{"[widgets]", "[widgets, widgets/status]"},
+			Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/status"),
 			Validate: func(r *Review) {
 				isController := r.UserInfo.Username == "system:serviceaccount:webhook:default"
 				r.DenyIf(r.SubResource == "status" && !(isController && r.IsFixed), "only the controller writes the status")
 			}},
 		{Rule: "harmless-update", Name: "takes a Scale for a widget without a color",
 			Key: "validate.example.com scale example.com/v1 Widget", Want: "scaling to the same number",
-			Replace: []string{"[widgets]", "[widgets, widgets/scale]"}, Admitted: strings.Replace(Widget, "size", "replicas", 1),
+			Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/scale"), Admitted: With(Widget, "{spec: {size: null, replicas: 3}}"),
 			Validate: func(r *Review) { r.DenyIf(r.SubResource == "scale" && !r.IsFixed, "the color is missing") }},
 		{Rule: "harmless-update", Name: "moves a field, and denies objects with both",
 			Key: "mutate.example.com apply example.com/v1 Widget", Want: "of size and replicas",
@@ -40,7 +39,7 @@ func harmlessBugs() []Bug {
 		{Rule: "harmless-update", Name: "cannot decode a Binding, or denies it on purpose",
 			FailsCaseIfFixed: true,
 			Key:              "validate.example.com binding v1 Pod", Want: "each request for binding with the code 400",
-			Replace: []string{Widgets, strings.Replace(Pods, "[pods]", "[pods, pods/binding]", 1)}, Admitted: Pod,
+			Rules: Rule("CREATE", "v1", "pods, pods/binding"), Admitted: Pod,
 			Validate: func(r *Review) {
 				if r.Kind.Kind != "Pod" {
 					r.DenyWith(map[bool]int32{false: http.StatusBadRequest, true: http.StatusForbidden}[r.IsFixed], "no pod")

@@ -42,7 +42,7 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "removes the tolerations of the API server, and counts that",
 			Key: "mutate.example.com create-result metadata.labels.seen v1 Pod", Want: "seen",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				r.Object = edit.Without(r.Object, "spec", "tolerations")
 				if seen, _ := r.Get("metadata", "labels", "seen").(string); !r.IsFixed {
@@ -51,8 +51,8 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "adds a sidecar each time",
 			Key: "mutate.example.com create-result v1 Pod", Want: "Duplicate value",
-			Level:   reports.LevelWarning,
-			Replace: slices.Concat(ForPods, []string{"IfNeeded", "Never"}), Admitted: Pod,
+			Level: reports.LevelWarning,
+			Rules: Pods, Reinvocation: "Never", Admitted: Pod,
 			Mutate: func(r *Review) {
 				containers := r.Get("spec", "containers").([]any)
 				if !edit.HasItemLike(containers, sidecar()) || !r.IsFixed {
@@ -61,7 +61,7 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "looks for its sidecar only at the end",
 			Key: "mutate.example.com create-result-with-peers v1 Pod", Want: "Duplicate value",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				containers, _ := r.Get("spec", "containers").([]any)
 				searched := containers
@@ -74,8 +74,8 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "looks for its native sidecar only at the start, or moves it there",
 			Key: "mutate.example.com create-result-with-peers v1 Pod", Want: "Duplicate value",
-			Level:   reports.LevelWarning,
-			Replace: slices.Concat(ForPods, []string{"IfNeeded", "Never"}), Admitted: Pod,
+			Level: reports.LevelWarning,
+			Rules: Pods, Reinvocation: "Never", Admitted: Pod,
 			Mutate: func(r *Review) {
 				containers, _ := r.Get("spec", "initContainers").([]any)
 				i := slices.IndexFunc(containers, func(c any) bool { return edit.Get(c, "name") == "logs" })
@@ -88,11 +88,11 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "adds a variable to all containers unless the first one has it",
 			Key: "mutate.example.com create-result-with-peers spec.containers.env v1 Pod", Want: `"name":"AGENT"`,
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: addVariable},
 		{Rule: "idempotent", Name: "adds a variable again, which its validator denies",
 			Key: "mutate.example.com create-result-with-peers spec.containers.env v1 Pod", Want: "duplicate variable",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: addVariable,
 			Validate: func(r *Review) {
 				for _, c := range itemsOf(r.Get("spec", "containers")) {
@@ -101,7 +101,7 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "extends an option of all containers unless the first one has it",
 			Key: "mutate.example.com create-result-with-peers spec.containers.workingDir v1 Pod", Want: ":agent:agent",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				dir := func(c object) string { return fmt.Sprint(cmp.Or(c["workingDir"], "/")) }
 				changeContainersOnce(r, func(c object) bool { return strings.HasSuffix(dir(c), ":agent") },
@@ -110,7 +110,7 @@ func idempotentBugs() []Bug {
 		{Rule: "idempotent", Name: "uses a name that is set later",
 			Key:      "mutate.example.com create-result spec.ports example.com/v1 Widget",
 			Want:     "spec.ports gets an item",
-			Admitted: strings.Replace(Widget, "name: small", "generateName: small-", 1),
+			Admitted: With(Widget, "{metadata: {name: null, generateName: small-}}"),
 			Mutate: func(r *Review) {
 				port := object{"name": fmt.Sprint("for-", r.Get("metadata", "name") != nil && !r.IsFixed)}
 				ports, _ := r.Get("spec", "ports").([]any)
@@ -129,7 +129,7 @@ func idempotentBugs() []Bug {
 			}},
 		{Rule: "idempotent", Name: "denies its own label",
 			Key: "mutate.example.com create-result example.com/v1 Widget", Want: "the label is reserved",
-			Replace: []string{"IfNeeded", "Never"}, // or the sample is denied after the defaulter
+			Reinvocation: "Never", // or the sample is denied after the defaulter
 			Mutate: func(r *Review) {
 				r.DenyIf(r.Get("metadata", "labels", "seen") != nil && !r.IsFixed, "the label is reserved")
 				r.Set("yes", "metadata", "labels", "seen")
@@ -194,8 +194,8 @@ func TestInjectorMayReactToOtherContainers(t *testing.T) {
 			}
 		},
 	} {
-		sample := strings.Replace(Pod, "spec: {", "spec: {volumes: [{name: logs}], ", 1)
-		f := Bug{Rule: "idempotent", Replace: ForPods, Admitted: sample, Mutate: func(r *Review) {
+		sample := With(Pod, "{spec: {volumes: [{name: logs}]}}")
+		f := Bug{Rule: "idempotent", Rules: Pods, Admitted: sample, Bare: onlyPods, Mutate: func(r *Review) {
 			containers := itemsOf(r.Get("spec", "containers"))
 			if !edit.HasItemLike(containers, sidecar()) {
 				containers = append(containers, sidecar())
@@ -213,7 +213,7 @@ func TestReinvocationHasNoGeneratedName(t *testing.T) {
 	t.Parallel()
 	const failure = ""
 	for want, addsSidecarTwice := range map[reports.Level]bool{reports.LevelWarning: false, failure: true} {
-		f := Bug{Rule: "idempotent", Replace: ForPods, Admitted: strings.Replace(Pod, "name: web}", "generateName: web-}", 1)}
+		f := Bug{Rule: "idempotent", Rules: Pods, Admitted: With(Pod, "{metadata: {name: null, generateName: web-}}")}
 		f.Mutate = func(r *Review) {
 			r.Set("yes", "metadata", "annotations", "seen")
 			if r.Name != "" {
@@ -258,8 +258,8 @@ func TestKeysDependOnlyOnTheResult(t *testing.T) {
 	}
 	want := []string{"metadata.annotations v1 Pod", "metadata.annotations v1 Pod#2", "spec.containers.env v1 Pod"}
 	for _, patch := range patches {
-		f := Bug{Rule: "idempotent", Bare: "it has no widgets", Replace: ForPods}
-		f.Admitted = strings.Replace(Pod, "image:", "env: [{name: A, value: of-A}, {name: B, value: of-B}], image:", 1)
+		f := Bug{Rule: "idempotent", Bare: "it has no widgets", Rules: Pods}
+		f.Admitted = podWith("env: [{name: A, value: of-A}, {name: B, value: of-B}]")
 		f.Mutate = func(r *Review) {
 			if r.Get("metadata", "annotations") == nil {
 				r.Set("yes", "metadata", "annotations", "seen")

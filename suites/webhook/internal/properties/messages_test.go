@@ -10,7 +10,7 @@ func messageBugs() []Bug {
 	return []Bug{
 		{Rule: "messages.secrets", Name: "repeats a password",
 			Key: "validate.example.com value", Want: "data[password]",
-			Replace: []string{Widgets, strings.Replace(Pods, "pods", "secrets", 1)},
+			Rules: Rule("CREATE", "v1", "secrets"),
 			Validate: func(r *Review) {
 				if password, ok := r.Get("data", "password").(string); ok && !r.IsFixed {
 					r.Response.Warnings = []string{"found " + password}
@@ -25,7 +25,7 @@ func messageBugs() []Bug {
 			}},
 		{Rule: "messages.secrets", Name: "repeats a password, or only a name that contains a value",
 			Key: "validate.example.com value", Want: "data[word]",
-			Replace: []string{Widgets, strings.Replace(Pods, "pods", "secrets", 1)}, IsIdleIfFixed: true,
+			Rules: Rule("CREATE", "v1", "secrets"), IsIdleIfFixed: true,
 			Admitted: "{apiVersion: v1, kind: Secret, metadata: {name: postgres-login}, " +
 				"stringData: {user: postgres, word: postgres123}}",
 			Validate: func(r *Review) {

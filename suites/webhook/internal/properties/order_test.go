@@ -3,7 +3,6 @@ package properties_test
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
@@ -21,7 +20,7 @@ func orderBugs() []Bug {
 			}},
 		{Rule: "order", Name: "denies changes after its own, beside a validator that denies init containers",
 			Key: "mutate.example.com create-before-peer", Want: "called again after Gatehouse's",
-			Admitted: Pod, Replace: ForPods,
+			Admitted: Pod, Rules: Pods,
 			Mutate: func(r *Review) {
 				labels, _ := r.Get("metadata", "labels").(object)
 				r.DenyIf(labels["was-alone"] == "true" && len(labels) > 1 && !r.IsFixed, "somebody has added a label")
@@ -31,7 +30,7 @@ func orderBugs() []Bug {
 		{Rule: "order.result", Name: "is not called again",
 			Key: "mutate.example.com create-before-peer", Want: "spec.containers[1].workingDir",
 			Admitted: Pod,
-			Replace:  []string{Widgets, Pods, "IfNeeded", "Never"}, Fix: []string{"Never", "IfNeeded"},
+			Rules:    Pods, Reinvocation: "Never", Fix: func(f *Bug) { f.Reinvocation = "IfNeeded" },
 			Mutate: func(r *Review) {
 				for i := range r.Get("spec", "containers").([]any) {
 					r.Set("/work", "spec", "containers", edit.Index(i), "workingDir")
@@ -39,16 +38,16 @@ func orderBugs() []Bug {
 			}},
 		{Rule: "order.result", Name: "counts the containers",
 			Key: "mutate.example.com create-before-peer", Want: "spec.hostname changes",
-			Admitted: strings.Replace(Pod, "image:", unsorted+", image:", 1),
-			Replace:  []string{Widgets, Pods, "IfNeeded", "Never"},
+			Admitted: podWith(unsorted),
+			Rules:    Pods, Reinvocation: "Never",
 			Mutate: func(r *Review) {
 				count := strconv.Itoa(len(r.Get("spec", "containers").([]any)))
 				r.Set(map[bool]string{false: count, true: "web"}[r.IsFixed], "spec", "hostname")
 			}},
 		{Rule: "order.result", Name: "reorders the user's list, or only its own items",
 			Key: "mutate.example.com create-before-peer", Want: "spec.ports changes",
-			Admitted: strings.Replace(Widget, "size: 3", "size: 3, ports: [{name: b}, {name: a}]", 1),
-			Replace:  []string{"IfNeeded", "Never"}, Bare: "the finding names the first webhook with a patch",
+			Admitted:     With(Widget, "{spec: {ports: [{name: b}, {name: a}]}}"),
+			Reinvocation: "Never", Bare: "the finding names the first webhook with a patch",
 			Mutate: func(r *Review) {
 				users, _ := r.Get("spec", "ports").([]any)
 				own := []any{object{"name": "c"}, object{"name": "d"}}

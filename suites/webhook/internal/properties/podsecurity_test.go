@@ -2,7 +2,6 @@ package properties_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -15,7 +14,7 @@ func podSecurityBugs() []Bug {
 	return []Bug{
 		{Rule: "valid-result.pod-security", Name: "drops the capability all instead of ALL",
 			Key: "mutate.example.com capabilities_restricted", Want: `"logs" must set securityContext.capabilities.drop`,
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				name := "all"
 				if r.IsFixed {
@@ -51,27 +50,29 @@ func TestPodSecurity(t *testing.T) {
   volumes: [{name: a, hostPath: {path: /}}, {name: b, nfs: {server: a, path: /}}],
   initContainers: [{name: first, image: a, securityContext: {privileged: true}}],
   containers: [{name: web, image: a, ports: [{containerPort: 80, hostPort: 80}]}]}}`
-		restricted = `{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: a,
-  securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}, allowPrivilegeEscalation: false,
-    capabilities: {drop: [ALL]}}}]}}`
 		deployment = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {a: b}},
   template: {metadata: {labels: {a: b}}, spec: {containers: [{name: web, image: web}]}}}}`
 	)
+	restricted := func(dropped string) string {
+		return podWith("securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}, " +
+			"allowPrivilegeEscalation: false, capabilities: {drop: [" + dropped + "]}}")
+	}
 	with := func(context any) func(*Review) { return func(r *Review) { inject(r, context) } }
 	netAdmin := edit.With(dropping("ALL"), []any{"NET_ADMIN"}, "capabilities", "add")
-	withUser := strings.Replace(Pod, "spec: {", "spec: {securityContext: {runAsUser: 7}, ", 1)
+	withUser := With(Pod, "{spec: {securityContext: {runAsUser: 7}}}")
 	for name, test := range map[string]struct {
 		sample string
 		mutate func(*Review)
 		want   []string
 	}{
-		"no settings":       {Pod, with(object{}), []string{"allowPrivilegeEscalation", "capabilities_restricted"}},
-		"both levels":       {Pod, with(netAdmin), []string{"capabilities_baseline", "capabilities_restricted"}},
-		"a privileged pod":  {privileged, with(dropping("all")), []string{"capabilities_restricted"}},
-		"nothing inherited": {restricted, with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"}},
+		"no settings":      {Pod, with(object{}), []string{"allowPrivilegeEscalation", "capabilities_restricted"}},
+		"both levels":      {Pod, with(netAdmin), []string{"capabilities_baseline", "capabilities_restricted"}},
+		"a privileged pod": {privileged, with(dropping("all")), []string{"capabilities_restricted"}},
+		"nothing inherited": {
+			restricted("ALL"), with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"},
+		},
 		"nothing inherited after hardening": {
-			strings.Replace(restricted, "[ALL]", "[]", 1), with(dropping("ALL")),
-			[]string{"runAsNonRoot", "seccompProfile_restricted"},
+			restricted(""), with(dropping("ALL")), []string{"runAsNonRoot", "seccompProfile_restricted"},
 		},
 		"a template": {deployment, with(dropping("all")), []string{"capabilities_restricted"}},
 		"copied settings": {privileged, func(r *Review) {
@@ -86,9 +87,11 @@ func TestPodSecurity(t *testing.T) {
 			inject(r, object{})
 		}, []string{"not-restricted"}},
 	} {
-		f := Bug{Rule: "valid-result.pod-security", Replace: ForPods, Admitted: test.sample, Mutate: test.mutate}
+		f := Bug{
+			Rule: "valid-result.pod-security", Rules: Pods, Admitted: test.sample, Mutate: test.mutate, Bare: onlyPods,
+		}
 		if test.sample == deployment {
-			f.Replace = []string{Widgets, strings.NewReplacer(`""`, "apps", "pods", "deployments").Replace(Pods)}
+			f.Rules = Rule("CREATE", "apps/v1", "deployments")
 		}
 		summary := f.Run(t, Options{})
 		var got []string
@@ -108,10 +111,7 @@ func TestEachWebhookIsBlamedForItsContainer(t *testing.T) {
 	t.Parallel()
 	f := Bug{
 		Rule: "valid-result.pod-security", Admitted: Pod,
-		Replace: []string{
-			Widgets, Pods,
-			"ValidatingWebhookConfiguration\nmetadata: {name: test", "MutatingWebhookConfiguration\nmetadata: {name: second",
-		},
+		Rules: Pods, IsValidateMutating: true,
 		Mutate: func(r *Review) { inject(r, dropping("all")) },
 		Validate: func(r *Review) {
 			r.Set([]any{object{"name": "first", "image": "a", "securityContext": dropping("all")}}, "spec", "initContainers")

@@ -14,7 +14,7 @@ func preservesBugs() []Bug {
 	return []Bug{
 		{Rule: "preserves", Name: "replaces a list",
 			Key: "mutate.example.com Widget spec.ports", Want: "the patch removes spec.ports[0]",
-			Admitted: strings.Replace(Widget, "size: 3", "ports: [{name: web}]", 1),
+			Admitted: With(Widget, "{spec: {size: null, ports: [{name: web}]}}"),
 			Mutate: func(r *Review) {
 				ports, _ := r.Get("spec", "ports").([]any)
 				if !r.IsFixed {
@@ -24,8 +24,8 @@ func preservesBugs() []Bug {
 			}},
 		{Rule: "preserves", Name: "replaces an item without a name, or gives it one",
 			Key: "mutate.example.com Widget spec.ports", Want: "the patch removes spec.ports[0]", Inputs: 10,
-			Replace:  []string{"{name: {type: string}}", "{name: {type: string}, port: {type: integer}}"},
-			Admitted: strings.Replace(Widget, "size: 3", "ports: [{port: 80}]", 1),
+			Spec:     "ports: {items: {properties: {port: {type: integer}}}}",
+			Admitted: With(Widget, "{spec: {size: null, ports: [{port: 80}]}}"),
 			Mutate: func(r *Review) {
 				first := edit.Path{"spec", "ports", edit.Index(0)}
 				if !r.IsFixed {
@@ -56,8 +56,8 @@ func preservesBugs() []Bug {
 		{Rule: "preserves", Name: "removes groups, or records those of the user",
 			FailsCaseIfFixed: true,
 			Key:              "mutate.example.com Widget spec.groups", Want: "removes spec.groups",
-			Replace:  []string{"color: {", "groups: {type: array, items: {type: string}}\n              username: {"},
-			Admitted: strings.Replace(Widget, "size: 3, color: green", "groups: [a]", 1),
+			Spec:     "color: null, groups: {type: array, items: {type: string}}, username: {type: string, minLength: 1}",
+			Admitted: With(Widget, "{spec: {size: null, color: null, groups: [a]}}"),
 			Mutate: func(r *Review) {
 				r.Object = edit.Without(r.Object, "spec", "groups")
 				if r.IsFixed {
@@ -82,7 +82,7 @@ func preservesBugs() []Bug {
 					r.Object = edit.Without(r.Object, "spec", "size")
 				}
 			}},
-		{Rule: "preserves.values", Name: "takes 0 for absent", Level: reports.LevelWarning, Replace: wideSchema(),
+		{Rule: "preserves.values", Name: "takes 0 for absent", Level: reports.LevelWarning, Spec: wideSchema(),
 			Edit: "spec.size: 0",
 			Key:  "mutate.example.com Widget spec.size zero", Want: "spec.size changes from 0 to 3",
 			Mutate: func(r *Review) {
@@ -92,7 +92,7 @@ func preservesBugs() []Bug {
 			}},
 		{Rule: "preserves.values", Name: "empties a text", Level: reports.LevelWarning, IsIdleIfFixed: true,
 			Key: "mutate.example.com Widget metadata.labels.team emptied", Want: `changes from "shop" to ""`,
-			Admitted: strings.Replace(Widget, "name: small", "name: small, labels: {team: shop}", 1),
+			Admitted: With(Widget, "{metadata: {labels: {team: shop}}}"),
 			Mutate: func(r *Review) {
 				if !r.IsFixed {
 					r.Set("", "metadata", "labels", "team")
@@ -101,14 +101,14 @@ func preservesBugs() []Bug {
 		{Rule: "preserves.values", Name: "empties a text that has a default", Level: reports.LevelWarning,
 			Key: "mutate.example.com Pod spec.restartPolicy emptied", Want: `from "Never" to "Always"`,
 			IsIdleIfFixed: true,
-			Replace:       ForPods, Admitted: strings.Replace(Pod, "spec: {", "spec: {restartPolicy: Never, ", 1),
+			Rules:         Pods, Admitted: With(Pod, "{spec: {restartPolicy: Never}}"),
 			Mutate: func(r *Review) {
 				if !r.IsFixed {
 					r.Set("", "spec", "restartPolicy")
 				}
 			}},
 		{Rule: "preserves.values", Name: "hides a variable", Level: reports.LevelWarning,
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Edit: `spec.containers[0].env: [{"name": "OPTIONS", "value": "gatehouse-value"}]`,
 			Key:  "mutate.example.com Pod spec.containers.env OPTIONS hidden", Want: "the patch defines it again",
 			Mutate: func(r *Review) {
@@ -124,7 +124,7 @@ func preservesBugs() []Bug {
 			}},
 		{Rule: "preserves", Name: "renames a key in two maps", Level: reports.LevelWarning, Inputs: 1,
 			Key: "mutate.example.com Pod spec.containers.resources.limits[example.com/old] moved", Want: "the same value",
-			Replace: ForPods, Admitted: strings.Replace(Pod, "image:", "resources: {limits: {example.com/old: 1}, requests: {example.com/old: 1}}, image:", 1),
+			Rules: Pods, Admitted: podWith("resources: {limits: {example.com/old: 1}, requests: {example.com/old: 1}}"),
 			Mutate: func(r *Review) {
 				for _, part := range []string{"limits", "requests"} {
 					path := edit.Path{"spec", "containers", edit.Index(0), "resources", part}
@@ -139,10 +139,10 @@ func preservesBugs() []Bug {
 
 // losesInPod returns a webhook that loses a field of the security context, and sets others to true and false.
 func losesInPod(field string) Bug {
-	const context = `securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsGroup: 0}, `
+	const context = `securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsGroup: 0}`
 	return Bug{Rule: "preserves", Name: "loses " + field, Inputs: 1,
 		Key: "mutate.example.com Pod spec.containers.securityContext." + field, Want: "the patch removes",
-		Replace: ForPods, Admitted: strings.Replace(Pod, "image:", context+"image:", 1),
+		Rules: Pods, Admitted: podWith(context),
 		Mutate: func(r *Review) {
 			r.Set(true, "spec", "shareProcessNamespace")
 			r.Set(false, "spec", "setHostnameAsFQDN")
@@ -153,19 +153,18 @@ func losesInPod(field string) Bug {
 }
 
 // wideSchema returns the replacement that gives widgets far more optional fields than a test has inputs.
-func wideSchema() []string {
-	var fields string
+func wideSchema() (fields string) {
 	for i := range 110 {
-		fields += fmt.Sprintf("field%d: {type: string}\n              ", i)
+		fields += fmt.Sprintf("field%d: {type: string}, ", i)
 	}
-	return []string{"size: {", fields + "size: {"}
+	return fields
 }
 
 func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
 	t.Parallel()
 	f := Bug{
-		Rule: "preserves", Replace: ForPods, Inputs: 1,
-		Admitted: strings.Replace(Pod, "spec: {", "spec: {hostname: a, evictionResponders: [{name: example.com/a}], ", 1),
+		Rule: "preserves", Rules: Pods, Inputs: 1,
+		Admitted: With(Pod, "{spec: {hostname: a, evictionResponders: [{name: example.com/a}]}}"),
 		Mutate: func(r *Review) {
 			r.Object = edit.Without(edit.Without(r.Object, "spec", "evictionResponders"), "spec", "hostname")
 		},
@@ -182,7 +181,7 @@ func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
 	SkipIfShort(t, "it sends many inputs")
 	t.Parallel()
 	f := Bug{
-		Rule: "preserves", Replace: ForPods, Inputs: 200, Admitted: Pod,
+		Rule: "preserves", Rules: Pods, Inputs: 200, Admitted: Pod,
 		Mutate: func(r *Review) {
 			r.Object = edit.Without(edit.Without(r.Object, "spec", "evictionResponders"), "spec", "hostnameOverride")
 			r.Object = edit.With(r.Object, "true", "metadata", "labels", "injected")
@@ -206,8 +205,8 @@ func TestInvalidEditHidesNoFailure(t *testing.T) {
 		"always":                {dropsAll: true, want: "[ note]"},
 	} {
 		f := Bug{
-			Rule: "preserves", Replace: ForPods, Edit: limit + `: "7"`,
-			Admitted: strings.Replace(Pod, "image:", `resources: {limits: {example.com/card: "1"}, requests: {example.com/card: "1"}}, image:`, 1),
+			Rule: "preserves", Rules: Pods, Edit: limit + `: "7"`,
+			Admitted: podWith(`resources: {limits: {example.com/card: "1"}, requests: {example.com/card: "1"}}`),
 			Mutate: func(r *Review) {
 				resources := edit.Path{"spec", "containers", edit.Index(0), "resources"}
 				if test.dropsAll || resources.Child("limits", "example.com/card").Get(r.Object) != "1" {

@@ -27,6 +27,14 @@ func TestEveryCheckHasABug(t *testing.T) { ExpectABugForEach(t, properties.All()
 
 type object = edit.Object
 
+// onlyPods is a reason for Bug.Bare.
+const onlyPods = "the test is only about pods"
+
+// podWith returns Pod with further fields in its container.
+func podWith(fields string) string {
+	return With(Pod, "{spec: {containers: [{name: web, image: 'web:v1', "+fields+"}]}}")
+}
+
 // TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each
 // bug.
 func TestEditsAreGenerated(t *testing.T) {

@@ -16,9 +16,9 @@ func referenceBugs() []Bug {
 	const palette = "{apiVersion: v1, kind: ConfigMap, metadata: {name: green}, data: {code: 0f0}}"
 	return []Bug{
 		{Rule: "valid-result.references", Name: "makes a label of another object's field", Inputs: 10,
-			Key:     "mutate.example.com Pod metadata.labels FieldValueInvalid example.com/v1 Widget spec.lid",
-			Want:    `is allowed, but then the Pod cannot be created: metadata.labels: Invalid value: "has lid"`,
-			Replace: ForPods, Setup: Widget, Admitted: Pod,
+			Key:   "mutate.example.com Pod metadata.labels FieldValueInvalid example.com/v1 Widget spec.lid",
+			Want:  `is allowed, but then the Pod cannot be created: metadata.labels: Invalid value: "has lid"`,
+			Rules: Pods, Setup: Widget, Admitted: Pod,
 			Mutate: func(r *Review) {
 				path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/widgets/small"
 				widget, err := r.Client.RESTClient().Get().AbsPath(path).DoRaw(r.HTTP.Context())
@@ -46,8 +46,7 @@ func referenceBugs() []Bug {
 		{Rule: "removable.references", Name: "does not protect an object that it needs", Setup: palette,
 			FailsCaseIfFixed: true,
 			Key:              "validate.example.com Widget finalize-without-ConfigMap", Want: "as Argo CD does: unknown color",
-			Replace: []string{Widgets, Widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
-				`resources: [configmaps]}`},
+			Rules: Widgets + ", " + Rule("DELETE", "v1", "configmaps"),
 			Validate: func(r *Review) {
 				if r.Kind.Kind == "ConfigMap" {
 					path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/widgets"
@@ -78,13 +77,14 @@ func TestEachMissingKindHasAKey(t *testing.T) {
 		"one, or two":  {func(c, s, a bool) bool { return c || (s && a) }, []string{"ConfigMap", "setup"}},
 		"by the other": {func(c, s, _ bool) bool { return !c && s }, []string{"Secret"}},
 	} {
-		f := Bug{Rule: "removable.references", Setup: setup, Validate: func(r *Review) {
-			lacks := func(resource string) bool {
-				path := "/api/v1/namespaces/" + r.Namespace + "/" + resource + "/green"
-				return r.Client.RESTClient().Get().AbsPath(path).Do(r.HTTP.Context()).Error() != nil
-			}
-			r.DenyIf(r.IsDeleting() && test.denies(lacks("configmaps"), lacks("secrets"), lacks("serviceaccounts")), "gone")
-		}}
+		f := Bug{Rule: "removable.references", Setup: setup, Bare: "only the keys are tested",
+			Validate: func(r *Review) {
+				lacks := func(resource string) bool {
+					path := "/api/v1/namespaces/" + r.Namespace + "/" + resource + "/green"
+					return r.Client.RESTClient().Get().AbsPath(path).Do(r.HTTP.Context()).Error() != nil
+				}
+				r.DenyIf(r.IsDeleting() && test.denies(lacks("configmaps"), lacks("secrets"), lacks("serviceaccounts")), "gone")
+			}}
 		var got []string
 		for _, found := range f.Run(t, Options{}).Findings {
 			got = append(got, strings.TrimPrefix(found.Key, "validate.example.com Widget finalize-without-"))
@@ -99,8 +99,8 @@ func TestEachMissingKindHasAKey(t *testing.T) {
 func TestVariedSetupHasItsDefaults(t *testing.T) {
 	t.Parallel()
 	f := Bug{
-		Bare: "the setup must have only this object", Replace: []string{Widgets, Widgets + ", " + Pods},
-		Setup: strings.Replace(Widget, "size: 3, ", "", 1), Admitted: Pod,
+		Bare: "the setup must have only this object", Rules: Widgets + ", " + Pods,
+		Setup: With(Widget, "{spec: {size: null}}"), Admitted: Pod,
 		Mutate: func(r *Review) {
 			if r.Kind.Kind == "Widget" {
 				if r.IsFixed && r.Get("spec", "color") == nil {

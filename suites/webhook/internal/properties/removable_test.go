@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -92,7 +91,7 @@ func removableBugs() []Bug {
 		{Rule: "removable.older", Name: "has a new default for an immutable field",
 			Finalizer: ownFinalizer, Level: reports.LevelWarning,
 			Key: "validate.example.com Widget older-finalize-own", Want: "lacks the changes of the mutating webhook",
-			Admitted: strings.Replace(Widget, "size: 3", "size: 3, class: fancy", 1),
+			Admitted: With(Widget, "{spec: {class: fancy}}"),
 			Validate: func(r *Review) {
 				old := edit.Get(r.Old, "spec", "tier")
 				isChanged := r.Operation == "UPDATE" && old != r.Get("spec", "tier")

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
@@ -25,7 +24,7 @@ func responseBugs() []Bug {
 			Serve: func(s *Server) { s.OwnCertificate("other.webhook.svc", 0, 365) }},
 		{Rule: "endpoint.path", Name: "serves another path",
 			Key: "validate.example.com path", Want: "does not serve the path /validate-v1",
-			Replace: []string{"path: /validate", "path: /validate-v1"}, Fix: []string{"/validate-v1", "/validate"}},
+			Path: "/validate-v1", Fix: func(f *Bug) { f.Path = "/validate" }},
 		{Rule: "answers", Name: "reads an optional field",
 			Edit: "-spec.size", IsIdleIfFixed: true,
 			Key:      "validate.example.com create example.com/v1 Widget -spec.size",
@@ -40,7 +39,7 @@ func responseBugs() []Bug {
 					r.Response.Result.Code = http.StatusInternalServerError
 				}
 			}},
-		{Rule: "answers", Name: "expects a field beside an optional object", Replace: wideSchema(),
+		{Rule: "answers", Name: "expects a field beside an optional object", Spec: wideSchema(),
 			Edit: "spec.lid: {}",
 			Key:  "validate.example.com create example.com/v1 Widget spec.lid", Want: "ends without a response",
 			Validate: func(r *Review) {
@@ -65,28 +64,28 @@ func responseBugs() []Bug {
 			}},
 		{Rule: "answers", Name: "takes a Scale for a widget",
 			Key: "validate.example.com scale example.com/v1 Widget", Want: "ends without a response",
-			Replace:  []string{"[widgets]", "[widgets, widgets/scale]"},
+			Rules:    Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/scale"),
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "scale") }},
 		{Rule: "answers", Name: "fails for kubectl debug",
 			Key: "validate.example.com ephemeralcontainers v1 Pod", Want: "ends without a response",
 			Admitted: Pod,
-			Replace:  []string{Widgets, subresourceRule("pods/ephemeralcontainers")},
+			Rules:    Rule("UPDATE", "v1", "pods/ephemeralcontainers"),
 			Validate: func(r *Review) { r.CrashIf(r.Get("spec", "ephemeralContainers") != nil) }},
 		{Rule: "answers", Name: "fails for a resize",
 			Key: "validate.example.com resize v1 Pod", Want: "ends without a response",
 			Admitted: Pod,
-			Replace:  []string{Widgets, subresourceRule("pods/resize")},
+			Rules:    Rule("UPDATE", "v1", "pods/resize"),
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "resize") }},
 		{Rule: "answers", Name: "fails when a namespace is finalized",
 			Key: "validate.example.com finalize v1 Namespace", Want: "ends without a response",
 			Admitted: "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
-			Replace:  []string{Widgets, subresourceRule("namespaces/finalize")},
+			Rules:    Rule("UPDATE", "v1", "namespaces/finalize"),
 			Validate: func(r *Review) { r.CrashIf(r.SubResource == "finalize") }},
 		{Rule: "answers", Name: "reads an optional field of the status",
 			Edit:     `status: {"conditions":[{"status":"True","type":"Complete"}]}`,
 			Key:      "validate.example.com update-status example.com/v1 Widget status",
 			Want:     "ends without a response",
-			Replace:  []string{"[widgets]", "[widgets/status]"},
+			Rules:    Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets/status"),
 			Validate: func(r *Review) { r.CrashIf(r.Get("status", "conditions", edit.Index(0), "type") == "Complete") }},
 		{Rule: "answers", Name: "ends its process",
 			Edit: "spec.size: -1", IsIdleIfFixed: true,
@@ -101,11 +100,7 @@ func responseBugs() []Bug {
 		{Rule: "answers", Name: "takes an int-or-string for an integer",
 			Edit: `spec.size: "25%"`,
 			Key:  "validate.example.com create example.com/v1 Widget spec.size", Want: "ends without a response",
-			Replace:  []string{"size: {type: integer}", "size: {x-kubernetes-int-or-string: true}"},
+			Spec:     "size: {type: null, x-kubernetes-int-or-string: true}",
 			Validate: func(r *Review) { r.CrashIf(r.Get("spec", "size") == "25%") }},
 	}
-}
-
-func subresourceRule(name string) string {
-	return strings.NewReplacer("CREATE", "UPDATE", "pods", name).Replace(Pods)
 }

@@ -18,7 +18,7 @@ func roundTripBugs() []Bug {
 		{Rule: "round-trip", Name: "loses a field that no sample has",
 			Edit: "spec.replicas: 1",
 			Key:  "conversion.widgets.example.com v1-v2 spec.replicas", Want: "spec.replicas is removed",
-			Replace: wideSchema(),
+			Spec:    wideSchema(),
 			Convert: losing("spec", "replicas")},
 		{Rule: "round-trip", Name: "loses the status",
 			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`, IsIdleIfFixed: true,
@@ -27,18 +27,18 @@ func roundTripBugs() []Bug {
 		{Rule: "round-trip", Name: "loses a status that the other version lacks", Level: reports.LevelNote,
 			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`,
 			Key:  "conversion.widgets.example.com v1-v2 status", Want: "status is removed",
-			Replace: []string{"*schema", OnlySpec}, Fix: []string{OnlySpec, "*schema"},
+			SchemaOfV2: OnlySpec, Fix: func(f *Bug) { f.SchemaOfV2 = "" },
 			Convert: losing("status")},
 		{Rule: "round-trip", Name: "loses a status that the storage version lacks", Level: reports.LevelWarning,
 			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`,
 			Key:  "conversion.widgets.example.com v1-v2 status storage", Want: "status is removed",
-			Replace: []string{"*schema", OnlySpec, "storage: true", "storage: false", "storage: false", "storage: true"},
-			Fix:     []string{OnlySpec, "*schema"}, IsIdleIfFixed: true,
+			SchemaOfV2: OnlySpec, StoresV2: true,
+			Fix: func(f *Bug) { f.SchemaOfV2 = "" }, IsIdleIfFixed: true,
 			Convert: losing("status")},
 		{Rule: "round-trip", Name: "loses a struct with a zero that is not the default", Level: reports.LevelNote,
 			Edit: "spec.lid.weight: 0", IsIdleIfFixed: true,
 			Key: "conversion.widgets.example.com v1-v2 spec.lid zero", Want: "spec.lid is removed",
-			Replace: []string{"weight: {", "weight: {default: 1, "},
+			Spec:    "lid: {properties: {weight: {default: 1}}}",
 			Convert: losing("spec", "lid")},
 		{Rule: "round-trip", Name: "takes 0 for absent", Level: reports.LevelWarning,
 			Edit: "spec.size: 0", IsIdleIfFixed: true,
@@ -55,7 +55,7 @@ func roundTripBugs() []Bug {
 			Convert: movingSize},
 		{Rule: "round-trip", Name: "moves a large number", Level: reports.LevelNote,
 			IsIdleIfFixed: true,
-			Admitted:      strings.Replace(Widget, "3", "31415", 1), Inputs: 1,
+			Admitted:      With(Widget, "{spec: {size: 31415}}"), Inputs: 1,
 			Key: "conversion.widgets.example.com v1-v2 spec.size moved", Want: "spec.size moves to spec.lid.weight",
 			Convert: movingSize},
 		{Rule: "round-trip", Name: "loses annotations",
@@ -72,11 +72,11 @@ func roundTripBugs() []Bug {
 				return widget
 			}},
 		{Rule: "round-trip.answers", Name: "fails for an allowed value, or only for invalid objects",
-			Edit:    "spec.size: -1",
-			Key:     "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
-			Want:    "0 objects, expected 1",
-			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]", "replicas: {type: integer", "replicas: {type: integer, minimum: 0"},
-			Mutate:  func(*Review) {},
+			Edit:  "spec.size: -1",
+			Key:   "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
+			Want:  "0 objects, expected 1",
+			Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v2", "widgets"), Spec: "replicas: {minimum: 0}",
+			Mutate: func(*Review) {},
 			Convert: func(r *Review, widget object) object {
 				if edit.Get(widget, "spec", "replicas") == int64(-1) ||
 					(edit.Get(widget, "spec", "size") == int64(-1) && !r.IsFixed &&
@@ -90,11 +90,9 @@ func roundTripBugs() []Bug {
 			Edit:             "spec.size: -1",
 			Key:              "conversion.widgets.example.com get-v2 example.com/v1 Widget spec.size",
 			Want:             "0 objects, expected 1",
-			Replace: []string{
-				"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1),
-			},
-			Mutate:   func(*Review) {},
-			Validate: func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
+			MutatingRules:    Rule("CREATE, UPDATE, DELETE", "example.com/v2", "widgets"),
+			Mutate:           func(*Review) {},
+			Validate:         func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
 			Convert: func(_ *Review, widget object) object {
 				if edit.Get(widget, "spec", "size") == int64(-1) && edit.Get(widget, "spec", "color") == "green" {
 					return nil
@@ -108,8 +106,8 @@ func roundTripBugs() []Bug {
 		{Rule: "round-trip", Name: "does not fill a required field of the other version, or only for an absent value",
 			HasNoCase: true,
 			Key:       "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
-			Replace: []string{"*schema", strings.Replace(OnlySpec, "{type: object, x-", "{type: object, required: [paint], x-", 1)},
-			Inputs:  10,
+			SchemaOfV2: With(OnlySpec, "{properties: {spec: {required: [paint]}}}"),
+			Inputs:     10,
 			Convert: func(r *Review, widget object) object {
 				from, to := "color", "paint"
 				if widget["apiVersion"] == "example.com/v1" {
@@ -122,7 +120,7 @@ func roundTripBugs() []Bug {
 			}},
 		{Rule: "round-trip", Name: "loses a field on the way to the version of a defaulter",
 			Key: "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
-			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]"}, Inputs: 1,
+			Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v2", "widgets"), Inputs: 1,
 			Mutate:  func(r *Review) { r.Set("yes", "metadata", "labels", "seen") },
 			Convert: losing("spec", "color")},
 	}
@@ -132,8 +130,8 @@ func TestLostStructIsOneFinding(t *testing.T) {
 	t.Parallel()
 	bug := Bug{
 		Rule: "round-trip", Edit: "spec.size: 0",
-		Admitted: strings.Replace(Widget, "green", "green, lid: {weight: 2, height: 3}", 1),
-		Replace:  []string{"weight: {", "height: {type: integer}, weight: {"},
+		Admitted: With(Widget, "{spec: {lid: {weight: 2, height: 3}}}"),
+		Spec:     "lid: {properties: {height: {type: integer}}}",
 		Convert: func(_ *Review, widget object) object {
 			if edit.Get(widget, "spec", "size") == int64(0) {
 				widget = edit.Without(widget, "spec", "size")
@@ -150,14 +148,12 @@ func TestLostStructIsOneFinding(t *testing.T) {
 func TestLostStructHasItsWorstLevel(t *testing.T) {
 	t.Parallel()
 	const zone = "zone: {type: string}"
-	v2 := strings.Replace(OnlySpec, "{spec:", "{status: {type: object, properties: {"+zone+"}}, spec:", 1)
 	for _, status := range []string{`{"zone":"a"}`, `{"zone":"a","age":1}`} {
 		Bug{
 			Rule: "round-trip", Edit: "status: " + status, Key: "conversion.widgets.example.com v1-v2 status",
-			Admitted: strings.Replace(Widget, "spec:", "status: {age: 1}, spec:", 1), Convert: losing("status"),
-			Replace: []string{
-				"*schema", v2, "conditions: {", "age: {type: integer}\n              " + zone + "\n              conditions: {",
-			},
+			Admitted: With(Widget, "{status: {age: 1}}"), Convert: losing("status"),
+			Schema:     "{properties: {status: {properties: {age: {type: integer}, " + zone + "}}}}",
+			SchemaOfV2: With(OnlySpec, "{properties: {status: {type: object, properties: {"+zone+"}}}}"),
 		}.ExpectFound(t, Options{})
 	}
 }

@@ -15,8 +15,8 @@ import (
 // environment variable and the image app:v1.
 type shape struct {
 	Name string
-	// Sample is the object, as one line of YAML.
-	Sample          string
+	// Format is the object, as one line of YAML, with a verb for the tag of the image app.
+	Format          string
 	Group, Resource string
 	// Spec is the path of the pod's spec.
 	Spec []string
@@ -27,7 +27,7 @@ type shape struct {
 // shapes returns shapes with app first and last, with and without optional metadata, as pods and as workloads.
 func shapes() []shape {
 	const (
-		app      = `{name: app, image: "app:v1", env: [{name: A, value: b}]}`
+		app      = `{name: app, image: "app:%s", env: [{name: A, value: b}]}`
 		other    = `{name: other, image: "other:v1"}`
 		first    = "containers: [" + app + ", " + other + "]"
 		last     = "containers: [" + other + ", " + app + "]"
@@ -35,19 +35,19 @@ func shapes() []shape {
 	)
 	return []shape{{
 		Name: "plain pod, first", Resource: "pods", Spec: []string{"spec"},
-		Sample: "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {" + first + "}}",
+		Format: "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {" + first + "}}",
 	}, {
 		Name: "pod with metadata and generateName, last", App: 1, Resource: "pods", Spec: []string{"spec"},
-		Sample: "{apiVersion: v1, kind: Pod, metadata: {generateName: web-, " + optional + "}, spec: {" + last + "}}",
+		Format: "{apiVersion: v1, kind: Pod, metadata: {generateName: web-, " + optional + "}, spec: {" + last + "}}",
 	}, {
 		Name: "plain Deployment, last", App: 1, Group: "apps", Resource: "deployments",
 		Spec: strings.Split("spec.template.spec", "."),
-		Sample: "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {" +
+		Format: "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {" +
 			"selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {" + last + "}}}}",
 	}, {
 		Name: "CronJob with metadata, first", Group: "batch", Resource: "cronjobs",
 		Spec: strings.Split("spec.jobTemplate.spec.template.spec", "."),
-		Sample: "{apiVersion: batch/v1, kind: CronJob, metadata: {name: web, " + optional + "}, spec: {" +
+		Format: "{apiVersion: batch/v1, kind: CronJob, metadata: {name: web, " + optional + "}, spec: {" +
 			"schedule: '@daily', jobTemplate: {spec: {template: {spec: {restartPolicy: Never, " + first + "}}}}}}",
 	}}
 }
@@ -62,8 +62,8 @@ func (s shape) Rule(operations string) string {
 		resources + "]}"
 }
 
-// Latest returns the sample with the image app:latest.
-func (s shape) Latest() string { return strings.Replace(s.Sample, "app:v1", "app:latest", 1) }
+// Sample returns the object with a tag in the image app.
+func (s shape) Sample(tag string) string { return fmt.Sprintf(s.Format, tag) }
 
 // bugsFor returns textbook bugs for each property that applies to built-in kinds.
 func bugsFor(shape shape) []Bug {
@@ -83,7 +83,7 @@ func bugsFor(shape shape) []Bug {
 	app := spec.Child("containers", edit.Index(shape.App)).String()
 	// A sample with optional metadata shows one bug, and the other samples show the other.
 	var withoutAnnotations, withLabel string
-	if strings.Contains(shape.Sample, "annotations") {
+	if strings.Contains(shape.Format, "annotations") {
 		withoutAnnotations = "-metadata.annotations"
 	} else {
 		withLabel = `metadata.labels[example.com/team]: "web"`
@@ -115,7 +115,7 @@ func bugsFor(shape shape) []Bug {
 			r.Set("shop", "metadata", "labels", "owner")
 		}},
 		{Rule: "order.result", Name: "is not called again",
-			Replace: []string{"IfNeeded", "Never"}, Fix: []string{"Never", "IfNeeded"},
+			Reinvocation: "Never", Fix: func(f *Bug) { f.Reinvocation = "IfNeeded" },
 			Mutate: inApp(func(r *Review, c edit.Path) { r.Set("/work", c.Child("workingDir")...) })},
 		{Rule: "consistent", Name: "denies dry runs", IsIdleIfFixed: true,
 			Validate: func(r *Review) { r.DenyIf(*r.DryRun && !r.IsFixed, "no dry runs") }},
@@ -125,10 +125,10 @@ func bugsFor(shape shape) []Bug {
 			Validate: func(r *Review) { r.DenyIf(r.Operation == "UPDATE" && !r.IsFixed, "it is immutable") }},
 		{Rule: "removable", Name: "keeps finalizers", IsIdleIfFixed: true,
 			Validate: func(r *Review) { r.DenyIf(r.IsDeleting() && !r.IsFixed, "it is being deleted") }},
-		{Rule: "no-bypass", Name: "ignores updates", Denied: shape.Latest(), Validate: func(r *Review) {
+		{Rule: "no-bypass", Name: "ignores updates", Denied: shape.Sample("latest"), Validate: func(r *Review) {
 			r.DenyIf(hasLatest(r.Object) && (r.Operation == "CREATE" || r.IsFixed), "name a version")
 		}},
-		{Rule: "no-bypass", Name: "ignores init containers", Denied: shape.Latest(), Validate: func(r *Review) {
+		{Rule: "no-bypass", Name: "ignores init containers", Denied: shape.Sample("latest"), Validate: func(r *Review) {
 			others := edit.Without(r.Object, spec.Child("initContainers")...)
 			r.DenyIf(hasLatest(others) || (hasLatest(r.Object) && r.IsFixed), "name a version")
 		}},
@@ -138,7 +138,7 @@ func bugsFor(shape shape) []Bug {
 		if f.Mutate != nil {
 			rule = shape.Rule("CREATE")
 		}
-		bugs[i].Admitted, bugs[i].Replace = shape.Sample, append(f.Replace, Widgets, rule)
+		bugs[i].Admitted, bugs[i].Rules = shape.Sample("v1"), rule
 		bugs[i].Bare = "the project has none of these kinds"
 	}
 	return bugs

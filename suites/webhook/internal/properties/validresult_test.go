@@ -34,7 +34,7 @@ func validResultBugs() []Bug {
 		{Rule: "valid-result", Name: "sets a limit below the request",
 			Edit: `spec.containers[0].resources: {"requests": {"cpu": "16", "memory": "64Gi"}}`,
 			Key:  "mutate.example.com create v1 Pod spec.containers[0].resources", Want: "less than or equal to cpu limit",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				resources := edit.Path{"spec", "containers", edit.Index(0), "resources"}
 				lacks := func(field string) bool { return r.Get(resources.Child(field)...) == nil }
@@ -60,12 +60,12 @@ func validResultBugs() []Bug {
 			}},
 		{Rule: "valid-result.generated-name", Name: "denies pods without a name",
 			Key: "mutate.example.com create-generate-name", Want: "denies a pod whose name is still empty",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) { r.DenyIf(r.Name == "" && !r.IsFixed, "cannot configure the agent") }},
 		{Rule: "valid-result", Name: "fills an empty object with a zero", Level: reports.LevelWarning,
 			Edit: "spec.lid: {}",
 			Key:  "mutate.example.com create zeros example.com/v1 Widget spec.lid", Want: "spec.lid.weight",
-			Replace: []string{"{weight: {type: integer}}", "{weight: {type: integer, minimum: 1}}"},
+			Spec: "lid: {properties: {weight: {minimum: 1}}}",
 			Mutate: func(r *Review) {
 				if r.Operation == "CREATE" && r.Get("spec", "lid") != nil && r.Get("spec", "lid", "weight") == nil {
 					r.Set(map[bool]int64{false: 0, true: 1}[r.IsFixed], "spec", "lid", "weight")
@@ -83,7 +83,7 @@ func validResultBugs() []Bug {
 			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(0), "replicas must not be 0") }},
 		{Rule: "valid-result.fields", Name: "misspells a field of a pod",
 			Key: "mutate.example.com Pod spec.containers.workDir", Want: "does not have this field",
-			Replace: ForPods, Admitted: Pod,
+			Rules: Pods, Admitted: Pod,
 			Mutate: func(r *Review) {
 				field := "workDir"
 				if r.IsFixed {
@@ -107,7 +107,7 @@ func TestObjectWithoutASpec(t *testing.T) {
 	for required, want := range map[string]reports.Level{"[size]": reports.LevelNote, "[]": ""} {
 		f := Bug{
 			Rule: "valid-result", Bare: "the project requires a field", Edit: "-spec",
-			Replace: []string{"properties:\n              size:", "required: " + required + "\n            properties:\n              size:"},
+			Schema: "{properties: {spec: {required: " + required + "}}}",
 			Mutate: func(r *Review) {
 				if r.Get("spec") == nil {
 					r.Set("large", "spec", "size")
@@ -124,7 +124,7 @@ func TestGeneratedStatusIsAWarning(t *testing.T) {
 	t.Parallel()
 	for want, needsConditions := range map[reports.Level]bool{reports.LevelWarning: true, "": false} {
 		f := Bug{
-			Rule: "valid-result", Replace: []string{"resources: [widgets]", "resources: [widgets, widgets/status]"},
+			Rule: "valid-result", Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/status"),
 			Mutate: func(r *Review) {
 				if r.SubResource == "status" && (r.Get("status", "conditions") != nil || !needsConditions) {
 					r.Set("none", "status", "conditions")
@@ -157,7 +157,7 @@ func TestPatchForAnObjectThatIsDeniedAnyway(t *testing.T) {
 	} {
 		f := Bug{
 			Rule: "valid-result", Bare: "the validator of the project needs a default", Edit: test.edit,
-			Replace: TwoVersions,
+			ServesV2: true,
 			Mutate: func(r *Review) {
 				if r.Get("spec") != nil && r.Get("spec", "color") == nil {
 					r.Set("", "spec", "color")
@@ -167,7 +167,7 @@ func TestPatchForAnObjectThatIsDeniedAnyway(t *testing.T) {
 			Validate: func(r *Review) { r.DenyIf(test.needs != "" && r.Get("spec", test.needs) == nil, "incomplete") },
 		}
 		if test.sample != "" {
-			f.Replace, f.Admitted = nil, strings.Replace(Widget, "{size: 3, color: green}", test.sample, 1)
+			f.ServesV2, f.Admitted = false, With(Widget, "{spec: null}", "{spec: "+test.sample+"}")
 		}
 		withTLS := func(id string) bool { return id == "contract.valid-result" || id == "contract.endpoint.tls" }
 		summaries := f.RunChecks(t, Options{Checks: withTLS}) // its requests have no input
@@ -183,7 +183,7 @@ func TestSeveralFaultyOperations(t *testing.T) {
 	t.Parallel()
 	for needs, want := range map[string]reports.Level{"color": reports.LevelNote, "size": ""} {
 		f := Bug{
-			Rule: "valid-result", Bare: "the validator of the project needs a default", Replace: TwoVersions,
+			Rule: "valid-result", Bare: "the validator of the project needs a default", ServesV2: true,
 			Mutate: func(r *Review) {
 				if r.Get("spec") != nil && r.Get("spec", "size") == nil {
 					r.Response.Patch = []byte(`[{"op": "add", "path": "/spec/size", "value": 1},
@@ -203,11 +203,10 @@ func TestSeveralFaultyOperations(t *testing.T) {
 func TestConditionHasItsTime(t *testing.T) {
 	t.Parallel()
 	f := Bug{
-		Rule: "valid-result",
-		Replace: []string{
-			"resources: [widgets]", "resources: [widgets, widgets/status]",
-			"status: {type: string}", "status: {type: string}, lastTransitionTime: {type: string}",
-		},
+		Rule:  "valid-result",
+		Rules: Rule("CREATE, UPDATE, DELETE", "example.com/v1", "widgets, widgets/status"),
+		Schema: "{properties: {status: {properties: {conditions: {items: " +
+			"{properties: {lastTransitionTime: {type: string}}}}}}}}",
 		Mutate: func(r *Review) {
 			conditions, _ := r.Get("status", "conditions").([]any)
 			for i, condition := range conditions {
@@ -221,7 +220,7 @@ func TestConditionHasItsTime(t *testing.T) {
 	if found := WithoutNotes(f.Run(t, Options{}).Findings); len(found) == 0 {
 		t.Error("got no finding for a patch that breaks each condition")
 	}
-	f.ExpectFixed(t, Options{IsWhole: true})
+	f.ExpectFixed(t, Options{IsWhole: !testing.Short()})
 }
 
 func setAccount(r *Review) {
@@ -241,7 +240,7 @@ func TestWebhookMayDemandAName(t *testing.T) {
 			Mutate: setAccount, Validate: func(r *Review) { r.DenyIf(r.Get("metadata", "generateName") != nil, "set a name") },
 		},
 		"for the pods of a StatefulSet": {
-			Replace: ForPods,
+			Rules: Pods,
 			Admitted: "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {selector: {matchLabels: {a: b}}, " +
 				"template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}",
 			Mutate: func(r *Review) {
@@ -264,11 +263,10 @@ func TestWebhookMayDemandAName(t *testing.T) {
 // also has a default below a field that the schema adds.
 func TestObjectWithoutItsSpec(t *testing.T) {
 	t.Parallel()
-	const top = "openAPIV3Schema:\n"
 	f := Bug{
 		Rule: "valid-result", Edit: "-spec", Bare: "the project's defaulter adds a valid spec",
-		Replace: []string{"lid: {type: object,", "lid: {type: object, default: {},"},
-		Fix:     []string{top, top + "        required: [spec]\n"},
+		Spec: "lid: {default: {}}",
+		Fix:  func(f *Bug) { f.Schema = "{required: [spec]}" },
 		Mutate: func(r *Review) {
 			if r.Get("spec") == nil {
 				r.Set("", "spec", "color")
@@ -296,7 +294,7 @@ func TestDefaultOfTheCRD(t *testing.T) {
 			}
 			f.Validate = func(r *Review) { r.DenyIf(r.Get("spec", "color") == "red", "not red") }
 			if isOfCRD {
-				f.Replace = []string{"minLength: 1", "default: red"}
+				f.Spec = "color: {minLength: null, default: red}"
 			}
 			if found := f.Run(t, Options{}).Findings; isOfCRD != (len(found) == 0) {
 				t.Errorf("%s, with a default of the CRD: %t; got the findings\n%s", change, isOfCRD, Describe(found))
@@ -309,13 +307,12 @@ func TestDefaultOfTheCRD(t *testing.T) {
 // webhook also has a default for an emptyDir, which does not make a second source valid.
 func TestSidecarMountsAVolumeOfThePod(t *testing.T) {
 	t.Parallel()
-	const volumes = "volumes: [{name: logs, configMap: {name: logs}}], "
 	emptyDir := edit.Path{"spec", "volumes", edit.Index(0), "emptyDir"}
 	for change, want := range map[string]int{
 		"spec.volumes[0].secret: {}": 0, "spec.volumes[0].emptyDir: {}": 0, "-spec.volumes": 1,
 	} {
-		f := Bug{Rule: "valid-result", Replace: ForPods, Edit: change}
-		f.Admitted = strings.Replace(Pod, "spec: {", "spec: {"+volumes, 1)
+		f := Bug{Rule: "valid-result", Rules: Pods, Edit: change, Bare: onlyPods}
+		f.Admitted = With(Pod, "{spec: {volumes: [{name: logs, configMap: {name: logs}}]}}")
 		f.Mutate = func(r *Review) {
 			if r.Get(emptyDir...) != nil {
 				r.Set("1Gi", emptyDir.Child("sizeLimit")...)
@@ -337,11 +334,7 @@ func TestSidecarMountsAVolumeOfThePod(t *testing.T) {
 func TestInvalidDefaultForARequiredField(t *testing.T) {
 	t.Parallel()
 	f := Bug{Rule: "valid-result", Bare: "the project requires a field", Edit: "-spec.color"}
-	const nextLine = "\n            "
-	const fields = "properties:" + nextLine + "  size:"
-	f.Replace = []string{
-		fields, "required: [color]" + nextLine + "x-kubernetes-validations: [{rule: 'true'}]" + nextLine + fields,
-	}
+	f.Schema = "{properties: {spec: {required: [color], x-kubernetes-validations: [{rule: 'true'}]}}}"
 	f.Mutate = func(r *Review) { r.Set(cmp.Or[any](r.Get("spec", "color"), int64(1)), "spec", "color") }
 	if found := f.Run(t, Options{}).Findings; len(found) != 1 {
 		t.Errorf("got the findings\n%swant 1", Describe(found))
@@ -352,8 +345,8 @@ func TestInvalidDefaultForARequiredField(t *testing.T) {
 // without containers of its own is rejected for the same reason, but nobody writes that.
 func TestSmallestObjectGetsTheSameOperation(t *testing.T) {
 	t.Parallel()
-	f := Bug{Rule: "valid-result", Replace: ForPods, Edit: `metadata.annotations.image: ""`}
-	f.Admitted = strings.Replace(Pod, "name: web}", "name: web, annotations: {image: agent}}", 1)
+	f := Bug{Rule: "valid-result", Rules: Pods, Edit: `metadata.annotations.image: ""`}
+	f.Admitted = With(Pod, "{metadata: {annotations: {image: agent}}}")
 	f.Mutate = func(r *Review) {
 		containers := itemsOf(r.Get("spec", "containers"))
 		if image := r.Get("metadata", "annotations", "image"); image != nil && !edit.HasItemLike(containers, sidecar()) {

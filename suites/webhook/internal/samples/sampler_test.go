@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"k8s.io/client-go/rest"
@@ -91,7 +90,7 @@ func TestGeneratedSampleIsSelected(t *testing.T) {
 func TestSelectorsExcludeEachOther(t *testing.T) {
 	t.Parallel()
 	const noA, noB = "{key: a, operator: DoesNotExist}", "{key: b, operator: DoesNotExist}"
-	var configurations []string
+	var configurations string
 	for i, selectors := range [][2]string{
 		{"{key: a, operator: In, values: [one]}, " + noB, ""},
 		{"{key: a, operator: In, values: [one, two]}, {key: a, operator: NotIn, values: [one]}, " + noB, ""},
@@ -100,11 +99,12 @@ func TestSelectorsExcludeEachOther(t *testing.T) {
 		{noA + ", " + noB, "{key: a, operator: In, values: [two]}"},
 		{noA + ", " + noB, noA},
 	} {
-		named := strings.Replace(checktest.ConfigMaps, "{name: test}", fmt.Sprintf("{name: test-%d}", i), 1)
-		configurations = append(configurations, fmt.Sprintf("%s  namespaceSelector: {matchExpressions: [%s]}\n"+
-			"  objectSelector: {matchExpressions: [%s]}\n", named, selectors[0], selectors[1]))
+		configurations += checktest.Configuration{
+			Name: fmt.Sprint("test-", i), Client: inService("test"), Namespaces: "{matchExpressions: [" + selectors[0] + "]}",
+			Fields: "objectSelector: {matchExpressions: [" + selectors[1] + "]}",
+		}.String()
 	}
-	w := checktest.Start(t, checktest.NewProject(t, strings.Join(configurations, "---")))
+	w := checktest.Start(t, checktest.NewProject(t, configurations))
 	usable := usableFor(t, w)
 	for _, h := range w.Manifests.Webhooks {
 		reaches := func(s *check.Sample) bool { return w.Send(t.Context(), s.Creation()).Called(h) }
@@ -114,6 +114,9 @@ func TestSelectorsExcludeEachOther(t *testing.T) {
 	}
 }
 
+// inService returns a clientConfig for a Service that has the name of its namespace.
+func inService(name string) string { return "{service: {name: " + name + ", namespace: " + name + "}}" }
+
 func usableFor(t *testing.T, w *undertest.Webhook) []*check.Sample {
 	set, err := samples.NewSampler(w.Project, w.API, w.Program, w.Sender).Prepare(t.Context())
 	checktest.NoError(t, err)
@@ -122,19 +125,15 @@ func usableFor(t *testing.T, w *undertest.Webhook) []*check.Sample {
 
 func TestNoSampleForAnotherServer(t *testing.T) {
 	t.Parallel()
-	const server = `---
-apiVersion: v1
-kind: Service
-metadata: {name: test, namespace: test}
-spec: {selector: {a: test}, ports: [{port: 443}]}
+	server := func(name, resources string) string {
+		rules := checktest.Rule("CREATE", "v1", resources)
+		return checktest.Configuration{Name: name, Client: inService(name), Rules: rules}.String() + fmt.Sprintf(`---
+{apiVersion: v1, kind: Service, metadata: {name: %s, namespace: %[1]s}, spec: {selector: {a: %[1]s}, ports: [{port: 443}]}}
 ---
-apiVersion: v1
-kind: Pod
-metadata: {name: test, namespace: test, labels: {a: test}}
-spec: {containers: [{name: a, image: a}]}
----`
-	other := strings.NewReplacer("test", "other", "configmaps", "pods").Replace(checktest.ConfigMaps + server)
-	p := checktest.NewProject(t, checktest.ConfigMaps+server+other)
+{apiVersion: v1, kind: Pod, metadata: {name: %[1]s, namespace: %[1]s, labels: {a: %[1]s}},
+  spec: {containers: [{name: a, image: a}]}}`, name)
+	}
+	p := checktest.NewProject(t, server("test", "configmaps")+server("other", "pods"))
 	p.Config.Run = &config.Run{}
 	if got := usableFor(t, checktest.Start(t, p)); len(got) != 1 || got[0].Object["kind"] != "ConfigMap" {
 		t.Errorf("got %v, want only a ConfigMap", got)
@@ -147,14 +146,14 @@ func TestDeniedObjectStaysInReach(t *testing.T) {
 	const crd = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: boxes.example.com},
  spec: {group: example.com, scope: Namespaced, names: {plural: boxes, kind: Box},
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
-	const notInOwn = "  namespaceSelector: {matchExpressions: " +
-		"[{key: kubernetes.io/metadata.name, operator: NotIn, values: [test]}]}"
-	boxes := strings.NewReplacer(`""`, "example.com", "configmaps", "boxes").Replace(checktest.ConfigMaps)
+	const notInOwn = "{matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [test]}]}"
+	rules := checktest.Rule("CREATE", "example.com/v1", "boxes")
 	handle := func(_ context.Context, r admission.Request) admission.Response {
 		return admission.ValidationResponse(r.Namespace == "test", "")
 	}
-	for selector, want := range map[string]string{"": "test", notInOwn: check.Namespace} {
-		p := checktest.NewProject(t, boxes+selector+"\n---\n"+crd)
+	for selector, want := range map[string]string{"{}": "test", notInOwn: check.Namespace} {
+		boxes := checktest.Configuration{Client: inService("test"), Rules: rules, Namespaces: selector}
+		p := checktest.NewProject(t, crd+boxes.String())
 		p.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
 			return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 		}

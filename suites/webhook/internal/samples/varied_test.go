@@ -1,6 +1,7 @@
 package samples_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -16,26 +17,34 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// These objects have the placeholder METADATA.
+// These objects have the verb %s for their metadata.
 const (
-	configMap  = "{apiVersion: v1, kind: ConfigMap, metadata: {METADATA}, data: {a: b}}"
-	secret     = "{apiVersion: v1, kind: Secret, metadata: {METADATA}}"
-	namespace  = "{apiVersion: v1, kind: Namespace, metadata: {METADATA}}"
-	deployment = "{apiVersion: apps/v1, kind: Deployment, metadata: {METADATA}, spec: {selector: {matchLabels: {a: b}}, " +
+	configMap  = "{apiVersion: v1, kind: ConfigMap, metadata: {%s}, data: {a: b}}"
+	secret     = "{apiVersion: v1, kind: Secret, metadata: {%s}}"
+	namespace  = "{apiVersion: v1, kind: Namespace, metadata: {%s}}"
+	deployment = "{apiVersion: apps/v1, kind: Deployment, metadata: {%s}, spec: {selector: {matchLabels: {a: b}}, " +
 		"template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}"
 )
 
-func with(object, metadata string) string { return strings.Replace(object, "METADATA", metadata, 1) }
+func with(object, metadata string) string { return fmt.Sprintf(object, metadata) }
 
 // identity is like with, but leaves out the fields after the metadata.
 func identity(object, metadata string) string {
-	start, _, _ := strings.Cut(object, "METADATA")
+	start, _, _ := strings.Cut(object, "%s")
 	return start + metadata + "}}"
 }
 
-// startWith starts webhooks for ConfigMaps and pods. Each of the cases lacks its name and its braces.
+// configuration returns a webhook for ConfigMaps and pods.
+func configuration(name, namespaceSelector string) string {
+	rules := checktest.Rule("CREATE", "v1", "configmaps, pods")
+	return checktest.Configuration{
+		Name: name, Client: inService("test"), Rules: rules, Namespaces: namespaceSelector,
+	}.String()
+}
+
+// startWith starts some webhooks. Each of the cases lacks its name and its braces.
 func startWith(t *testing.T, manifests string, written, cases []string) *undertest.Webhook {
-	p := checktest.NewProject(t, strings.ReplaceAll(manifests, "[configmaps]", "[configmaps, pods]"))
+	p := checktest.NewProject(t, manifests)
 	for _, text := range written {
 		p.Written = append(p.Written, &check.Sample{Object: checktest.Object(t, text), Source: check.Admitted})
 	}
@@ -85,7 +94,7 @@ func randomCase(r *rand.Rand) string {
 // plannedInputs describes each input that the checks get for some cases.
 func plannedInputs(t *testing.T, cases []string) sets.Set[string] {
 	chosenNames := regexp.MustCompile(check.Namespace + `-\d+`) // Gatehouse numbers its own namespaces
-	w, inputs := startWith(t, checktest.ConfigMaps, nil, cases), sets.New[string]()
+	w, inputs := startWith(t, configuration("test", "{}"), nil, cases), sets.New[string]()
 	collect := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
 		if s := p.Sample; s.IsFromCase {
 			w.Sender.Prepare(t.Context(), s.Creation())
@@ -127,13 +136,16 @@ func TestAllowedCaseRemovesNoInput(t *testing.T) {
 }
 
 func TestEqualInputsAreVariedOnce(t *testing.T) {
-	const selector, labeled = "  namespaceSelector: {matchLabels: {a: b}}\n", ", namespace: {labels: {a: b}}"
-	second := strings.Replace(checktest.ConfigMaps, "{name: test}", "{name: second}", 1)
+	const labeled = ", namespace: {labels: {a: b}}"
+	selector, all := configuration("selective", "{matchLabels: {a: b}}"), configuration("test", "{}")
 	a, inShop := with(configMap, "name: a"), with(configMap, "name: a, namespace: shop")
 	key, workload := with(secret, "name: a"), with(deployment, "name: a")
 	create, stored := "create: "+a, identity(configMap, "name: a")+", setup: ["+a+"]"
-	apply := "patch: " + identity(configMap, "name: a") + ", apply: " + a
-	applyOther := strings.Replace(apply, "a: b", "a: c", 1)
+	applying := func(name, data string) string {
+		id := identity(configMap, "name: "+name)
+		return "patch: " + id + ", apply: " + checktest.With(id, "{data: "+data+"}")
+	}
+	apply, applyOther := applying("a", "{a: b}"), applying("a", "{a: c}")
 	for name, test := range map[string]struct {
 		manifests      string
 		written, cases []string
@@ -155,7 +167,7 @@ func TestEqualInputsAreVariedOnce(t *testing.T) {
 			},
 			want: 2,
 		},
-		"apply to a default object": {cases: []string{strings.ReplaceAll(apply, "name: a", "name: kube-root-ca.crt")}},
+		"apply to a default object": {cases: []string{applying("kube-root-ca.crt", "{a: b}")}},
 		"namespace in the setup": {
 			cases: []string{"create: " + inShop, "create: " + inShop + ", setup: [" + with(namespace, "name: shop") + "]"},
 			want:  1,
@@ -173,14 +185,14 @@ func TestEqualInputsAreVariedOnce(t *testing.T) {
 			manifests: selector, written: []string{inShop}, cases: []string{"create: " + inShop + labeled},
 		},
 		"sample for other webhooks": {
-			manifests: selector + "---" + second, written: []string{a}, cases: []string{create}, want: 1,
+			manifests: selector + all, written: []string{a}, cases: []string{create}, want: 1,
 		},
 		"workload":        {cases: []string{"create: " + workload}, want: 2},
 		"sample workload": {written: []string{key, workload}, cases: []string{"create: " + workload}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			usable := usableFor(t, startWith(t, checktest.ConfigMaps+test.manifests, test.written, test.cases))
+			usable := usableFor(t, startWith(t, cmp.Or(test.manifests, all), test.written, test.cases))
 			varied := slices.DeleteFunc(usable, func(s *check.Sample) bool { return !s.IsFromCase || !s.IsVaried() })
 			if len(varied) != test.want {
 				t.Errorf("got variations for %v, want them for %d objects", varied, test.want)

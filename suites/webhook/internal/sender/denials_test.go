@@ -8,9 +8,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -30,10 +27,7 @@ type slowCache struct {
 func startSlowCache(t *testing.T) *slowCache {
 	t.Parallel()
 	c, p := &slowCache{}, checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
-	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("").List(ctx, metav1.ListOptions{})
-		return &admission.Webhook{Handler: c}, err
-	}
+	p.Handler = checktest.Caching(c.Handle)
 	c.Webhook = checktest.Start(t, p)
 	return c
 }

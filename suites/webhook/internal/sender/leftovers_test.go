@@ -6,32 +6,21 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// busyClock lets a program do some work during the next wait.
-type busyClock struct {
-	clock.WithDelayedExecution
-	work func()
-}
-
-// After implements clock.Clock.
-func (c *busyClock) After(d time.Duration) <-chan time.Time {
-	if c.work != nil {
-		c.work()
-		c.work = nil
-	}
-	return c.WithDelayedExecution.After(d)
-}
-
 func TestDependentsAreGoneBeforeTheNextStep(t *testing.T) {
 	t.Parallel()
 	p := checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
-	program := &busyClock{WithDelayedExecution: p.Waits.Clock}
-	p.Waits.Clock = program
+	var work func() // what the program does during the next wait
+	checktest.ClockOf(p).OnWait(func(time.Duration) {
+		if work != nil {
+			work()
+			work = nil
+		}
+	})
 	w := checktest.Start(t, p)
 	client := checktest.Client(w.Program.Proxy().RESTConfig())
 	storeOwner := func() (createChild func()) {
@@ -55,9 +44,9 @@ func TestDependentsAreGoneBeforeTheNextStep(t *testing.T) {
 	if exists(t, w, "child") || exists(t, w, "a-grandchild") {
 		t.Error("a dependent stays for an update")
 	}
-	program.work = storeOwner()
+	work = storeOwner()
 	w.Sender.Send(t.Context(), check.Creation(checktest.ConfigMap("new")))
-	if program.work != nil || exists(t, w, "child") {
+	if work != nil || exists(t, w, "child") {
 		t.Error("a creation does not wait for a late dependent, or leaves it")
 	}
 }

@@ -1,7 +1,6 @@
 package sender_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -9,7 +8,7 @@ import (
 )
 
 func TestLostObjectIsStoredAgain(t *testing.T) {
-	w := start(t, strings.Replace(checktest.ConfigMaps, "[CREATE]", "[UPDATE]", 1))
+	w := start(t, checktest.Configuration{Rules: checktest.Rule("UPDATE", "v1", "configmaps")}.String())
 	step := check.Annotating(checktest.ConfigMap("a"))
 	w.Sender.Prepare(t.Context(), step)
 	checktest.NoError(t, w.API.Remove(t.Context(), step.Old))

@@ -52,7 +52,7 @@ func TestOnlyTheObjectsOfTheStepExist(t *testing.T) {
 func TestSideEffectsNeedRealWrites(t *testing.T) {
 	for sideEffects, isReal := range map[string]bool{"None": false, "NoneOnDryRun": true} {
 		t.Run(sideEffects, func(t *testing.T) {
-			w := start(t, strings.Replace(checktest.ConfigMaps, "None", sideEffects, 1))
+			w := start(t, checktest.Configuration{SideEffects: sideEffects}.String())
 			sample := &check.Sample{Object: checktest.ConfigMap("a")}
 			w.Sender.UseSamples(t.Context(), []*check.Sample{sample})
 			w.Sender.Send(t.Context(), sample.Creation())

@@ -1,11 +1,10 @@
-package registration_test
+package undertest_test
 
 import (
 	"context"
 	"encoding/base64"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -112,7 +111,7 @@ func TestStoredWebhookCounts(t *testing.T) {
 func TestDeletedWebhookIsNotCalled(t *testing.T) {
 	for _, name := range []string{"test", "gatehouse-check-test"} { // the second looks like a copy of the check
 		t.Run(name, func(t *testing.T) {
-			w := start(t, strings.Replace(checktest.ConfigMaps, "{name: test}", "{name: "+name+"}", 1))
+			w := start(t, checktest.Configuration{Name: name}.String())
 			w.delete(name)
 			checktest.NoError(t, w.Registration.Refresh(t.Context()))
 			if w.isReached() || w.Manifests.Webhooks[0].Origin != installation.Deleted {

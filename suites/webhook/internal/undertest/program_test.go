@@ -1,4 +1,4 @@
-package program_test
+package undertest_test
 
 import (
 	"strings"
@@ -13,15 +13,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-func start(t *testing.T) *undertest.Webhook {
-	return checktest.Start(t, checktest.NewProject(t, checktest.ConfigMaps))
-}
-
 func TestOutputIsRedacted(t *testing.T) {
-	w := start(t)
+	w := start(t, checktest.ConfigMaps)
 	output := w.Program.Follow()
 	w.Send(t.Context(), check.Creation(checktest.ConfigMap("crash")))
 	if got := output(); !strings.Contains(got, "panic") || strings.Contains(got, checktest.Password) {
@@ -30,7 +25,7 @@ func TestOutputIsRedacted(t *testing.T) {
 }
 
 func TestRecoveriesAreLimited(t *testing.T) {
-	p := start(t).Program
+	p := start(t, checktest.ConfigMaps).Program
 	for range 20 {
 		if !p.MayRecover() || p.LacksServer().Reason != "" {
 			t.Fatal("the program is given up too early")
@@ -48,7 +43,7 @@ func (r *reviews) IsCalling() bool { return r.Load() }
 func (r *reviews) IsPaused() bool  { return false }
 
 func TestUndoRevertsOnlyWritesDuringReviews(t *testing.T) {
-	w := start(t)
+	w := start(t, checktest.ConfigMaps)
 	var isReviewing reviews
 	authority, err := certs.NewAuthority("test")
 	checktest.NoError(t, err)

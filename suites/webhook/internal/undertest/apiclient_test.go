@@ -1,4 +1,4 @@
-package apiclient_test
+package undertest_test
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -18,11 +17,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func start(t *testing.T) (*apiclient.Client, *clocktesting.FakeClock) {
+func startClient(t *testing.T) (*apiclient.Client, *checktest.Clock) {
 	server, err := target.Open(t.Context(), target.Options{Name: target.FakeAPI})
 	checktest.NoError(t, err)
 	t.Cleanup(func() { checktest.NoError(t, server.Stop()) })
-	clock := clocktesting.NewFakeClock(time.Now())
+	clock := checktest.NewClock()
 	c, err := apiclient.New(server, check.Administrator(), clock)
 	checktest.NoError(t, err)
 	checktest.NoError(t, c.Discover(t.Context(), nil))
@@ -40,7 +39,7 @@ func TestFailKeepsTheFirstError(t *testing.T) {
 }
 
 func TestDefaultObjectComesBack(t *testing.T) {
-	c, _ := start(t)
+	c, _ := startClient(t)
 	checktest.NoError(t, c.AddDefaults(t.Context(), "default"))
 	own := edit.With(checktest.ConfigMap("kube-root-ca.crt"), "b", "data", "a")
 	expectKey := func(key string) {
@@ -56,7 +55,7 @@ func TestDefaultObjectComesBack(t *testing.T) {
 }
 
 func TestRemoveAndRestore(t *testing.T) {
-	c, _ := start(t)
+	c, _ := startClient(t)
 	original := edit.With(checktest.ConfigMap("a"), []any{"example.com/hold"}, "metadata", "finalizers")
 	checktest.NoError(t, c.Install(t.Context(), original))
 	immutable := edit.Object{"immutable": true, "data": edit.Object{"a": "b"}} // no update takes this back
@@ -72,7 +71,7 @@ func TestRemoveAndRestore(t *testing.T) {
 }
 
 func TestLastWrite(t *testing.T) {
-	c, clock := start(t)
+	c, clock := startClient(t)
 	isConfigMap := func(r schema.GroupResource) bool { return r.Resource == "configmaps" }
 	checktest.NoError(t, c.Create(t.Context(), checktest.ConfigMap("a")).Err())
 	want := clock.Now()

@@ -1,13 +1,14 @@
-package scaffold
+package webhook_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/scaffold"
 )
 
-func TestCommand(t *testing.T) {
+func TestCommandThatInitWrites(t *testing.T) {
 	environment := []string{"USER=postgres", "CI_TOKEN=madeUp1", "WEBHOOK_TOKEN=madeUp2"}
 	for _, test := range []struct {
 		line, want string
@@ -21,7 +22,7 @@ func TestCommand(t *testing.T) {
 	} {
 		words := strings.Fields(test.line)
 		redactor := secrets.Redactor{}.WithCredentials(secrets.InArguments(words)...)
-		command, remarks := Command(redactor, words, environment)
+		command, remarks := scaffold.Command(redactor, words, environment)
 		if got := strings.Join(command, " "); got != test.want || len(remarks) != test.variables {
 			t.Errorf("got %s and the remarks %q, want %s and %d remarks", got, remarks, test.want, test.variables)
 		}

@@ -1,4 +1,4 @@
-package program_test
+package undertest_test
 
 import (
 	"net/http"
@@ -13,7 +13,7 @@ import (
 )
 
 func TestDependentsGoWithTheirOwners(t *testing.T) {
-	w := checktest.Start(t, checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator))
+	w := start(t, checktest.ConfigMaps+checktest.Administrator)
 	ofGatehouse, ofProgram := checktest.Client(w.API.RESTConfig()), checktest.Client(w.Program.Proxy().RESTConfig())
 	type reference = metav1.OwnerReference
 	create := func(client typedcorev1.ConfigMapInterface, name string, owners ...reference) reference {
