@@ -1,77 +1,47 @@
 package webhook_test
 
 import (
-	"context"
-	"encoding/pem"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"gomodules.xyz/jsonpatch/v2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // This file tests that the fix of a finding fits the evidence of the run.
 
-// unwrapped returns the text of a report with each fix in one line.
-func unwrapped(report reports.Report) string { return strings.ReplaceAll(text(report), "\n    ", " ") }
-
+// TestFixForAPatchThatDoesNotApply needs the schema of pods. Package report tests more pointers.
 func TestFixForAPatchThatDoesNotApply(t *testing.T) {
 	t.Parallel()
-	const addFirst = "add it first"
-	for pointer, want := range map[string]string{
-		"/metadata/labels/example.com/agent":                  "as ~1: /metadata/labels/example.com~1agent",
-		"/spec/nodeSelector/example.com/pool":                 "as ~1: /spec/nodeSelector/example.com~1pool",
-		"/spec/containers/0/resources/limits/example.com/gpu": "limits/example.com~1gpu",
-		"/metadata/labels/example.com~1agent":                 addFirst,
-		"/spec/securityContext/seLinuxOptions/user":           addFirst,
-	} {
-		o := agentProject(t, namedStruct, "pods", "{name: a}")
-		o.Focus, o.Inputs = "contract.valid-result", 1
-		o.Handler = reviewing(func(context.Context, admission.Request) admission.Response {
-			return admission.Patched("", jsonpatch.NewOperation("add", pointer, "1"))
-		})
-		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: .*" + want: 1})
+	p := project{
+		webhook: mutating("CREATE", "v1", "pods"), samples: pod, focus: "contract.valid-result$", inputs: 1,
+		review: adding("/spec/containers/0/resources/limits/example.com/gpu", "1"),
 	}
-}
-
-// podProject returns a project with a mutating webhook for pods, and one sample with a spec.
-func podProject(t *testing.T, spec string) webhook.Options {
-	return project(t, nil, map[string]string{
-		"gatehouse.yaml": onlySamples, "colors.yaml": fmt.Sprintf(agents, namedStruct, "pods"),
-		"blue.yaml": "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: " + spec + "}",
-	})
+	wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*limits/example.com~1gpu": 1})
 }
 
 // TestFixForAReplacedCollection has two patches that drop entries. Only the lost volume makes the pod
 // invalid: the limit is too low in any case.
 func TestFixForAReplacedCollection(t *testing.T) {
 	t.Parallel()
-	const spec = "{volumes: [{name: data}], containers: [{name: a, image: a, volumeMounts: [{name: data, mountPath: /a}], " +
-		"resources: {requests: {memory: 2Gi}, limits: {cpu: 1}}}]}"
-	for want, operation := range map[string]jsonpatch.Operation{
-		"add single entries": jsonpatch.NewOperation("add", "/spec/volumes", []any{map[string]any{"name": "logs"}}),
-		"names the field": jsonpatch.NewOperation("add", "/spec/containers/0/resources/limits",
-			map[string]any{"memory": "1Gi"}),
+	sample := checktest.With(pod, `spec: {volumes: [{name: data}], containers: [{name: a, image: a,
+  volumeMounts: [{name: data, mountPath: /a}], resources: {requests: {memory: 2Gi}, limits: {cpu: 1}}}]}`)
+	p := project{
+		webhook: mutating("CREATE", "v1", "pods"), samples: sample, focus: "contract.samples.admitted", inputs: 1,
+	}
+	for want, review := range map[string]func(request) admission.Response{
+		"add single entries": adding("/spec/volumes", []any{map[string]any{"name": "logs"}}),
+		"names the field":    adding("/spec/containers/0/resources/limits", map[string]any{"memory": "1Gi"}),
 	} {
-		o := podProject(t, spec)
-		o.Focus, o.Inputs = "contract.samples.admitted", 1
-		o.Handler = reviewing(func(context.Context, admission.Request) admission.Response {
-			return admission.Patched("", operation)
-		})
-		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: .*" + want: 1})
+		p.review = review
+		wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*" + want: 1})
 	}
 }
 
@@ -82,16 +52,15 @@ const generalFix = "fix: Look for the reason"
 // reason.
 func TestFixIgnoresAMissingObject(t *testing.T) {
 	t.Parallel()
-	o := agentProject(t, namedStruct, "agents", "{name: a}")
-	o.Focus, o.Inputs = "contract.answers$", 1
-	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		configMaps := kubernetes.NewForConfigOrDie(config).CoreV1().ConfigMaps("default")
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			_, _ = configMaps.Get(r.Context(), "profiles", metav1.GetOptions{})
+	var client *kubernetes.Clientset
+	got := unwrapped(project{
+		webhook: validating("CREATE", "v1", "configmaps"), more: administrator, samples: blue, focus: "contract.answers$", inputs: 1,
+		start: func(c *kubernetes.Clientset) error { client = c; return nil },
+		handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = client.CoreV1().ConfigMaps("default").Get(r.Context(), "profiles", metav1.GetOptions{})
 			http.Error(w, "the disk is full", http.StatusInternalServerError)
-		}), nil
-	}
-	got := unwrapped(checkWithClock(t, o, newFakeClock()))
+		}),
+	}.check(t))
 	wantMatches(t, got, map[string]int{generalFix: 1, "fix: .*(404|object)": 0})
 }
 
@@ -99,25 +68,16 @@ func TestFixForACrash(t *testing.T) {
 	t.Parallel()
 	var nobody *admission.Request
 	for name, test := range map[string]struct {
-		crash func(admission.Request)
-		want  string
+		inputs int
+		want   string
+		crash  func(request)
 	}{
-		"each DELETE": {want: generalFix, crash: func(r admission.Request) {
-			if r.Operation == "DELETE" {
-				panic("the disk is full")
-			}
+		"each DELETE": {1, generalFix, func(r request) { panicIf(r.Operation == "DELETE", "the disk is full") }},
+		"an absent field": {20, "fix: .*Optional fields may be absent", func(r request) {
+			panicIf(r.Operation == "CREATE" && r.Name == "sky" && !r.has("shape"), "no shape")
 		}},
-		"an absent field": {want: "fix: .*Optional fields may be absent", crash: func(r admission.Request) {
-			if r.Operation == "CREATE" && r.Name == "sky" && !strings.Contains(string(r.Object.Raw), "shape") {
-				panic("no shape")
-			}
-		}},
-		"a value": {want: generalFix, crash: func(r admission.Request) {
-			if r.Operation == "CREATE" && strings.Contains(string(r.Object.Raw), "ownerReferences") {
-				panic("unknown owner")
-			}
-		}},
-		"a nil pointer": {want: "fix: Compare a pointer with nil", crash: func(r admission.Request) {
+		"a value": {0, generalFix, func(r request) { panicIf(r.has("ownerReferences"), "unknown owner") }},
+		"a nil pointer": {1, "fix: Compare a pointer with nil", func(r request) {
 			if r.Operation == "DELETE" {
 				panic(nobody.Name)
 			}
@@ -125,12 +85,15 @@ func TestFixForACrash(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
-				test.crash(r)
-				return admission.Allowed("")
-			}, map[string]string{"gatehouse.yaml": onlySamples}, "[CREATE, UPDATE]", "[CREATE, DELETE]")
-			o.Focus = "contract.answers$"
-			wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: ": 1, test.want: 1})
+			p := project{
+				webhook: validating("CREATE, DELETE", "v1", "configmaps"), samples: blue, focus: "contract.answers$",
+				inputs: test.inputs,
+				review: func(r request) admission.Response {
+					test.crash(r)
+					return admission.Allowed("")
+				},
+			}
+			wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: ": 1, test.want: 1})
 		})
 	}
 }
@@ -144,71 +107,45 @@ func TestFixForAnEmptyValue(t *testing.T) {
 		"Only the patch makes this field invalid": "[]", "is invalid without the patch too": "[order]",
 	} {
 		policy := "{type: object, required: " + required + ", " + order + "}"
-		o := agentProject(t, structOf("policy: "+policy), "agents", "{}")
-		o.Focus = "contract.valid-result$"
-		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
-			switch object := string(r.Object.Raw); {
-			case strings.Contains(object, `"policy":{}`):
-				return admission.Patched("", jsonpatch.NewOperation("add", "/spec/policy/order", ""))
-			case strings.Contains(object, `"spec":{}`):
-				return admission.Patched("", jsonpatch.NewOperation("add", "/spec/policy", map[string]any{"order": "any"}))
-			}
-			return admission.Allowed("")
-		})
-		wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{"fix: ": 1, "fix: .*" + want: 1})
+		p := project{
+			manifests: agents(structOf("policy: "+policy), "agents"), samples: agentWith("{}"), focus: "contract.valid-result$", inputs: 20,
+			review: func(r request) admission.Response {
+				switch {
+				case r.has(`"policy":{}`):
+					return added("/spec/policy/order", "")
+				case r.has(`"spec":{}`):
+					return added("/spec/policy", map[string]any{"order": "any"})
+				}
+				return admission.Allowed("")
+			},
+		}
+		wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: ": 1, "fix: .*" + want: 1})
 	}
 }
 
 func TestFixForAWebhookWithItsOwnCluster(t *testing.T) {
 	t.Parallel()
-	deny := func(context.Context, admission.Request) admission.Response { return admission.Denied("no Secret") }
 	for name, handler := range map[string]http.Handler{
-		"a denial": &admission.Webhook{Handler: admission.HandlerFunc(deny)},
+		"a denial": reviewing(func(request) admission.Response { return admission.Denied("no Secret") }),
 		"an error": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, "no Secret", http.StatusInternalServerError)
 		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := httptest.NewTLSServer(handler)
-			defer server.Close()
-			ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-			o := project(t, nil, map[string]string{"gatehouse.yaml": onlySamples, "ca.crt": string(ca)})
-			o.Handler, o.URL, o.CA = nil, server.URL, filepath.Join(filepath.Dir(o.ConfigFile), "ca.crt")
-			o.Focus, o.Inputs = "contract.(samples.admitted|answers)$", 1
-			wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{
+			p := project{samples: blue, handler: handler, focus: "contract.(samples.admitted|answers)$", inputs: 1}
+			o := p.atURL(t)
+			wantMatches(t, unwrapped(check(t, o)), map[string]int{
 				"fix: .*create them in its own cluster": 1, "fix: .*(in|to) the samples": 0,
 			})
 		})
 	}
 }
 
-func TestFixForACertificateWithAnotherName(t *testing.T) {
-	t.Parallel()
-	authority, err := certs.NewAuthority("own")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := deploy.CertificateFiles(authority, []string{"other.shop.svc"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := operatorProject(t, "{matchLabels: {kubernetes.io/metadata.name: tenant}}", "{}")
-	dir := filepath.Dir(o.ConfigFile)
-	for name, content := range files {
-		writeFiles(t, dir, map[string]string{name: string(content)})
-	}
-	o.Program = append(o.Program, "--certificate=tls.crt", "--key=tls.key")
-	o.CA, o.Focus = filepath.Join(dir, "ca.crt"), "contract.endpoint.tls"
-	wantMatches(t, unwrapped(checkWithClock(t, o, newFakeClock())), map[string]int{
-		"fix: Issue the certificate with operator.shop.svc among": 1, "give its CA": 0,
-	})
-}
-
 // TestCrashOfALeader has a controller that crashes once. The restarted process is not the leader, so
 // the crash does not occur again.
 func TestCrashOfALeader(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "usual", "leader-crashes")
+	o := operator{mode: "leader-crashes"}.options(t)
 	o.Focus = "contract.answers$"
 	wantMatches(t, unwrapped(check(t, o)), map[string]int{
 		"^FAIL contract.answers": 1, "panic: nil map .*did not occur again": 1, "at /src/controller.go:12": 1,
@@ -220,7 +157,7 @@ func TestCrashOfALeader(t *testing.T) {
 // TestRestartThatEnds has a process that reads its Lease, but does not wait for it.
 func TestRestartThatEnds(t *testing.T) {
 	t.Parallel()
-	report := check(t, operatorProject(t, "usual", "needs-lease"))
+	report := check(t, operator{mode: "needs-lease"}.options(t))
 	wantMatches(t, text(report), map[string]int{"fix: .*what the first process left": 1, "waited for": 0})
 	for _, gap := range report.Gaps {
 		if strings.Contains(gap.Reason, "\n") || strings.Contains(gap.Reason, "is held") {
@@ -234,7 +171,7 @@ func TestRestartThatEnds(t *testing.T) {
 
 func TestFailedStartPrintsARepeatedMessageOnce(t *testing.T) {
 	t.Parallel()
-	_, err := webhook.Check(t.Context(), operatorProject(t, "usual", "repeats"))
+	_, err := webhook.Check(t.Context(), operator{mode: "repeats"}.options(t))
 	if err == nil {
 		t.Fatal("the operator has started")
 	}
@@ -245,27 +182,17 @@ func TestFailedStartPrintsARepeatedMessageOnce(t *testing.T) {
 
 func TestHiddenVariableNamesItsWebhook(t *testing.T) {
 	t.Parallel()
-	manifests := fmt.Sprintf(agents, namedStruct, "pods")
-	_, first, _ := strings.Cut(manifests, "webhooks:\n")
-	second := strings.NewReplacer("name: agents", "name: host", `com/"`, `com/host"`).Replace(first)
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": onlySamples, "colors.yaml": manifests + second,
-		"blue.yaml": "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a, " +
-			"env: [{name: HOST, value: db}]}]}}",
-	})
-	appending := func(variable map[string]any) http.Handler {
-		operation := jsonpatch.NewOperation("add", "/spec/containers/0/env/-", variable)
-		patch := func(context.Context, admission.Request) admission.Response {
-			return admission.Patched("", operation)
-		}
-		return &admission.Webhook{Handler: admission.HandlerFunc(patch)}
-	}
+	first, second := mutating("CREATE", "v1", "pods"), mutating("CREATE", "v1", "pods")
+	second.Name, second.Client = "host", `{url: "https://colors.example.com/host"}`
 	mux := http.NewServeMux()
-	mux.Handle("/", appending(map[string]any{"name": "AGENT"}))
-	mux.Handle("/host", appending(map[string]any{"name": "HOST", "value": "node"}))
-	o.Handler, o.Focus, o.Inputs = serving(mux), "contract.preserves.values", 1
+	mux.Handle("/", reviewing(adding("/spec/containers/0/env/-", map[string]any{"name": "AGENT"})))
+	mux.Handle("/host", reviewing(adding("/spec/containers/0/env/-", map[string]any{"name": "HOST", "value": "node"})))
+	o := project{
+		webhook: first, more: second.String(), handler: mux, focus: "contract.preserves.values", inputs: 1,
+		samples: checktest.With(pod, "spec: {containers: [{name: a, image: a, env: [{name: HOST, value: db}]}]}"),
+	}.options(t)
 	const want = "contract.preserves.values host.example.com Pod spec.containers.env HOST hidden"
-	if got := keys(checkWithClock(t, o, newFakeClock()), reports.LevelWarning); !slices.Contains(got, want) {
+	if got := keys(check(t, o), reports.LevelWarning); !slices.Contains(got, want) {
 		t.Errorf("got the warnings %q, want %q", got, want)
 	}
 }

@@ -2,7 +2,6 @@ package webhook_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,8 +18,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -29,31 +26,13 @@ import (
 
 // This file tests that each wrong response is in the report, whichever part of the run caused it.
 
-// answering returns the options of the project with one webhook, whose manifests have some replacements.
-func answering(t *testing.T, handle admission.HandlerFunc, files map[string]string,
-	replacements ...string,
-) webhook.Options {
-	files["colors.yaml"] = strings.NewReplacer(replacements...).Replace(colors)
-	o := project(t, nil, files)
-	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
-		return &admission.Webhook{Handler: handle}, nil
-	}
-	return o
-}
-
-const onlySamples = "{manifests: [colors.yaml], samples: [blue.yaml]}"
-
 // TestNoCrashIsLost lets the webhook crash once, in each call of a run in turn.
 func TestNoCrashIsLost(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	run := func(crashing int32) (reports.Report, int32) {
 		var calls atomic.Int32
-		o := project(t, func(corev1.ConfigMap) {
-			if calls.Add(1) == crashing {
-				panic("once")
-			}
-		}, map[string]string{"gatehouse.yaml": onlySamples})
+		o := project{samples: blue, bug: func(corev1.ConfigMap) { panicIf(calls.Add(1) == crashing, "once") }}.options(t)
 		o.Focus, o.Inputs, o.Strict = "^contract.(answers|removable.older|no-bypass.generated)$", 2, true
 		return check(t, o), calls.Load()
 	}
@@ -72,24 +51,22 @@ func TestNoCrashIsLost(t *testing.T) {
 
 func TestCrashOutsideTheSelection(t *testing.T) {
 	t.Parallel()
-	o := project(t, needsShape, nil)
-	o.Focus = "contract.harmless-update"
-	if got := keys(check(t, o), reports.LevelWarning); !slices.Equal(got, []string{"webhook.calls colors.example.com wrong"}) {
+	p := project{samples: blue, cases: redIsDenied, bug: needsShape, focus: "contract.harmless-update", inputs: 20}
+	if got := keys(p.check(t), reports.LevelWarning); !slices.Equal(got, []string{"webhook.calls colors.example.com wrong"}) {
 		t.Errorf("got the warnings %q, want one for the crash", got)
 	}
 }
 
 func TestCrashForAnInvalidObjectIsCounted(t *testing.T) {
 	t.Parallel()
-	needsImage := func(_ context.Context, r admission.Request) admission.Response {
-		if !bytes.Contains(r.Object.Raw, []byte(`"image":`)) {
-			panic("no image")
-		}
-		return admission.Allowed("").WithWarnings("seen")
-	}
-	o := answering(t, needsImage, map[string]string{"gatehouse.yaml": "manifests: [colors.yaml]"},
-		"Validating", "Mutating", "configmaps", "pods", "CREATE, UPDATE", "CREATE")
-	o.Focus, o.Strict = "contract.answers", true
+	o := project{
+		webhook: mutating("CREATE", "v1", "pods"), focus: "contract.answers", inputs: 20,
+		review: func(r request) admission.Response {
+			panicIf(!r.has(`"image":`), "no image")
+			return admission.Allowed("").WithWarnings("seen")
+		},
+	}.options(t)
+	o.Strict = true
 	report := check(t, o)
 	if got := allText(report); report.Verdict != reports.VerdictPassed || !strings.Contains(got, "calls failed, but no API server") {
 		t.Errorf("want a pass with a note:\n%s", got)
@@ -98,34 +75,27 @@ func TestCrashForAnInvalidObjectIsCounted(t *testing.T) {
 
 func TestCrashWithAnotherSampleIsAFailure(t *testing.T) {
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples.yaml]}",
-		"samples.yaml":   "{apiVersion: v1, kind: Secret, metadata: {name: db}}\n---\n" + configMap("web", ""),
-	})
-	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		secrets := kubernetes.NewForConfigOrDie(config).CoreV1()
-		handle := func(ctx context.Context, r admission.Request) admission.Response {
-			if _, err := secrets.Secrets(r.Namespace).Get(ctx, "db", metav1.GetOptions{}); err == nil {
-				panic("the Secret is empty")
-			}
+	p := project{
+		more: administrator, inputs: webhook.NoInputs,
+		samples: documents("{apiVersion: v1, kind: Secret, metadata: {name: db}}", configMap("web", "")),
+		review: func(r request) admission.Response {
+			_, err := r.client.CoreV1().Secrets(r.Namespace).Get(r.ctx, "db", metav1.GetOptions{})
+			panicIf(err == nil, "the Secret is empty")
 			return admission.Allowed("")
-		}
-		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
+		},
 	}
-	o.Inputs = webhook.NoInputs
-	if report := check(t, o); len(keys(report, reports.LevelFailure)) != 1 {
+	if report := p.check(t); len(keys(report, reports.LevelFailure)) != 1 {
 		t.Errorf("want a failure for the sample:\n%s", text(report))
 	}
 }
 
 func TestPatchWithoutAnEffectIsNotAChange(t *testing.T) {
 	t.Parallel()
-	misplaced := func(context.Context, admission.Request) admission.Response {
-		return admission.Patched("", jsonpatch.NewOperation("add", "/labels", map[string]string{"a": "b"}))
+	p := project{
+		webhook: configuration{IsMutating: true}, samples: blue, focus: "contract.valid-result.fields", inputs: 1,
+		review: adding("/labels", map[string]string{"a": "b"}),
 	}
-	o := answering(t, misplaced, map[string]string{"gatehouse.yaml": onlySamples}, "Validating", "Mutating")
-	o.Focus, o.Inputs = "contract.valid-result.fields", 1
-	if report := check(t, o); report.Decisions[0].Changed > 0 || len(keys(report, reports.LevelWarning)) != 1 {
+	if report := p.check(t); report.Decisions[0].Changed > 0 || len(keys(report, reports.LevelWarning)) != 1 {
 		t.Errorf("want a warning, and no change:\n%s", text(report))
 	}
 }
@@ -134,30 +104,28 @@ func TestPatchWithoutAnEffectIsNotAChange(t *testing.T) {
 func TestCaseExpectsABadRequest(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	onlyObjects := func(_ context.Context, r admission.Request) admission.Response {
+	onlyObjects := func(r request) admission.Response {
 		if r.Operation == "DELETE" || r.SubResource != "" {
 			return admission.Errored(http.StatusBadRequest, errors.New("cannot decode"))
 		}
 		return admission.Allowed("")
 	}
-	for _, rule := range []string{
-		"[DELETE], resources: [pods]", "[CREATE], resources: [pods/binding]", "[CREATE], resources: [pods/eviction]",
-		"[UPDATE], resources: [pods/status]", "[UPDATE], resources: [namespaces/finalize]",
-		"[CREATE], resources: [serviceaccounts/token]",
+	for rule, operation := range map[string]string{
+		"pods": "DELETE", "pods/binding": "CREATE", "pods/eviction": "CREATE", "pods/status": "UPDATE",
+		"namespaces/finalize": "UPDATE", "serviceaccounts/token": "CREATE",
 	} {
-		run := func(config, table string) reports.Report {
-			o := answering(t, onlyObjects, map[string]string{"gatehouse.yaml": config, "test.yaml": table},
-				", resources: [configmaps]", "", "[CREATE, UPDATE]", rule)
-			o.Focus, o.Inputs = "^contract.(removable|harmless-update)$|is-denied", 1
-			return check(t, o)
+		p := project{
+			webhook: validating(operation, "v1", rule), review: onlyObjects,
+			focus: "^contract.(removable|harmless-update)$|is-denied", inputs: 1,
 		}
-		report := run("manifests: [colors.yaml]", "")
+		report := p.check(t)
 		if len(keys(report, reports.LevelFailure)) != 1 {
 			t.Fatalf("%s: want a failure:\n%s", rule, text(report))
 		}
 		evidence := report.Findings[0].Evidence
 		i := slices.IndexFunc(evidence, func(e reports.Evidence) bool { return strings.Contains(e.Title, "add this case") })
-		report = run("{manifests: [colors.yaml], tests: [test.yaml]}", "cases:\n"+evidence[i].Text)
+		p.table = "cases:\n" + evidence[i].Text
+		report = p.check(t)
 		if len(keys(report, reports.LevelFailure)) > 0 || report.Cases[0].Outcome != reports.Pass {
 			t.Errorf("%s: with\n%s\nwant no failure:\n%s", rule, evidence[i].Text, text(report))
 		}
@@ -167,17 +135,17 @@ func TestCaseExpectsABadRequest(t *testing.T) {
 func TestInitExpectsNoBug(t *testing.T) {
 	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
-	faulty := func(_ context.Context, r admission.Request) admission.Response {
+	faulty := func(r request) admission.Response {
 		if r.Operation == "DELETE" {
 			return admission.Errored(http.StatusBadRequest, errors.New("cannot decode"))
 		}
-		if !bytes.Contains(r.Object.Raw, []byte("shape")) {
-			panic("no shape")
-		}
+		panicIf(!r.has("shape"), "no shape")
 		return admission.Allowed("")
 	}
-	o := answering(t, faulty, map[string]string{"gatehouse.yaml": onlySamples}, "CREATE, UPDATE", "CREATE, DELETE")
-	o.Tests = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}
+	o := project{
+		webhook: validating("CREATE, DELETE", "v1", "configmaps"), samples: blue, review: faulty, inputs: 20,
+	}.options(t)
+	o.Tests = []string{beside(o, "tables")}
 	lines, err := webhook.Init(t.Context(), o)
 	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
 	if err != nil || bytes.Contains(table, []byte("denied")) || bytes.Contains(table, []byte("error")) {
@@ -194,7 +162,7 @@ func TestInitExpectsNoBug(t *testing.T) {
 func TestCaseSettlesABypass(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	onlyNew := func(_ context.Context, r admission.Request) admission.Response {
+	onlyNew := func(r request) admission.Response {
 		var pod corev1.Pod
 		_ = json.Unmarshal(r.Object.Raw, &pod) // the API server has encoded it
 		isExempt := r.Operation != "CREATE" || pod.Name == "exempt"
@@ -202,12 +170,12 @@ func TestCaseSettlesABypass(t *testing.T) {
 	}
 	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: %s}]}}"
 	run := func(cases string) (steps []string, shown string) {
-		o := answering(t, onlyNew, map[string]string{
-			"blue.yaml": fmt.Sprintf(pod, "blue"), "red.yaml": fmt.Sprintf(pod, "red"),
-			"test.yaml": "cases:\n- {name: is-red, create: red.yaml, expect: denied}\n" + cases,
-		}, "configmaps", "pods")
-		o.Focus, o.Inputs = "is-|no-bypass$", 1
-		for _, f := range check(t, o).Findings {
+		p := project{
+			webhook: named("colors", "pods"), samples: fmt.Sprintf(pod, "blue"), review: onlyNew, focus: "is-|no-bypass$", inputs: 1,
+			table: "cases:\n- {name: is-red, create: red.yaml, expect: denied}\n" + cases,
+			files: map[string]string{"red.yaml": fmt.Sprintf(pod, "red")},
+		}
+		for _, f := range p.check(t).Findings {
 			if f.Level == reports.LevelFailure {
 				steps = append(steps, append(strings.Fields(f.Key), f.Message)[2])
 			}
@@ -247,7 +215,7 @@ func TestCaseSettlesABypass(t *testing.T) {
 func TestExemptCaseSettlesNoBypass(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	onlyNew := func(_ context.Context, r admission.Request) admission.Response {
+	onlyNew := func(r request) admission.Response {
 		var d appsv1.Deployment
 		_ = json.Unmarshal(r.Object.Raw, &d) // the API server has encoded it
 		isExempt := r.Operation != "CREATE" || r.Namespace == "batch" || d.Labels["large"] != ""
@@ -260,13 +228,14 @@ func TestExemptCaseSettlesNoBypass(t *testing.T) {
 - {name: is-updated, setup: [blue.yaml], patch: blue.yaml, merge: {spec: {replicas: 9}}, expect: allowed}
 - {name: is-scaled, setup: [other.yaml], patch: other.yaml, subresource: scale, merge: {spec: {replicas: 9}}}`
 	for metadata, failures := range map[string]int{"": 0, "labels: {large: a}": 1, "namespace: batch": 1} {
-		o := answering(t, onlyNew, map[string]string{
-			"blue.yaml": fmt.Sprintf(deployment, ""), "other.yaml": fmt.Sprintf(deployment, metadata),
-			"test.yaml":      cases,
-			"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", // only the cases can show the bypass
-		}, "configmaps", "deployments", `[""]`, "[apps]")
-		o.Focus, o.Inputs = "is-|no-bypass$", 1
-		if report := check(t, o); len(keys(report, reports.LevelFailure)) != failures {
+		p := project{ // without samples, so that only the cases can show the bypass
+			webhook: validating("CREATE, UPDATE", "apps/v1", "deployments"), table: cases, review: onlyNew,
+			files: map[string]string{
+				"blue.yaml": fmt.Sprintf(deployment, ""), "other.yaml": fmt.Sprintf(deployment, metadata),
+			},
+			focus: "is-|no-bypass$", inputs: 1,
+		}
+		if report := p.check(t); len(keys(report, reports.LevelFailure)) != failures {
 			t.Errorf("%q: want %d failures, got:\n%s", metadata, failures, text(report))
 		}
 	}
@@ -276,12 +245,11 @@ func TestNewCaseKeepsTheBaseline(t *testing.T) {
 	t.Parallel()
 	var found [2][]string
 	for i, first := range []string{"", "{name: sea, create: blue.yaml, merge: {metadata: {name: sea}}}, "} {
-		o := project(t, needsShape, map[string]string{
-			"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
-			"test.yaml":      "cases: [" + first + "{create: blue.yaml, expect: allowed}]",
-		})
-		o.Focus = "contract.answers$"
-		found[i] = keys(check(t, o), reports.LevelFailure)
+		p := project{
+			cases: first + "{create: blue.yaml, expect: allowed}", bug: needsShape, focus: "contract.answers$",
+			inputs: 20,
+		}
+		found[i] = keys(p.check(t), reports.LevelFailure)
 	}
 	if len(found[0]) == 0 || !slices.Equal(found[0], found[1]) {
 		t.Errorf("got the keys %q, and with one more case %q", found[0], found[1])
@@ -292,7 +260,7 @@ func TestFaultyOperation(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	var calls atomic.Int32
-	injects := func(_ context.Context, r admission.Request) admission.Response {
+	injects := func(r request) admission.Response {
 		operations := []jsonpatch.Operation{
 			jsonpatch.NewOperation("remove", "/spec/dnsPolicy", nil), // the API server adds these again
 			jsonpatch.NewOperation("remove", "/spec/schedulerName", nil),
@@ -301,10 +269,10 @@ func TestFaultyOperation(t *testing.T) {
 		i := calls.Add(1) % 3
 		return admission.Patched("", slices.Concat(operations[i:], operations[:i])...)
 	}
-	o := answering(t, injects, map[string]string{"gatehouse.yaml": "manifests: [colors.yaml]"},
-		"Validating", "Mutating", "configmaps", "pods")
-	o.Focus, o.Inputs = "contract.valid-result", 3
-	got := text(check(t, o))
+	p := project{
+		webhook: mutating("CREATE, UPDATE", "v1", "pods"), review: injects, focus: "contract.valid-result", inputs: 3,
+	}
+	got := text(p.check(t))
 	if strings.Count(got, "FAIL ") != 1 ||
 		!strings.Contains(got, `faulty operation: {"op":"add","path":"/spec/hostname"`) {
 		t.Errorf("want one failure for the hostname:\n%s", got)
@@ -318,14 +286,14 @@ func TestBaselineHoldsARace(t *testing.T) {
 	baseline := filepath.Join(t.TempDir(), "baseline.yaml")
 	options := func(first int32, bugs ...func(corev1.ConfigMap)) webhook.Options {
 		var calls atomic.Int32
-		o := project(t, func(c corev1.ConfigMap) {
+		o := project{webhook: validating("CREATE", "v1", "configmaps"), samples: blue, bug: func(c corev1.ConfigMap) {
 			for _, bug := range bugs {
 				bug(c)
 			}
 			if n := calls.Add(1) - first; n >= 0 && n%4 == 0 {
 				panic("race")
 			}
-		}, map[string]string{"gatehouse.yaml": onlySamples, "colors.yaml": strings.Replace(colors, ", UPDATE", "", 1)})
+		}}.options(t)
 		o.Focus, o.Baseline = "contract.answers", baseline
 		return o
 	}
@@ -343,12 +311,8 @@ func TestBaselineHoldsARace(t *testing.T) {
 
 func TestSampleOfAnUnknownKindIsOneFailure(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [monitor.yaml, blue.yaml], tests: [test.yaml]}",
-		"monitor.yaml":   "{apiVersion: apps/v1, kind: Monitor, metadata: {name: a}}",
-	})
-	o.Inputs = 1
-	report := check(t, o)
+	const monitor = "{apiVersion: apps/v1, kind: Monitor, metadata: {name: a}}"
+	report := project{samples: documents(monitor, blue), cases: redIsDenied, inputs: 1}.check(t)
 	failures := keys(report, reports.LevelFailure)
 	if len(failures) != 1 || !strings.Contains(failures[0], "Monitor") || len(report.Gaps) > 0 {
 		t.Errorf("want one failure for the Monitor, and no gap:\n%s", text(report))
@@ -357,15 +321,13 @@ func TestSampleOfAnUnknownKindIsOneFailure(t *testing.T) {
 
 func TestCopiesOfARejectedSampleHaveItsName(t *testing.T) {
 	t.Parallel()
-	invalidLabel := func(_ context.Context, r admission.Request) admission.Response {
+	invalidLabel := func(r request) admission.Response {
 		if !strings.HasPrefix(r.Name, "sky") {
 			t.Errorf("got an object with the name %q", r.Name)
 		}
-		return admission.Patched("", jsonpatch.NewOperation("add", "/metadata/labels/a", "not valid"))
+		return added("/metadata/labels/a", "not valid")
 	}
-	o := answering(t, invalidLabel, map[string]string{"gatehouse.yaml": onlySamples}, "Validating", "Mutating")
-	o.Focus = "contract.consistent.load"
-	check(t, o)
+	project{webhook: configuration{IsMutating: true}, samples: blue, review: invalidLabel, focus: "contract.consistent.load"}.check(t)
 }
 
 // TestBaselineAcceptsOnePlace has two bugs that the same edit shows, each in its own sample.
@@ -373,24 +335,23 @@ func TestBaselineAcceptsOnePlace(t *testing.T) {
 	t.Parallel()
 	baseline := filepath.Join(t.TempDir(), "baseline.yaml")
 	withBugs := func(count int, samples string) webhook.Options {
-		handle := func(_ context.Context, r admission.Request) admission.Response {
+		handler := reviewing(func(r request) admission.Response {
 			switch {
-			case bytes.Contains(r.Object.Raw, []byte(`"shape"`)):
-			case bytes.Contains(r.Object.Raw, []byte("blue")):
+			case r.has(`"shape"`):
+			case r.has("blue"):
 				panic("a bug")
-			case bytes.Contains(r.Object.Raw, []byte("green")) && count > 1:
+			case r.has("green") && count > 1:
 				panic("a bug")
 			}
 			return admission.Allowed("")
-		}
-		o := answering(t, handle, map[string]string{
-			"gatehouse.yaml": "{manifests: [colors.yaml], samples: [" + samples + "]}",
-			"green.yaml":     "{apiVersion: v1, kind: ConfigMap, metadata: {name: leaf}, data: {color: green, shape: oval}}",
-		}, ", UPDATE", "")
-		o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { // the HTTP server logs the stack trace
-			return &admission.Webhook{Handler: admission.HandlerFunc(handle), RecoverPanic: new(false)}, nil
-		}
-		o.Focus, o.Baseline, o.Inputs = "contract.answers", baseline, 20
+		})
+		handler.RecoverPanic = new(false) // the HTTP server logs the stack trace
+		o := project{
+			webhook: validating("CREATE", "v1", "configmaps"), settings: "samples: [" + samples + "]",
+			files:   map[string]string{"green.yaml": configMap("leaf", "color: green, shape: oval")},
+			handler: handler, focus: "contract.answers", inputs: 20,
+		}.options(t)
+		o.Baseline = baseline
 		return o
 	}
 	write := func(o webhook.Options) {

@@ -25,17 +25,22 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
-	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// shopManifests register a mutating and a validating webhook for ConfigMaps and pods. Their workload names its
-// service account in the old field, and their caBundle is a placeholder.
-var shopManifests = fmt.Sprintf(shopConfiguration, "Mutating", "mutate") + fmt.Sprintf(shopConfiguration, "Validating", "validate") + `
+// shopManifests register a mutating and a validating webhook for ConfigMaps and pods.
+var shopManifests = shopConfiguration("mutate", "configmaps, pods, pods/status") +
+	shopConfiguration("validate", "configmaps, pods, pods/status") + shopObjects + shopPod
+
+// shopPod names its service account in the old field.
+const shopPod = `{apiVersion: v1, kind: Pod, metadata: {name: shop, labels: {app: shop}},
+  spec: {serviceAccount: shop, containers: [{name: shop, image: shop}]}}`
+
+const shopObjects = `---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: shop}
@@ -46,53 +51,47 @@ subjects: [{kind: ServiceAccount, name: shop, namespace: shop}]
 ---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {mode: strict}}
 ---
-apiVersion: v1
-kind: Pod
-metadata: {name: shop, labels: {app: shop}}
-spec: {serviceAccount: shop, containers: [{name: shop, image: shop}]}
 `
 
-const shopConfiguration = `apiVersion: admissionregistration.k8s.io/v1
-kind: %sWebhookConfiguration
-metadata: {name: shop}
-webhooks:
-- name: %s.example.com
-  clientConfig: {service: {name: shop, namespace: shop, path: /%[2]s}, caBundle: $CA_BUNDLE}
-  rules: [{operations: ["*"], apiGroups: [""], apiVersions: [v1], resources: [configmaps, pods, pods/status]}]
-  namespaceSelector: {matchExpressions: [{key: shop, operator: DoesNotExist}]}
-  failurePolicy: Ignore
-  timeoutSeconds: 30
-  sideEffects: None
-  admissionReviewVersions: [v1]
----
-`
-
-// shop returns the options for the webhooks in shopManifests. These see a new ConfigMap only after a delay.
-func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Options {
-	return shopWithClock(t, clock.RealClock{}, delay, files)
+// shopConfiguration returns the webhook mutate, or a validating one. Its caBundle is a placeholder.
+func shopConfiguration(name, resources string) string {
+	c := configuration{
+		Name: "shop", Webhook: name + ".example.com", IsMutating: name == "mutate",
+		Client:     "{service: {name: shop, namespace: shop, path: /" + name + "}, caBundle: $CA_BUNDLE}",
+		Rules:      checktest.Rule("*", "v1", resources),
+		Namespaces: "{matchExpressions: [{key: shop, operator: DoesNotExist}]}", ReviewVersions: "v1",
+		Fields: "failurePolicy: Ignore\ntimeoutSeconds: 30",
+	}
+	if name != "mutate" && name != "validate" {
+		c.Name = name
+	}
+	return c.String()
 }
 
-func shopWithClock(t *testing.T, c clock.PassiveClock, delay time.Duration, files map[string]string) webhook.Options {
-	files["shop.yaml"] = shopManifests
-	o := project(t, nil, files)
-	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(config), clock: c, delay: delay}
-		if delay > 0 {
-			w.knows(t.Context(), "shop", "") // as an informer lists at the start
-		}
-		mux := http.NewServeMux()
-		mux.Handle("/mutate", &admission.Webhook{Handler: admission.HandlerFunc(w.mutate)})
-		mux.Handle("/validate", &admission.Webhook{Handler: admission.HandlerFunc(w.validate)})
-		return mux, nil
+// shop gives a project the webhooks of shopManifests. These see a new ConfigMap only after a delay.
+func shop(delay time.Duration, p project) project {
+	w := &shopWebhook{clock: checktest.NewClock(), delay: delay}
+	mux := http.NewServeMux()
+	mux.Handle("/mutate", &admission.Webhook{Handler: admission.HandlerFunc(w.mutate)})
+	mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(w.validate)})
+	if p.manifests == "" {
+		p.manifests = shopManifests
 	}
-	return o
+	p.handler, p.clock, p.start = mux, w.clock, func(client *kubernetes.Clientset) error {
+		w.client = client
+		if delay > 0 {
+			w.knows(context.Background(), "shop", "") // as an informer lists at the start
+		}
+		return nil
+	}
+	return p
 }
 
 type shopWebhook struct {
-	client  *kubernetes.Clientset
-	clock   clock.PassiveClock
-	delay   time.Duration
-	denials atomic.Int32
+	client           *kubernetes.Clientset
+	clock            *checktest.Clock
+	delay            time.Duration
+	denials, reviews atomic.Int32
 }
 
 func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission.Response {
@@ -103,7 +102,7 @@ func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission
 	if u.GetKind() == "Pod" && !strings.Contains(string(r.Object.Raw), "kube-api-access") {
 		return admission.Denied("the pod has no token")
 	}
-	now := w.clock.Now().Format(time.RFC3339Nano)
+	now := w.clock.Now().Add(time.Duration(w.reviews.Add(1))).Format(time.RFC3339Nano) // differs in each review
 	annotations := map[string]string{"owner": r.Namespace, "id": rand.Text(), "time": now}
 	if name := u.GetLabels()["secret"]; name != "" {
 		secret, _ := w.client.CoreV1().Secrets(r.Namespace).Get(ctx, name, metav1.GetOptions{})
@@ -156,16 +155,11 @@ func (w *shopWebhook) knows(ctx context.Context, namespace, name string) bool {
 		return false
 	}
 	createdAt, _ := time.Parse(time.RFC3339Nano, shelves.Items[0].Annotations["time"])
-	return w.clock.Since(createdAt) >= w.delay
-}
-
-func configMap(name, data string) string {
-	return "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + name + "}, data: {" + data + "}}"
+	return w.delay == 0 || w.clock.Since(createdAt) >= w.delay
 }
 
 func TestCases(t *testing.T) {
 	t.Parallel()
-	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}"
 	const passes, isGap = "", "gap"
 	colored := func(color string) string { return configMap("a", "color: "+color) }
 	settings := func(mode string) string { return configMap("settings, namespace: shop", "mode: "+mode) }
@@ -208,12 +202,9 @@ func TestCases(t *testing.T) {
 	for _, c := range cases {
 		table += "- {name: " + c.name + ", " + c.fields + "}\n"
 	}
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}", "test.yaml": table,
+	report := shop(0, project{table: table, inputs: webhook.NoInputs, files: map[string]string{
 		"pod.yaml": pod, "gold.yaml": colored("gold"), "settings.yaml": settings("strict"),
-	})
-	o.Inputs = webhook.NoInputs
-	report := check(t, o)
+	}}).check(t)
 	for i, c := range cases {
 		if id := report.Cases[i].ID; filepath.IsAbs(id) {
 			t.Errorf("the id %s has an absolute path", id)
@@ -238,12 +229,12 @@ func TestCases(t *testing.T) {
 // the response later.
 func TestLateDenialFails(t *testing.T) {
 	t.Parallel()
-	o := project(t, func(corev1.ConfigMap) { time.Sleep(1100 * time.Millisecond) }, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
-		"colors.yaml":    colors + "  timeoutSeconds: 1\n  failurePolicy: Ignore\n",
-	})
-	o.Inputs = webhook.NoInputs
-	if report := check(t, o); !strings.Contains(report.Cases[0].Finding().Message, "within its timeout of 1s") {
+	p := project{
+		webhook: configuration{Fields: "timeoutSeconds: 1\nfailurePolicy: Ignore"}, cases: redIsDenied,
+		inputs: webhook.NoInputs,
+		bug:    func(corev1.ConfigMap) { time.Sleep(1100 * time.Millisecond) },
+	}
+	if report := p.check(t); !strings.Contains(report.Cases[0].Finding().Message, "within its timeout of 1s") {
 		t.Errorf("want a case that fails for the timeout:\n%s", text(report))
 	}
 }
@@ -253,14 +244,11 @@ func TestCaseRunsOnce(t *testing.T) {
 	t.Parallel()
 	for setting, delay := range map[string]time.Duration{"": 700 * time.Millisecond,
 		"cacheWait: 2s": 1700 * time.Millisecond} {
-		fake := newFakeClock()
-		o := shopWithClock(t, fake, delay, map[string]string{
-			"gatehouse.yaml": "manifests: [shop.yaml]\ntests: [test.yaml]\n" + setting,
-			"shelf.yaml":     configMap("top", ""), "order.yaml": configMap("order", "shelf: top"),
-			"test.yaml": "{setup: [shelf.yaml], steps: [{create: order.yaml}], cases: [{name: a, expect: denied}, {name: b}]}",
-		})
-		o.Inputs = webhook.NoInputs
-		report := checkWithClock(t, o, fake)
+		report := shop(delay, project{
+			settings: setting, inputs: webhook.NoInputs,
+			files: map[string]string{"shelf.yaml": configMap("top", ""), "order.yaml": configMap("order", "shelf: top")},
+			table: "{setup: [shelf.yaml], steps: [{create: order.yaml}], cases: [{name: a, expect: denied}, {name: b}]}",
+		}).check(t)
 		if report.Cases[0].Outcome != reports.Fail || report.Cases[1].Outcome != reports.Pass {
 			t.Errorf("%q: want only the first case to fail:\n%s", setting, text(report))
 		}
@@ -270,29 +258,23 @@ func TestCaseRunsOnce(t *testing.T) {
 // TestSetupReplacesLeftovers has a program that brings back the setup of the first case, as a late controller does.
 func TestSetupReplacesLeftovers(t *testing.T) {
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
-		"key.yaml":       "{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop}, stringData: {a: b}}",
-		"order.yaml":     configMap("order", ""),
-		"test.yaml": `cases:
+	p := shop(0, project{inputs: webhook.NoInputs, table: `cases:
 - {name: a, setup: [key.yaml], create: order.yaml}
 - {name: b, create: order.yaml, merge: {data: {leaves: key}}}
-- {name: c, setup: [key.yaml], create: order.yaml}`,
-	})
-	o.Inputs = webhook.NoInputs
-	if report := check(t, o); report.Cases[2].Outcome != reports.Pass {
+- {name: c, setup: [key.yaml], create: order.yaml}`, files: map[string]string{
+		"key.yaml":   "{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop}, stringData: {a: b}}",
+		"order.yaml": configMap("order", ""),
+	}})
+	if report := p.check(t); report.Cases[2].Outcome != reports.Pass {
 		t.Errorf("want the last case to pass:\n%s", text(report))
 	}
 }
 
 func TestSampleIsTriedWithEarlierOnes(t *testing.T) {
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples.yaml]}",
-		"samples.yaml":   configMap("tracer", "") + "\n---\n" + configMap("web, labels: {agent: tracer}", "mine: a"),
-	})
-	o.Focus, o.Inputs = "contract.preserves$", 1
-	if got := keys(check(t, o), reports.LevelFailure); !strings.Contains(fmt.Sprint(got), "ConfigMap data.mine") {
+	samples := documents(configMap("tracer", ""), configMap("web, labels: {agent: tracer}", "mine: a"))
+	p := shop(0, project{samples: samples, focus: "contract.preserves$", inputs: 1})
+	if got := keys(p.check(t), reports.LevelFailure); !strings.Contains(fmt.Sprint(got), "ConfigMap data.mine") {
 		t.Errorf("got the failures %q, want one for the lost data", got)
 	}
 }
@@ -300,13 +282,13 @@ func TestSampleIsTriedWithEarlierOnes(t *testing.T) {
 func TestValidatorGetsEarlierSamples(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [validator.yaml], samples: [samples.yaml]}",
-		"validator.yaml": strings.Replace(shopManifests, "[configmaps, ", "[", 1),
-		"samples.yaml":   configMap("first", "") + "\n---\n" + configMap("second", "rival: first"),
+	p := shop(0, project{
+		manifests: shopConfiguration("mutate", "pods") + shopConfiguration("validate", "configmaps, pods") +
+			shopObjects + shopPod,
+		samples: documents(configMap("first", ""), configMap("second", "rival: first")), focus: "contract.answers$",
+		inputs: 1,
 	})
-	o.Focus, o.Inputs = "contract.answers$", 1
-	if got := text(check(t, o)); !strings.Contains(got, "not unique") {
+	if got := text(p.check(t)); !strings.Contains(got, "not unique") {
 		t.Errorf("want a failure for the panic:\n%s", got)
 	}
 }
@@ -314,25 +296,18 @@ func TestValidatorGetsEarlierSamples(t *testing.T) {
 func TestDirectReviewsHaveTheirSetup(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml, pods.yaml], tests: [test.yaml]}",
-		"pods.yaml": strings.NewReplacer("{name: shop}", "{name: pods}", "configmaps, ", "", "name: validate", "name: pods").
-			Replace(fmt.Sprintf(shopConfiguration, "Validating", "validate")),
-		"test.yaml": "cases: [{name: a, setup: [" + configMap("top", "") + "], create: " + configMap("a", "shelf: top") + "}]",
+	p := shop(0, project{
+		more: shopConfiguration("pods", "pods, pods/status"), focus: "unknown-fields|large-objects",
+		cases: "{name: a, setup: [" + configMap("top", "") + "], create: " + configMap("a", "shelf: top") + "}",
 	})
-	o.Focus = "unknown-fields|large-objects"
-	if report := check(t, o); keys(report, reports.LevelWarning) != nil || len(report.Gaps) > 0 {
+	if report := p.check(t); keys(report, reports.LevelWarning) != nil || len(report.Gaps) > 0 {
 		t.Errorf("want no warning and no gap:\n%s", text(report))
 	}
 }
 
 func TestFailedCaseIsExplainedAndRunsAgain(t *testing.T) {
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
-		"test.yaml":      "{cases: [{create: red.yaml}, {create: blue.yaml, expect: denied}]}",
-	})
-	o.Focus = "test/red"
+	o := shop(0, project{cases: "{create: red.yaml}, {create: blue.yaml, expect: denied}", focus: "test/red"}).options(t)
 	report := check(t, o)
 	want := regexp.MustCompile(`^webhook mutate.example.com \(configuration shop\): changed: metadata.annotations is added: .*\n` +
 		`webhook validate.example.com \(configuration shop\): denied: not red$`)
@@ -357,15 +332,12 @@ func TestReferences(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	shelf, order := configMap("top", ""), configMap("order", "shelf: top")
-	for _, input := range []string{"samples: [blue.yaml, shelf.yaml, order.yaml]", "tests: [test.yaml]"} {
-		fake := newFakeClock()
-		o := shopWithClock(t, fake, 300*time.Millisecond, map[string]string{
-			"gatehouse.yaml": "{manifests: [shop.yaml], " + input + "}", "shelf.yaml": shelf, "order.yaml": order,
-			"test.yaml": "{cases: [{setup: [shelf.yaml], create: order.yaml}]}",
-		})
-		o.Focus = "samples.admitted|removable.references"
+	for input, p := range map[string]project{
+		"samples": {samples: documents(blue, shelf, order)}, "a case": {cases: "{name: a, setup: [" + shelf + "], create: " + order + "}"},
+	} {
+		p.focus = "samples.admitted|removable.references"
 		want := []string{"contract.removable.references validate.example.com ConfigMap finalize-without-ConfigMap"}
-		if diff := cmp.Diff(want, keys(checkWithClock(t, o, fake), reports.LevelFailure)); diff != "" {
+		if diff := cmp.Diff(want, keys(shop(300*time.Millisecond, p).check(t), reports.LevelFailure)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", input, diff)
 		}
 	}
@@ -373,9 +345,7 @@ func TestReferences(t *testing.T) {
 
 func TestWebhookWithoutADecision(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}"})
-	o.Inputs = webhook.NoInputs
-	report := check(t, o)
+	report := project{samples: blue, inputs: webhook.NoInputs}.check(t)
 	want := []string{"gap undecided webhook colors.example.com (validating)"}
 	if report.Verdict != reports.VerdictPartial || !slices.Equal(gapKeys(report), want) {
 		t.Errorf("want the verdict partial, and one gap:\n%s", text(report))
@@ -385,13 +355,12 @@ func TestWebhookWithoutADecision(t *testing.T) {
 func TestInit(t *testing.T) {
 	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
-	o := shop(t, 0, map[string]string{
-		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples]}",
+	o := shop(0, project{settings: "samples: [samples]", files: map[string]string{
 		"samples/1.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: correct-horse}}",
 		"samples/2.yaml": configMap("top, labels: {secret: db}", ""),
 		"samples/3.yaml": configMap("order", "shelf: top"),
-	})
-	o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 40
+	}}).options(t)
+	o.Tests, o.Inputs = []string{beside(o, "tables")}, 40
 	if _, err := webhook.Init(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
@@ -413,16 +382,16 @@ func TestInit(t *testing.T) {
 
 func TestInitKeepsTheSamples(t *testing.T) {
 	parallelAndSlow(t)
-	o := shop(t, 0, map[string]string{
+	o := shop(0, project{files: map[string]string{
 		"samples/1.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}}",
 		"samples/2.yaml": configMap("top", ""),
 		"samples/3.yaml": configMap("order", "shelf: top"),
 		"samples/4.yaml": deployment("web", "app: web"),
-	})
+	}}).options(t)
 	dir := filepath.Dir(o.ConfigFile)
 	o.ConfigFile, o.Inputs = filepath.Join(dir, "new.yaml"), 1
 	first := o
-	first.Manifests, first.Samples = []string{filepath.Join(dir, "shop.yaml")}, []string{filepath.Join(dir, "samples")}
+	first.Manifests, first.Samples = []string{filepath.Join(dir, "colors.yaml")}, []string{filepath.Join(dir, "samples")}
 	first.Tests = []string{filepath.Join(dir, "tables")}
 	if _, err := webhook.Init(t.Context(), first); err != nil {
 		t.Fatal(err)
@@ -431,18 +400,15 @@ func TestInitKeepsTheSamples(t *testing.T) {
 	o.Focus = "^contract.(no-bypass|samples.admitted)$"
 	withoutTable := o
 	withoutTable.Tests = []string{}
-	got, want := checkWithClock(t, o, newFakeClock()), checkWithClock(t, withoutTable, newFakeClock())
+	got, want := check(t, o), check(t, withoutTable)
 	variations := regexp.MustCompile(`\d+ valid variations`)
 	count := variations.FindString(fmt.Sprint(want.Statistics))
 	if count == "" || count != variations.FindString(fmt.Sprint(got.Statistics)) {
 		t.Errorf("got %q, want as many variations as without the table: %q", got.Statistics, want.Statistics)
 	}
 
-	denied := configMap("new", "color: red")
-	if err := os.WriteFile(filepath.Join(dir, "samples/5.yaml"), []byte(denied), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"^FAIL contract.samples.admitted": 1})
+	writeFiles(t, dir, map[string]string{"samples/5.yaml": configMap("new", "color: red")})
+	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL contract.samples.admitted": 1})
 }
 
 func TestInitKeepsTheTableShort(t *testing.T) {
@@ -452,8 +418,8 @@ func TestInitKeepsTheTableShort(t *testing.T) {
 	for i := range 32 {
 		samples = append(samples, configMap(fmt.Sprint("sample-", i), ""))
 	}
-	o := project(t, nil, map[string]string{"blue.yaml": strings.Join(samples, "\n---\n")})
-	o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 1
+	o := project{samples: documents(samples...)}.options(t)
+	o.Tests, o.Inputs = []string{beside(o, "tables")}, 1
 	lines, err := webhook.Init(t.Context(), o)
 	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
 	if strings.Count(string(table), "#sample-") != 30 || !strings.Contains(fmt.Sprint(lines), "left out 2 cases for ConfigMap") {
@@ -463,10 +429,10 @@ func TestInitKeepsTheTableShort(t *testing.T) {
 
 func TestInitWarnsOfAWebhookThatNoCaseReaches(t *testing.T) {
 	t.Parallel()
-	const never = "  matchConditions: [{name: never, expression: 'false'}]\n"
+	const never = "matchConditions: [{name: never, expression: 'false'}]"
 	for conditions, warnings := range map[string]int{"": 0, never: 1} {
-		o := project(t, nil, map[string]string{"colors.yaml": colors + conditions})
-		o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 1
+		o := project{webhook: configuration{Fields: conditions}, samples: blue}.options(t)
+		o.Tests, o.Inputs = []string{beside(o, "tables")}, 1
 		lines, err := webhook.Init(t.Context(), o)
 		wantMatches(t, fmt.Sprint(lines, err), map[string]int{"no case reaches the webhook colors.example.com": warnings})
 	}
@@ -481,7 +447,7 @@ func TestClientCertificate(t *testing.T) {
 		server.TLS = &tls.Config{ClientAuth: mode}
 		server.StartTLS()
 		defer server.Close()
-		o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [colors.yaml]\nurl: " + server.URL})
+		o := project{settings: "url: " + server.URL}.options(t)
 		o.Handler = nil
 		_, err := webhook.Start(t.Context(), o)
 		if strings.Contains(fmt.Sprint(err), "wants a client certificate") != isError {
@@ -492,12 +458,13 @@ func TestClientCertificate(t *testing.T) {
 
 func TestCertificateFromAnInitContainer(t *testing.T) {
 	t.Parallel()
-	const mounts = "image: shop, volumeMounts: [{name: certs, mountPath: /certs}]}]"
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": `{manifests: [shop.yaml], run: {command: ["false", "${port}"]}}`,
-		"shop.yaml": strings.Replace(shopManifests, "image: shop}]",
-			mounts+", volumes: [{name: certs}], initContainers: [{name: first, "+mounts, 1),
-	})
+	withInit := checktest.With(shopPod, `spec:
+  volumes: [{name: certs}]
+  initContainers: [{name: first, image: shop, volumeMounts: [{name: certs, mountPath: /certs}]}]
+  containers: [{name: shop, image: shop, volumeMounts: [{name: certs, mountPath: /certs}]}]`)
+	o := project{
+		manifests: shopConfiguration("validate", "pods") + shopObjects + withInit, settings: `run: {command: ["false", "${port}"]}`,
+	}.options(t)
 	o.Handler = nil
 	if _, err := webhook.Start(t.Context(), o); !strings.Contains(fmt.Sprint(err), "first would make the certificate, use ${certDir}") {
 		t.Errorf("got the error %v", err)
@@ -506,12 +473,13 @@ func TestCertificateFromAnInitContainer(t *testing.T) {
 
 // TestSelectedTests runs Specs and Run in other processes, because Ginkgo runs only one suite in each.
 func TestSelectedTests(t *testing.T) {
-	o := project(t, func(c corev1.ConfigMap) {
-		fmt.Println("review of", c.Name)
-		needsShape(c)
-	}, map[string]string{
-		"test.yaml": "{cases: [{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}]}",
-	})
+	o := project{
+		samples: blue, cases: "{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}", inputs: 20,
+		bug: func(c corev1.ConfigMap) {
+			fmt.Println("review of", c.Name)
+			needsShape(c)
+		},
+	}.options(t)
 	t.Chdir(filepath.Dir(o.ConfigFile))
 	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers$|registration.names-unique)"
 	switch os.Getenv("RUN_WITH") {

@@ -1,11 +1,9 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,9 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
@@ -26,35 +21,10 @@ import (
 
 // This file tests that requests are those of a cluster.
 
-// asking is like answering, for a webhook that may read and write everything.
-func asking(t *testing.T, decide func(context.Context, kubernetes.Interface, admission.Request) error,
-	files map[string]string, replacements ...string,
-) webhook.Options {
-	const binding = `
----
+// ownAdministrator gives all permissions to only the service account of the program.
+const ownAdministrator = `---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: colors},
   roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: ServiceAccount, name: default, namespace: default}]}`
-	o := answering(t, nil, files, append(replacements, "[v1, v1beta1]", "[v1]"+binding)...)
-	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		client := kubernetes.NewForConfigOrDie(config)
-		handle := func(ctx context.Context, r admission.Request) admission.Response {
-			if err := decide(ctx, client, r); err != nil {
-				return admission.Denied(err.Error())
-			}
-			return admission.Allowed("").WithWarnings("seen")
-		}
-		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
-	}
-	return o
-}
-
-func wantPassed(t *testing.T, o webhook.Options) {
-	t.Helper()
-	o.Strict = true
-	if report := check(t, o); report.Verdict != reports.VerdictPassed {
-		t.Errorf("want a pass:\n%s", text(report))
-	}
-}
 
 func TestUserOfRequests(t *testing.T) {
 	t.Parallel()
@@ -64,33 +34,31 @@ func TestUserOfRequests(t *testing.T) {
 		"user: {name: alice, groups: [sales]}": "alice [sales system:authenticated]",
 		"user: {name: bob}":                    "bob [gatehouse:all-permissions system:authenticated]",
 	} {
-		onlyUser := func(_ context.Context, _ kubernetes.Interface, r admission.Request) error {
+		onlyUser := func(r request) error {
 			if got := fmt.Sprint(r.UserInfo.Username, " ", r.UserInfo.Groups); got != want {
 				return errors.New(got)
 			}
 			return nil
 		}
-		o := asking(t, onlyUser, map[string]string{
-			"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: [blue.yaml]\ntests: [test.yaml]\n" + setting,
-			"test.yaml":      "cases:\n- {create: red.yaml, expect: allowed}" + limited,
-		})
-		o.Inputs = webhook.NoInputs
-		wantPassed(t, o)
+		wantPassed(t, project{
+			samples: blue, table: "cases:\n- {create: red.yaml, expect: allowed}" + limited, settings: setting,
+			review: denyingErrors(onlyUser), inputs: webhook.NoInputs,
+		}.options(t))
 	}
 }
 
 func TestDefaultObjectsOfNamespaces(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
-	needsDefaults := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+	needsDefaults := func(r request) error {
 		if r.Name == "kube-root-ca.crt" {
 			return nil
 		}
-		serviceAccount, err := c.CoreV1().ServiceAccounts(r.Namespace).Get(ctx, "default", metav1.GetOptions{})
+		serviceAccount, err := r.client.CoreV1().ServiceAccounts(r.Namespace).Get(r.ctx, "default", metav1.GetOptions{})
 		if err == nil && (serviceAccount.Labels != nil) != (r.Name == "own") {
 			return fmt.Errorf("the service account has the labels %v", serviceAccount.Labels)
 		}
-		_, errOfCA := c.CoreV1().ConfigMaps(r.Namespace).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
+		_, errOfCA := r.client.CoreV1().ConfigMaps(r.Namespace).Get(r.ctx, "kube-root-ca.crt", metav1.GetOptions{})
 		return errors.Join(err, errOfCA)
 	}
 	const own = "{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, labels: {a: b}%s}}"
@@ -100,12 +68,12 @@ func TestDefaultObjectsOfNamespaces(t *testing.T) {
 		table += fmt.Sprintf("- {name: own-%d, setup: ["+own+"], create: %s}\n", i, in, configMap("own"+in, ""))
 		table += fmt.Sprintf("- {name: plain-%d, create: %s}\n", i, configMap("plain"+in, ""))
 	}
-	o := asking(t, needsDefaults, map[string]string{
-		"test.yaml": table,
-		"blue.yaml": fmt.Sprintf(own, "") + "\n---\n" + configMap("own", "") + "\n---\n" +
-			configMap("plain, namespace: kube-public", "") + "\n---\n" + configMap("kube-root-ca.crt", ""),
-	})
-	o.Focus, o.Inputs = "-[0-9]|samples|harmless", 1
+	o := project{
+		more: ownAdministrator, table: table, review: denyingErrors(needsDefaults), focus: "-[0-9]|samples|harmless",
+		inputs: 1,
+		samples: documents(fmt.Sprintf(own, ""), configMap("own", ""), configMap("plain, namespace: kube-public", ""),
+			configMap("kube-root-ca.crt", "")),
+	}.options(t)
 	// The case own-2 replaces the webhook's own service account, which the rules cannot do.
 	report, want := check(t, o), []string{"gap case-alone test/own-2"}
 	if len(keys(report, reports.LevelFailure, reports.LevelWarning)) > 0 || !slices.Equal(gapKeys(report), want) {
@@ -118,7 +86,7 @@ func TestOwnersOfAPodExist(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	chains := sets.New[string]()
-	readsOwners := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+	readsOwners := func(r request) error {
 		chain, raw := r.Kind.Kind, r.Object.Raw
 		for uid := types.UID(""); ; {
 			var object metav1.PartialObjectMetadata
@@ -130,14 +98,15 @@ func TestOwnersOfAPodExist(t *testing.T) {
 				break
 			}
 			chain, uid = chain+" "+owner.Kind, owner.UID
-			raw, _ = c.Discovery().RESTClient().Get().AbsPath("/apis", owner.APIVersion, "namespaces", r.Namespace,
-				strings.ToLower(owner.Kind)+"s", owner.Name).DoRaw(ctx) // a Status has another uid
+			path := []string{"/apis", owner.APIVersion, "namespaces", r.Namespace, strings.ToLower(owner.Kind) + "s"}
+			// After an error, this is a Status, which has another uid.
+			raw, _ = r.client.RESTClient().Get().AbsPath(path...).Suffix(owner.Name).DoRaw(r.ctx)
 		}
 		if chain == "Pod" {
 			return errors.New("a pod needs an owner")
 		}
 		if chain == "Pod Job CronJob" { // it needs another sample
-			if _, err := c.AppsV1().Deployments(r.Namespace).Get(ctx, "a", metav1.GetOptions{}); err != nil {
+			if _, err := r.client.AppsV1().Deployments(r.Namespace).Get(r.ctx, "a", metav1.GetOptions{}); err != nil {
 				return err
 			}
 		}
@@ -147,13 +116,13 @@ func TestOwnersOfAPodExist(t *testing.T) {
 		return nil
 	}
 	const template = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}], restartPolicy: "
-	o := asking(t, readsOwners, map[string]string{"gatehouse.yaml": onlySamples, "blue.yaml": `
+	p := project{webhook: validating("CREATE, UPDATE", "*/v1", "pods, deployments"), more: administrator, samples: `
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: a}, spec: {selector: {matchLabels: {a: b}}, ` + template + `Always}}}}
 ---
 {apiVersion: batch/v1, kind: CronJob, metadata: {name: a}, spec: {schedule: "@daily", jobTemplate: {spec: {` + template + `Never}}}}}}`,
-	}, `[""]`, `["*"]`, "configmaps", "pods, deployments")
-	o.Focus, o.Inputs = "samples|harmless|consistent$", 3
-	wantPassed(t, o)
+		review: denyingErrors(readsOwners), focus: "samples|harmless|consistent$", inputs: 3,
+	}
+	wantPassed(t, p.options(t))
 	if !chains.HasAll("Deployment", "Pod ReplicaSet Deployment", "Pod Job CronJob") {
 		t.Errorf("the webhook has seen the owners %q", sets.List(chains))
 	}
@@ -161,31 +130,31 @@ func TestOwnersOfAPodExist(t *testing.T) {
 
 func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 	t.Parallel()
-	needsBase := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
-		_, err := c.CoreV1().ConfigMaps(r.Namespace).Get(ctx, "base", metav1.GetOptions{})
+	needsBase := func(r request) error {
+		_, err := r.client.CoreV1().ConfigMaps(r.Namespace).Get(r.ctx, "base", metav1.GetOptions{})
 		switch {
 		case r.Name == "base":
 			return nil
 		case r.Name == "needs-secret":
-			_, err = c.CoreV1().Secrets(r.Namespace).Get(ctx, "last", metav1.GetOptions{})
+			_, err = r.client.CoreV1().Secrets(r.Namespace).Get(r.ctx, "last", metav1.GetOptions{})
 		case r.Name == "crashing" && err != nil:
 			panic(err)
 		}
 		return err
 	}
-	o := asking(t, needsBase, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [samples]}",
-		"samples/1.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: stale}, colour: red}",
-		"samples/2.yaml": "{apiVersion: v0, kind: ConfigMap, metadata: {name: unserved}}",
-		"samples/3.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {",
-		"samples/4.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: IN_VALID}}",
-		"samples/5.yaml": configMap("crashing", ""),
-		"samples/6.yaml": configMap("early", ""),
-		"samples/7.yaml": configMap("base", ""),
-		"samples/8.yaml": configMap("needs-secret", "") + "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: last}}",
+	o := project{more: administrator, settings: "samples: [samples]", review: denyingErrors(needsBase),
+		files: map[string]string{
+			"samples/1.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: stale}, colour: red}",
+			"samples/2.yaml": "{apiVersion: v0, kind: ConfigMap, metadata: {name: unserved}}",
+			"samples/3.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {",
+			"samples/4.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: IN_VALID}}",
+			"samples/5.yaml": configMap("crashing", ""),
+			"samples/6.yaml": configMap("early", ""),
+			"samples/7.yaml": configMap("base", ""),
+			"samples/8.yaml": configMap("needs-secret", "") + "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: last}}",
 
-		"samples/kustomization.yaml": "resources: [absent.yaml]",
-	})
+			"samples/kustomization.yaml": "resources: [absent.yaml]",
+		}}.options(t)
 	o.Inputs = webhook.NoInputs
 	report := check(t, o)
 	var got []string
@@ -209,17 +178,16 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 
 func TestCrashForAnotherObjectOfTheProcess(t *testing.T) {
 	t.Parallel()
-	writesLog := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+	writesLog := func(r request) error {
 		if r.Name == "log" {
 			panic("no data")
 		}
 		log := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "log"}}
-		_, _ = c.CoreV1().ConfigMaps(r.Namespace).Create(ctx, log, metav1.CreateOptions{})
+		_, _ = r.client.CoreV1().ConfigMaps(r.Namespace).Create(r.ctx, log, metav1.CreateOptions{})
 		return nil
 	}
-	o := asking(t, writesLog, map[string]string{"gatehouse.yaml": onlySamples})
-	o.Focus = "contract.own-requests"
-	report := check(t, o)
+	p := project{more: administrator, samples: blue, review: denyingErrors(writesLog), focus: "contract.own-requests"}
+	report := p.check(t)
 	if got := fmt.Sprint(keys(report, reports.LevelWarning)); got != "[webhook.calls colors.example.com own-request]" ||
 		report.ExitStatus != 0 {
 		t.Errorf("want one warning:\n%s", text(report))

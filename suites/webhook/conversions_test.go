@@ -5,12 +5,12 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 const notesService = `---
@@ -22,13 +22,27 @@ metadata: {name: notes, namespace: shop, labels: {app: notes}}
 spec: {containers: [{name: notes, image: notes}]}
 `
 
-// notesBehind returns the CRD of notes, with some fields in the Service of its conversion.
+// notesBehind returns the CRD of notes with its Service, and some fields in the reference to that.
 func notesBehind(service string) string {
-	return strings.NewReplacer(
-		`{url: "https://notes.example.com/"}`, "{service: {path: /, "+service+"}}",
-		"{name: notes.example.com}", "{name: notes.example.com, annotations: {cert-manager.io/inject-ca-from: shop/notes}}",
-	).Replace(notes) + notesService
+	return checktest.With(notesCRD, "metadata: {annotations: {cert-manager.io/inject-ca-from: shop/notes}}",
+		conversionAt("path: /, "+service)) + administrator + notesService
 }
+
+// conversionAt returns a patch for notesCRD that names a Service.
+func conversionAt(service string) string {
+	return "spec: {conversion: {webhook: {clientConfig: {url: null, service: {" + service + "}}}}}"
+}
+
+// patchConversion merges JSON into the clientConfig of the stored CRD of notes.
+func patchConversion(client *kubernetes.Clientset, patch string) error {
+	body := `{"spec": {"conversion": {"webhook": {"clientConfig": ` + patch + "}}}}"
+	return client.RESTClient().Patch(types.MergePatchType).
+		AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/notes.example.com").
+		Body([]byte(body)).Do(context.Background()).Error()
+}
+
+// converting answers ConversionReviews. The check reports an error.
+func converting(w http.ResponseWriter, r *http.Request) { _ = convert(w, r) }
 
 func TestServiceOfAConversion(t *testing.T) {
 	t.Parallel()
@@ -46,18 +60,14 @@ func TestServiceOfAConversion(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := project(t, nil, map[string]string{
-				"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": notesBehind(test.written),
-			})
-			o.Focus, o.Inputs = "contract.(registration|round-trip.answers)", 1
-			o.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-				patch := `{"spec": {"conversion": {"webhook": {"clientConfig": {"service": ` + test.patch + "}}}}}"
-				handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _ = convert(w, r) })
-				return handler, kubernetes.NewForConfigOrDie(config).RESTClient().Patch(types.MergePatchType).
-					AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/notes.example.com").
-					Body([]byte(patch)).Do(ctx).Error()
+			p := project{
+				manifests: notesBehind(test.written), handler: http.HandlerFunc(converting),
+				start: func(client *kubernetes.Clientset) error {
+					return patchConversion(client, `{"service": `+test.patch+"}")
+				},
+				focus: "contract.(registration|round-trip.answers)", inputs: 1,
 			}
-			wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{
+			wantMatches(t, text(p.check(t)), map[string]int{
 				"^(FAIL|WARN)": test.failures,
 				`^FAIL contract.registration.service-reachable notes.example.com \(conversion\)\n.*` +
 					"spec.conversion.webhook.clientConfig.service.port: .* does not have the port 9443": test.failures,
@@ -68,9 +78,8 @@ func TestServiceOfAConversion(t *testing.T) {
 
 func TestConversionOfAnotherServerGetsAWarning(t *testing.T) {
 	t.Parallel()
-	manifests := notesBehind("name: notes, namespace: shop, port: 9443") + "---" + operator
 	for workload, want := range map[string]string{"notes": "FAIL", "operator": "WARN"} {
-		o := operatorProject(t, operator, manifests)
+		o := operator{more: notesBehind("name: notes, namespace: shop, port: 9443")}.options(t)
 		o.Focus, o.Workload = "contract.registration.service-reachable", workload
 		wantMatches(t, text(check(t, o)), map[string]int{"^(FAIL|WARN)": 1, "^" + want + ".*notes.example.com": 1})
 	}
@@ -81,22 +90,19 @@ func TestConversionOfAnotherServerGetsAWarning(t *testing.T) {
 func TestFailedConversionLeavesNoObject(t *testing.T) {
 	t.Parallel()
 	const note = "{apiVersion: example.com/v2, kind: Note, metadata: {name: a, namespace: default}}"
-	const fails = "create: note.yaml, expect: {error: {code: 500}}"
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [notes.yaml], samples: [note.yaml], tests: [test.yaml]}",
-		"notes.yaml":     notes, "note.yaml": note,
-		"test.yaml": "cases: [{name: first, " + fails + "}, {name: second, " + fails + "}]",
-	})
-	o.Inputs, o.Handler = 1, serving(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	const fails = "create: blue.yaml, expect: {error: {code: 500}}"
+	p := project{manifests: notesCRD + administrator, samples: note, inputs: 1}
+	p.cases = "{name: first, " + fails + "}, {name: second, " + fails + "}"
+	p.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		review, _ := io.ReadAll(r.Body)
 		if bytes.Contains(review, []byte(`"desiredAPIVersion":"example.com/v2"`)) {
 			http.Error(w, "not implemented", http.StatusInternalServerError)
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(review))
-		_ = convert(w, r)
-	}))
-	wantMatches(t, allText(checkWithClock(t, o, newFakeClock())), map[string]int{
+		converting(w, r)
+	})
+	wantMatches(t, allText(p.check(t)), map[string]int{
 		"^FAIL contract.round-trip.answers": 2, "^pass +test/": 2, "already exists|has its name": 0,
 		"response: not implemented": 3, "If it needs other objects": 0,
 	})

@@ -134,8 +134,8 @@ func talkerProject(t *testing.T) webhook.Options {
 	for _, name := range []string{"changed", "denied", "panics"} {
 		files["maps/"+name+".yaml"] = "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + name + "}}"
 	}
-	o := project(t, nil, files)
-	o.Handler, o.Program = nil, append(operatorProject(t).Program, "--api-token=Qz7xInFlag")
+	o := project{files: files}.options(t)
+	o.Handler, o.Program = nil, []string{testBinary(t), "--api-token=Qz7xInFlag"}
 	o.Command, o.Inputs = append([]string{"gatehouse", "webhook", "--"}, o.Program...), webhook.NoInputs
 	return o
 }

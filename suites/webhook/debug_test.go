@@ -21,12 +21,13 @@ func TestDebugAcceptsALateResponseAndKeepsTheServers(t *testing.T) {
 	parallelAndSlow(t)
 	const timeout = time.Second
 	var stops atomic.Int32
-	o := project(t, func(c corev1.ConfigMap) {
+	impatient := configuration{Fields: "timeoutSeconds: 1"}
+	o := project{webhook: impatient, samples: blue, cases: redIsDenied, bug: func(c corev1.ConfigMap) {
 		if c.Name == "fire" {
 			stops.Add(1)
 			time.Sleep(2 * timeout)
 		}
-	}, map[string]string{"colors.yaml": colors + "  timeoutSeconds: 1\n"})
+	}}.options(t)
 	o.Focus = "^test/|in-time|graceful-shutdown"
 	report, session, err := webhook.Debug(t.Context(), o)
 	if err != nil || session == nil {
@@ -58,7 +59,7 @@ func TestDebugAcceptsALateResponseAndKeepsTheServers(t *testing.T) {
 
 func TestDebugWritesNoBaseline(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"test.yaml": "cases: [{create: red.yaml}]"})
+	o := project{samples: blue, cases: "{create: red.yaml}"}.options(t)
 	o.Inputs, o.Baseline, o.WriteBaseline = webhook.NoInputs, filepath.Join(t.TempDir(), "baseline.yaml"), true
 	report, session, _ := webhook.Debug(t.Context(), o)
 	if session != nil {

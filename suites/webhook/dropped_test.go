@@ -1,14 +1,9 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
-
-	"gomodules.xyz/jsonpatch/v2"
-	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
 // TestPatchThatTheServerDrops has webhooks with one patch operation. If the API server does not keep
@@ -19,7 +14,6 @@ func TestPatchThatTheServerDrops(t *testing.T) {
 	const (
 		open   = "{type: object, x-kubernetes-preserve-unknown-fields: true}"
 		agent  = "{apiVersion: example.com/v1, kind: Agent, metadata: {name: a}, spec: {name: a}}"
-		pod    = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}"
 		node   = "{apiVersion: v1, kind: Node, metadata: {name: a}}"
 		secret = "{apiVersion: v1, kind: Secret, metadata: {name: a}}"
 		// plainAgent gets a CRD without the status subresource.
@@ -61,19 +55,15 @@ func TestPatchThatTheServerDrops(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			manifests := fmt.Sprintf(agents, namedStruct+", status: "+open, test.resource)
-			manifests = strings.Replace(manifests, "CREATE", test.operation, 1)
-			if test.sample != plainAgent {
-				manifests = strings.Replace(manifests, "served: true,", "served: true, subresources: {status: {}},", 1)
+			crd := agentCRD("spec: "+namedStruct+", status: "+open, "{status: {}}")
+			if test.sample == plainAgent {
+				crd = agentCRD("spec: "+namedStruct+", status: "+open, "{}")
 			}
-			o := project(t, nil, map[string]string{
-				"gatehouse.yaml": onlySamples, "colors.yaml": manifests, "blue.yaml": test.sample,
-			})
-			o.Focus, o.Inputs = "", 1
-			o.Handler = reviewing(func(context.Context, admission.Request) admission.Response {
-				return admission.Patched("", jsonpatch.NewOperation("add", test.pointer, test.value))
-			})
-			report := checkWithClock(t, o, newFakeClock())
+			report := project{
+				webhook: mutating(test.operation, "v1, example.com/v1", test.resource), more: "---" + crd,
+				samples: test.sample,
+				review:  adding(test.pointer, test.value), only: "answers$|valid-result.fields", inputs: 1,
+			}.check(t)
 			var keys []string
 			for _, f := range report.Findings {
 				if f.Rule == "contract.valid-result.fields" {

@@ -1,10 +1,8 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,19 +14,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // These tests have a small policy engine. Its policies are Secrets.
 
-// engine is the controller of a program. It is also the clock of the check, and works before each
-// wait and in each review, so that no test depends on the speed of the machine.
+// engine is the controller of a program. It works before each wait of the check and in each
+// review, so that no test depends on the speed of the machine.
 type engine struct {
-	*fakeClock
+	*checktest.Clock
 	t *testing.T
 	// reconcile gets the names of the policies.
 	reconcile func(e *engine, policies []string)
@@ -41,12 +38,6 @@ type engine struct {
 
 func policyNamed(name string) string {
 	return "{apiVersion: v1, kind: Secret, metadata: {name: " + name + "}}"
-}
-
-// After implements clock.Clock.
-func (e *engine) After(d time.Duration) <-chan time.Time {
-	e.work()
-	return e.fakeClock.After(d)
 }
 
 // work reconciles if the policies have changed, and returns their names.
@@ -82,7 +73,7 @@ func (e *engine) set(path, object string, mustExist bool) {
 }
 
 // review denies red objects. It crashes for a ServiceAccount while no policy exists.
-func (e *engine) review(_ context.Context, r admission.Request) admission.Response {
+func (e *engine) review(r request) admission.Response {
 	var object metav1.PartialObjectMetadata
 	if err := json.Unmarshal(r.Object.Raw, &object); err != nil {
 		return admission.Errored(http.StatusBadRequest, err)
@@ -93,28 +84,15 @@ func (e *engine) review(_ context.Context, r admission.Request) admission.Respon
 	return admission.ValidationResponse(object.Labels["color"] != "red", "not red")
 }
 
-// checkEngine checks an engine. The files are those for project.
-func checkEngine(
-	t *testing.T, reconcile func(*engine, []string), focus string, files map[string]string,
-) reports.Report {
+// checkEngine checks a project whose program is an engine with all permissions.
+func checkEngine(t *testing.T, reconcile func(*engine, []string), p project) reports.Report {
 	t.Helper()
-	all := map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", "colors.yaml": colors + administrator,
-		"red.yaml": colored("ConfigMap", "red"),
-	}
-	maps.Copy(all, files)
-	e := &engine{fakeClock: newFakeClock(), t: t, reconcile: reconcile}
-	o := project(t, nil, all)
-	o.Inputs, o.Focus, o.Handler = 1, focus, func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		config.QPS = -1
-		e.client = kubernetes.NewForConfigOrDie(config)
-		return &admission.Webhook{Handler: admission.HandlerFunc(e.review)}, nil
-	}
-	report, err := webhook.CheckWithClock(t.Context(), o, e)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return report
+	e := &engine{Clock: checktest.NewClock(), t: t, reconcile: reconcile}
+	e.OnWait(func(time.Duration) { e.work() })
+	p.more, p.clock, p.review, p.inputs = p.more+administrator, e.Clock, e.review, 1
+	p.files = map[string]string{"red.yaml": colored("ConfigMap", "red")}
+	p.start = func(client *kubernetes.Clientset) error { e.client = client; return nil }
+	return p.check(t)
 }
 
 func colored(kind, color string) string {
@@ -128,22 +106,20 @@ func blueAndRed(kind, setup string) string {
 }
 
 // serviceAccountRules lack UPDATE, so users can bypass the webhook.
-const serviceAccountRules = `rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], ` +
-	`resources: [serviceaccounts, limitranges]}`
+var serviceAccountRules = checktest.Rule("CREATE", "v1", "serviceaccounts, limitranges")
 
 func addsWebhook(e *engine, policies []string) {
-	serviceAccounts := strings.NewReplacer(colorsRules, serviceAccountRules+"]", "name: colors", "name: accounts").
-		Replace(colors)
-	e.set(configurations+"/accounts", serviceAccounts, len(policies) > 0)
+	accounts := configuration{Name: "accounts", Client: colorsURL, Rules: serviceAccountRules}
+	e.set(configurations+"/accounts", accounts.String(), len(policies) > 0)
 }
 
 func addsRule(e *engine, policies []string) {
 	const mustExist = true
-	configuration := colors
+	var c configuration
 	if len(policies) > 0 {
-		configuration = strings.Replace(colors, "rules: [", serviceAccountRules+", ", 1)
+		c.Rules = serviceAccountRules + ", " + checktest.Rule("CREATE, UPDATE", "v1", "configmaps")
 	}
-	e.set(configurations+"/colors", configuration, mustExist)
+	e.set(configurations+"/colors", c.String(), mustExist)
 }
 
 func TestWebhookComesWithASetup(t *testing.T) {
@@ -153,12 +129,13 @@ func TestWebhookComesWithASetup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withoutPolicy := "{name: free, create: " + colored("ServiceAccount", "red") + ", expect: skipped}"
-			files := map[string]string{"test.yaml": "cases: [" + blueAndRed("ServiceAccount", policyNamed("a")) + ", " +
-				withoutPolicy + ", " + redIsDenied + "]"}
+			p := project{
+				cases: blueAndRed("ServiceAccount", policyNamed("a")) + ", " + withoutPolicy + ", " + redIsDenied,
+			}
 			want := []string{
 				"contract.no-bypass " + name + ".example.com update v1 ServiceAccount metadata.labels.color",
 			}
-			report := checkEngine(t, reconcile, "", files)
+			report := checkEngine(t, reconcile, p)
 			if got := keys(report, reports.LevelFailure); !slices.Equal(got, want) || len(report.Gaps) > 0 {
 				t.Fatalf("got the failures %q, want %q and no gap:\n%s", got, want, text(report))
 			}
@@ -166,8 +143,8 @@ func TestWebhookComesWithASetup(t *testing.T) {
 			if !strings.Contains(section, "setup objects existed, CREATE of limitranges") {
 				t.Errorf("the section lacks the rule of the setup: %s", section)
 			}
-			i := slices.IndexFunc(report.Findings, report.Fails)
-			alone := checkEngine(t, reconcile, report.Findings[i].Focus, files)
+			p.focus = report.Findings[slices.IndexFunc(report.Findings, report.Fails)].Focus
+			alone := checkEngine(t, reconcile, p)
 			if !slices.Equal(keys(alone, reports.LevelFailure), want) {
 				t.Errorf("the printed command does not show the failure:\n%s", text(alone))
 			}
@@ -177,10 +154,8 @@ func TestWebhookComesWithASetup(t *testing.T) {
 
 func TestWebhookComesWithASample(t *testing.T) {
 	t.Parallel()
-	report := checkEngine(t, addsWebhook, "contract.samples.admitted", map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
-		"blue.yaml":      policyNamed("a") + "\n---\n" + colored("ServiceAccount", "blue"),
-	})
+	samples := documents(policyNamed("a"), colored("ServiceAccount", "blue"))
+	report := checkEngine(t, addsWebhook, project{samples: samples, focus: "contract.samples.admitted"})
 	if !strings.Contains(allText(report), "accounts.example.com (validating): allowed 1") {
 		t.Errorf("the second sample does not reach the webhook of the first:\n%s", text(report))
 	}
@@ -189,15 +164,15 @@ func TestWebhookComesWithASample(t *testing.T) {
 func TestRuleOfEachSetupIsLinted(t *testing.T) {
 	t.Parallel()
 	addsSubresource := func(e *engine, policies []string) {
-		replacer := strings.NewReplacer("configmaps", "pods/"+strings.Join(policies, ""), "name: colors", "name: pods")
-		e.set(configurations+"/pods", replacer.Replace(colors), len(policies) > 0)
+		c := named("pods", "pods/"+strings.Join(policies, ""))
+		c.Client = colorsURL
+		e.set(configurations+"/pods", c.String(), len(policies) > 0)
 	}
 	caseWith := func(policy string) string {
 		return "{name: with-" + policy + ", setup: [" + policyNamed(policy) + "], create: red.yaml, expect: denied}"
 	}
-	report := checkEngine(t, addsSubresource, "connect-operation|with-", map[string]string{
-		"test.yaml": "cases: [" + caseWith("exec") + ", " + caseWith("resize") + "]",
-	})
+	p := project{cases: caseWith("exec") + ", " + caseWith("resize"), focus: "connect-operation|with-"}
+	report := checkEngine(t, addsSubresource, p)
 	if !strings.Contains(text(report), "the only operation of pods/exec is CONNECT") {
 		t.Errorf("want a warning for the rule of the first setup:\n%s", text(report))
 	}
@@ -248,10 +223,10 @@ func TestShortLivedWebhook(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			forPolicies := strings.NewReplacer("configmaps", "secrets, configmaps", "name: colors", "name: policies")
-			report := checkEngine(t, test.reconcile, "", map[string]string{
-				"colors.yaml": colors + "---\n" + forPolicies.Replace(colors) + administrator,
-				"test.yaml":   "cases: [" + redIsDenied + ", " + test.cases + "]",
+			forPolicies := named("policies", "secrets, configmaps")
+			forPolicies.Client = colorsURL
+			report := checkEngine(t, test.reconcile, project{
+				more: forPolicies.String(), cases: redIsDenied + ", " + test.cases,
 			})
 			if section := fmt.Sprint(report.Section); !strings.Contains(section, ", CREATE of limitranges") {
 				t.Errorf("the section lacks the short-lived rule: %s", section)
@@ -295,10 +270,9 @@ func TestSetupWaitsForAKind(t *testing.T) {
 	for focus, want := range map[string]string{
 		"-one": "passed: checked 2 of 2 cases", "contract.no-bypass": "kind: Limit",
 	} {
-		report := checkEngine(t, definesKind, focus, map[string]string{
-			"colors.yaml": strings.Replace(colors, ", UPDATE", "", 1) + administrator,
-			"policy.yaml": policyNamed("a") + "\n---\n" + limit,
-			"test.yaml":   "cases: [" + blueAndRed("ConfigMap", "policy.yaml") + "]",
+		report := checkEngine(t, definesKind, project{
+			webhook: validating("CREATE", "v1", "configmaps"),
+			cases:   blueAndRed("ConfigMap", policyNamed("a")+", "+limit), focus: focus,
 		})
 		if !strings.Contains(allText(report), want) {
 			t.Errorf("--focus %s: want %q, got:\n%s", focus, want, text(report))
@@ -309,9 +283,8 @@ func TestSetupWaitsForAKind(t *testing.T) {
 func TestAdviceForAKindThatNeverComes(t *testing.T) {
 	t.Parallel()
 	const audit = "---\n{apiVersion: v1, kind: Pod, metadata: {name: audit}, spec: {containers: [{name: a, image: a}]}}"
-	report := checkEngine(t, definesKind, "red-one|contract.no-bypass", map[string]string{
-		"colors.yaml": colors + administrator + audit, "test.yaml": "cases: [" + blueAndRed("ConfigMap", limit) + "]",
-	})
+	p := project{more: audit, cases: blueAndRed("ConfigMap", limit), focus: "red-one|contract.no-bypass"}
+	report := checkEngine(t, definesKind, p)
 	if report.Verdict != reports.VerdictFailed ||
 		!strings.Contains(report.Findings[0].Fix, "did not start them: Pod audit") {
 		t.Errorf("want a failure that names the workload:\n%s", text(report))
@@ -323,16 +296,13 @@ func TestAdviceForAKindThatNeverComes(t *testing.T) {
 
 func TestForbiddenRequestForAGeneratedName(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, nil)
-	newHandler := o.Handler
-	o.Focus = "contract.process.permissions"
-	o.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
+	o := project{samples: blue, focus: "contract.process.permissions", start: func(client *kubernetes.Clientset) error {
 		for _, path := range []string{"gatehouse", "namespaces/gatehouse/secrets/gatehouse", "widgets"} {
-			kubernetes.NewForConfigOrDie(config).RESTClient().Get().AbsPath("/api/v1", path).Do(t.Context())
+			client.RESTClient().Get().AbsPath("/api/v1", path).Do(t.Context())
 		}
-		return newHandler(ctx, config)
-	}
-	report := checkWithClock(t, o, newFakeClock())
+		return nil
+	}}.options(t)
+	report := check(t, o)
 	hasNote := slices.Contains(keys(report, reports.LevelNote), o.Focus+" GET/gatehouse")
 	if want := []string{o.Focus + " GET/secrets", o.Focus + " GET/widgets"}; !hasNote ||
 		!slices.Equal(keys(report, reports.LevelWarning), want) {

@@ -3,17 +3,24 @@ package webhook
 import (
 	"context"
 	"errors"
+	"regexp"
+	"slices"
 	"time"
 
 	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// CheckWithClock is like Check, but it waits for the webhook on a clock of the test.
-func CheckWithClock(ctx context.Context, o Options, c clock.WithDelayedExecution) (reports.Report, error) {
+// CheckRules is like Check, but it waits on a clock of the test, and knows only the rules that match.
+func CheckRules(
+	ctx context.Context, o Options, c clock.WithDelayedExecution, rules *regexp.Regexp,
+) (reports.Report, error) {
 	j := newJob(o)
 	j.webhook.Waits.Clock = c
+	_ = j.load() // report returns the error
+	j.run.Checks = slices.DeleteFunc(j.run.Checks, func(c *check.Check) bool { return !rules.MatchString(c.ID) })
 	return j.report(ctx)
 }
 

@@ -4,7 +4,6 @@ package webhook_test
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -101,14 +100,11 @@ func TestFilesForAnImage(t *testing.T) {
 
 // TestKustomizationForAnImage runs in a home directory, so that all hidden files are in the Sandbox.
 func TestKustomizationForAnImage(t *testing.T) {
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := testBinary(t)
 	t.Chdir(t.TempDir())
 	writeFiles(t, ".", map[string]string{
 		".token":                     "a=b",
-		"operator.yaml":              operator,
+		"operator.yaml":              operator{}.String(),
 		"file/kustomization.yaml":    "configMapGenerator: [{name: a, files: [../.token]}]",
 		"env/kustomization.yaml":     "secretGenerator: [{name: a, envs: [../.token]}]",
 		"overlay/kustomization.yaml": "resources: [../file]",
@@ -128,23 +124,6 @@ func TestKustomizationForAnImage(t *testing.T) {
 			if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want an input error with %q", dir, err, want)
 			}
-		}
-	}
-}
-
-// writeFiles writes files below a directory. The content "-> TARGET" makes a link.
-func writeFiles(t *testing.T, dir string, files map[string]string) {
-	t.Helper()
-	for name, content := range files {
-		path := filepath.Join(dir, name)
-		err := os.MkdirAll(filepath.Dir(path), 0o755)
-		if target, isLink := strings.CutPrefix(content, "-> "); isLink {
-			err = errors.Join(err, os.Symlink(target, path))
-		} else {
-			err = errors.Join(err, os.WriteFile(path, []byte(content), 0o600))
-		}
-		if err != nil {
-			t.Fatal(err)
 		}
 	}
 }

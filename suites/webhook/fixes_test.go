@@ -1,17 +1,16 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"testing"
 
-	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // TestFixForASampleWithoutAResponse has a run without variations, as in the first command of the guide.
@@ -23,15 +22,13 @@ func TestFixForASampleWithoutAResponse(t *testing.T) {
 		"Look for the reason":         http.StatusInternalServerError,
 		"raise the limit":             http.StatusServiceUnavailable,
 	} {
-		o := podProject(t, "{containers: [{name: a, image: a}]}")
-		o.Inputs = webhook.NoInputs
-		o.Handler = serving(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		p := project{webhook: configuration{IsMutating: true}, samples: blue, inputs: webhook.NoInputs}
+		p.handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(code)
 			_, _ = io.WriteString(w, `{"response": {"allowed": true}}`)
-		}))
-		got := unwrapped(checkWithClock(t, o, newFakeClock()))
-		wantMatches(t, got, map[string]int{"fix: .*" + want: 1, "correct the sample": 0})
+		})
+		wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*" + want: 1, "correct the sample": 0})
 	}
 }
 
@@ -43,18 +40,17 @@ func TestInjectorAndAPodWithoutContainers(t *testing.T) {
 		false: {"^FAIL": 0, "no API server would accept the request anyway": 1},
 		true:  {"^FAIL": 1, `key: contract.answers .*-spec.volumes$`: 1, "key: .*containers": 0},
 	} {
-		o := podProject(t, "{automountServiceAccountToken: false, volumes: [{name: a}], "+
-			"containers: [{name: a, image: a}]}")
-		o.Focus, o.Inputs = "contract.answers$", 30
-		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
+		p := project{webhook: mutating("CREATE", "v1", "pods"), focus: "contract.answers$", inputs: 30}
+		p.samples = checktest.With(pod, "spec: {automountServiceAccountToken: false, volumes: [{name: a}]}")
+		p.review = func(r request) admission.Response {
 			var pod corev1.Pod
 			_ = json.Unmarshal(r.Object.Raw, &pod)
 			if len(pod.Spec.Containers) == 0 || (needsVolumes && len(pod.Spec.Volumes) == 0) {
 				panic("no list")
 			}
 			sidecar := map[string]any{"name": "agent", "image": "agent"}
-			return admission.Patched("", jsonpatch.NewOperation("add", "/spec/containers/-", sidecar))
-		})
-		wantMatches(t, allText(checkWithClock(t, o, newFakeClock())), want)
+			return added("/spec/containers/-", sidecar)
+		}
+		wantMatches(t, allText(p.check(t)), want)
 	}
 }

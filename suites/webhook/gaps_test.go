@@ -1,54 +1,53 @@
 package webhook_test
 
 import (
-	"context"
 	"fmt"
-	"net/http"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/client-go/discovery"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 func TestGapOfAnUnreachedWebhook(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct{ old, new, want string }{
-		"without its CRDs": {`[""]`, "[stores.example.org]", "in stores.example.org"},
-		"with a wildcard": {
-			`[""], apiVersions: [v1], resources: [configmaps]`, `[a.example.org], apiVersions: [v1], resources: ["*/*"]`,
-			"in a.example.org",
-		},
-		"with only dead entries": {"configmaps", "pods/exec, pods/log", "no request can match"},
-		"without rules":          {colorsRules, "", "has no rules"},
-		"without a sample":       {"configmaps", "events", "no request reaches the webhook"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			o := project(t, nil, map[string]string{"colors.yaml": strings.Replace(colors, test.old, test.new, 1)})
-			o.Inputs, o.Samples = webhook.NoInputs, []string{}
-			report := checkWithClock(t, o, newFakeClock())
-			if len(report.Gaps) != 1 || !strings.Contains(report.Gaps[0].Reason, test.want) {
-				t.Errorf("want one gap with %q:\n%s", test.want, text(report))
-			}
-		})
+	webhooks := map[string]configuration{ // by the reasons of their gaps
+		"in stores.example.org":          {Name: "crd", Rules: checktest.Rule("CREATE", "stores.example.org/v1", "configmaps")},
+		"in a.example.org":               {Name: "wildcard", Rules: checktest.Rule("CREATE", "a.example.org/v1", "*/*")},
+		"no request can match":           named("dead", "pods/exec, pods/log"),
+		"has no rules":                   {Name: "empty", Rules: noRules},
+		"no request reaches the webhook": named("unsampled", "events"),
+	}
+	p := project{cases: redIsDenied, inputs: webhook.NoInputs}
+	for _, reason := range slices.Sorted(maps.Keys(webhooks)) {
+		c := webhooks[reason]
+		c.Client = colorsURL
+		p.more += c.String()
+	}
+	report := p.check(t)
+	for reason, c := range webhooks {
+		i := slices.Index(gapKeys(report), "gap webhook "+c.Name+".example.com (validating)")
+		if i < 0 || len(report.Gaps) != len(webhooks) || !strings.Contains(report.Gaps[i].Reason, reason) {
+			t.Errorf("want one gap for each webhook, and for %s one with %q:\n%s", c.Name, reason, text(report))
+		}
 	}
 }
 
 func TestWhatNoRequestCanMatchIsNotAGap(t *testing.T) {
 	t.Parallel()
-	configuration := strings.Replace(colors, "configmaps", "configmaps, events, pods/exec, pods/log", 1)
-	o := project(t, nil, map[string]string{"colors.yaml": configuration})
-	o.Inputs = 1
-	report := checkWithClock(t, o, newFakeClock())
+	report := project{
+		webhook: named("colors", "configmaps, events, pods/exec, pods/log"), samples: blue, cases: redIsDenied,
+		only: "answers$|registration", inputs: 1,
+	}.check(t)
 	if want := []string{"gap resource events of colors.example.com (validating)"}; !slices.Equal(gapKeys(report), want) {
 		t.Errorf("got the gaps %q, want %q", gapKeys(report), want)
 	}
@@ -64,7 +63,7 @@ func TestWhatNoRequestCanMatchIsNotAGap(t *testing.T) {
 // TestEachServedWriteIsMatchable compares lint.MatchableResources with the verbs in discovery.
 func TestEachServedWriteIsMatchable(t *testing.T) {
 	t.Parallel()
-	instance, err := webhook.Start(t.Context(), project(t, nil, nil))
+	instance, err := webhook.Start(t.Context(), project{}.options(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,21 +92,14 @@ func TestEachServedWriteIsMatchable(t *testing.T) {
 
 func TestRepeatedDenialGetsNoUpdate(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [colors.yaml]"})
-	handle := func(_ context.Context, r admission.Request) admission.Response {
-		object := string(r.Object.Raw)
-		if r.Operation == "UPDATE" && strings.Contains(object, "example.com/team") {
-			t.Errorf("got an update for a variation that only adds a label: %s", object)
+	p := project{focus: "contract.answers", inputs: 15, review: func(r request) admission.Response {
+		if r.Operation == "UPDATE" && r.has("example.com/team") {
+			t.Errorf("got an update for a variation that only adds a label: %s", r.Object.Raw)
 		}
-		if r.Operation == "UPDATE" && !strings.Contains(object, `"data"`) {
-			panic("no data")
-		}
+		panicIf(r.Operation == "UPDATE" && !r.has(`"data"`), "no data")
 		return admission.Denied("never")
-	}
-	o.Focus, o.Inputs, o.Handler = "contract.answers", 15, func(context.Context, *rest.Config) (http.Handler, error) {
-		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
-	}
-	if got := text(checkWithClock(t, o, newFakeClock())); !strings.Contains(got, "FAIL contract.answers") {
+	}}
+	if got := text(p.check(t)); !strings.Contains(got, "FAIL contract.answers") {
 		t.Errorf("want the crash for the update without data:\n%s", got)
 	}
 }
@@ -118,15 +110,12 @@ func TestApplyIsLikeCreate(t *testing.T) {
 	applying := func(data string) string {
 		return id + ", apply: {apiVersion: v1, kind: ConfigMap, metadata: {name: sky}, data: " + data + "}"
 	}
-	o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
-		return admission.ValidationResponse(r.Operation != "CREATE" || !strings.Contains(string(r.Object.Raw), `"red"`), "not red")
-	}, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}",
-		"test.yaml": "cases:\n- {name: red, expect: denied, " + applying("{color: red}") + "}\n" +
-			"- {name: later, steps: [{" + applying("{color: blue}") + "}, {" + id + ", strategic: {data: {a: b}}}]}",
-	})
-	o.Focus, o.Inputs = "contract.no-bypass$", 3
-	wantMatches(t, allText(checkWithClock(t, o, newFakeClock())), map[string]int{
+	p := project{focus: "contract.no-bypass$", inputs: 3, review: func(r request) admission.Response {
+		return admission.ValidationResponse(r.Operation != "CREATE" || !r.has(`"red"`), "not red")
+	}}
+	p.table = "cases:\n- {name: red, expect: denied, " + applying("{color: red}") + "}\n" +
+		"- {name: later, steps: [{" + applying("{color: blue}") + "}, {" + id + ", strategic: {data: {a: b}}}]}"
+	wantMatches(t, allText(p.check(t)), map[string]int{
 		"^FAIL contract.no-bypass": 1, "did not vary the patched objects .*: test/later$": 1,
 	})
 }

@@ -1,17 +1,15 @@
 package webhook_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 
-	"gomodules.xyz/jsonpatch/v2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // This file tests a webhook that gets only pods, with workloads as its samples.
@@ -21,35 +19,28 @@ func deploymentWith(name, profile string) string {
   template: {metadata: {labels: {a: b, profile: %s}}, spec: {containers: [{name: a, image: a}]}}}}`, name, profile)
 }
 
-// profileProject returns the options for a webhook that changes the pods with the profile basic.
-func profileProject(t *testing.T, samples ...string) webhook.Options {
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": onlySamples, "blue.yaml": strings.Join(samples, "\n---\n"),
-		"colors.yaml": fmt.Sprintf(agents, namedStruct, "pods"),
-	})
-	o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
-		switch pod := string(r.Object.Raw); {
-		case strings.Contains(pod, `"profile":"basic"`):
-			return admission.Patched("", jsonpatch.NewOperation("add", "/spec/subdomain", "agent"))
-		case strings.Contains(pod, `"profile":"old"`): // as in controller-runtime before v0.15
-			response := admission.Patched("", jsonpatch.NewOperation("add", "/spec/affinity", map[string]any{}))
-			response.Result = &metav1.Status{Reason: "it is retired"}
-			return response
-		}
-		return admission.Allowed("unknown profile")
-	})
-	return o
+// injectBasic changes the pods with the profile basic.
+func injectBasic(r request) admission.Response {
+	switch {
+	case r.has(`"profile":"basic"`):
+		return added("/spec/subdomain", "agent")
+	case r.has(`"profile":"old"`): // as in controller-runtime before v0.15
+		response := added("/spec/affinity", map[string]any{})
+		response.Result = &metav1.Status{Reason: "it is retired"}
+		return response
+	}
+	return admission.Allowed("unknown profile")
 }
 
 func TestWorkloadCountsAsItsPod(t *testing.T) {
 	t.Parallel()
-	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: web, labels: {profile: basic}}, " +
-		"spec: {containers: [{name: a, image: a}]}}"
 	var schemas []string
-	for _, sample := range []string{deploymentWith("web", "basic"), pod} {
-		o := profileProject(t, sample)
-		o.Focus, o.Inputs = "contract.(answers|samples)", 3
-		report := checkWithClock(t, o, newFakeClock())
+	p := project{
+		webhook: mutating("CREATE", "v1", "pods"), review: injectBasic, focus: "contract.(answers|samples)", inputs: 1,
+	}
+	basic := checktest.With(pod, "metadata: {labels: {profile: basic}}")
+	for _, p.samples = range []string{deploymentWith("web", "basic"), basic} {
+		report := p.check(t)
 		wantMatches(t, text(report), map[string]int{`^Pod v1 +1 +[1-9]\d* +[1-9]`: 1, "^Deployment": 0, "^NOTE": 0})
 		_, fields, _ := strings.Cut(fmt.Sprint(report.Statistics), " of the ")
 		schemas = append(schemas, fields)
@@ -61,9 +52,10 @@ func TestWorkloadCountsAsItsPod(t *testing.T) {
 
 func TestNoteNamesTheSamplesThatAreNotInjected(t *testing.T) {
 	t.Parallel()
-	o := profileProject(t, deploymentWith("web", "basic"), deploymentWith("queue", "large"), deploymentWith("cache", "old"))
-	o.Inputs = webhook.NoInputs
-	report := checkWithClock(t, o, newFakeClock())
+	report := project{
+		webhook: mutating("CREATE", "v1", "pods"), review: injectBasic, inputs: webhook.NoInputs,
+		samples: documents(deploymentWith("web", "basic"), deploymentWith("queue", "large"), deploymentWith("cache", "old")),
+	}.check(t)
 	wantMatches(t, text(report), map[string]int{"^NOTE": 1, "^NOTE .*queue": 1, "^NOTE .*cache": 1, "Deployment web": 0})
 	wantMatches(t, allText(report), map[string]int{
 		"^NOTE .* Deployment queue: no webhook changes its pod; the webhook says: unknown profile$": 1,
@@ -73,29 +65,29 @@ func TestNoteNamesTheSamplesThatAreNotInjected(t *testing.T) {
 
 func TestInjectedTemplateGetsNoNote(t *testing.T) {
 	t.Parallel()
-	o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
+	p := project{webhook: mutating("CREATE, UPDATE", "v1, apps/v1", "pods, deployments"), inputs: webhook.NoInputs}
+	p.samples, p.review = deploymentWith("web", "basic"), func(r request) admission.Response {
 		if r.Kind.Kind == "Pod" {
 			return admission.Allowed("")
 		}
-		return admission.Patched("", jsonpatch.NewOperation("add", "/spec/template/spec/subdomain", "agent"))
-	}, map[string]string{"gatehouse.yaml": onlySamples, "blue.yaml": deploymentWith("web", "basic")},
-		"Validating", "Mutating", `[""]`, `["", apps]`, "configmaps", "pods, deployments")
-	o.Inputs = webhook.NoInputs
-	wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{"^Deployment v1 +1 +1 +1": 1, "^NOTE": 0})
+		return added("/spec/template/spec/subdomain", "agent")
+	}
+	wantMatches(t, text(p.check(t)), map[string]int{"^Deployment v1 +1 +1 +1": 1, "^NOTE": 0})
 }
 
 func TestDenialOfUnnamedPods(t *testing.T) {
 	t.Parallel()
 	for sample, want := range map[string]string{
 		deploymentWith("web", "basic"): "^FAIL contract.samples.admitted",
-		"{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a}]}}": "^passed: 1 warning",
+		pod:                            "^passed: 1 warning",
 	} {
-		o := profileProject(t, sample)
-		o.Focus, o.Inputs = "generated-name|samples", 1
-		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
+		p := project{
+			webhook: mutating("CREATE", "v1", "pods"), samples: sample, focus: "generated-name|samples", inputs: 1,
+		}
+		p.review = func(r request) admission.Response {
 			return admission.ValidationResponse(r.Name != "", "the name is empty")
-		})
-		wantMatches(t, text(checkWithClock(t, o, newFakeClock())), map[string]int{want: 1})
+		}
+		wantMatches(t, text(p.check(t)), map[string]int{want: 1})
 	}
 }
 
@@ -103,22 +95,20 @@ func TestDenialOfUnnamedPods(t *testing.T) {
 func TestCertificateUnderOtherNames(t *testing.T) {
 	t.Parallel()
 	const passed, advice = "passed: ", "give the volume items such as"
-	const items = "{secretName: certs, items: [{key: server.crt, path: server.crt}, {key: server.key, path: server.key}]}"
+	const items = "items: [{key: server.crt, path: server.crt}, {key: server.key, path: server.key}]"
 	for name, test := range map[string]struct {
-		certificate, key string
-		replacements     []string
-		want             string
+		operator
+		want string
 	}{
-		"kube-webhook-certgen": {"cert", "key", nil, passed},
-		"PEM files":            {"cert.pem", "key.pem", nil, passed},
-		"other names":          {"server.crt", "server.key", nil, advice},
-		"with items":           {"server.crt", "server.key", []string{"{secretName: certs}", items}, passed},
-		"cert-manager":         {"cert", "key", withoutCRD("kind: Certificate, spec: {secretName: certs}"), "no such file"},
+		"kube-webhook-certgen": {operator{certificate: "./cert", key: "./key"}, passed},
+		"PEM files":            {operator{certificate: "./cert.pem", key: "./key.pem"}, passed},
+		"other names":          {operator{certificate: "./server.crt", key: "./server.key"}, advice},
+		"with items":           {operator{certificate: "./server.crt", key: "./server.key", volume: items}, passed},
+		"cert-manager":         {operator{certificate: "./cert", key: "./key", certManager: plainCertificate}, "no such file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			files := []string{"cert.pem", "./" + test.certificate, "key.pem", "./" + test.key}
-			o := operatorProject(t, append(test.replacements, files...)...)
+			o := test.options(t)
 			o.Focus, o.Inputs = "contract.samples", 1
 			report, err := webhook.Check(t.Context(), o)
 			got := fmt.Sprint(text(report), err)
@@ -135,20 +125,16 @@ func TestPrintedCaseSilencesTheWarningForAnAnnotation(t *testing.T) {
 - {name: plain, create: &pod {apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a}]}}}
 - {name: typo, create: *pod, merge: {metadata: {annotations: {threads: many}}}, expect: denied}
 `
-	checkTable := func() reports.Report {
-		o := answering(t, func(_ context.Context, r admission.Request) admission.Response {
-			return admission.ValidationResponse(!strings.Contains(string(r.Object.Raw), "many"), "threads must be a number")
-		}, map[string]string{"gatehouse.yaml": "{manifests: [colors.yaml], tests: [test.yaml]}", "test.yaml": table},
-			"Validating", "Mutating", "CREATE, UPDATE", "CREATE", "configmaps", "pods")
-		o.Focus, o.Inputs = "^test/|contract.no-bypass$", 1
-		return checkWithClock(t, o, newFakeClock())
+	p := project{webhook: mutating("CREATE", "v1", "pods"), table: table, focus: "^test/|contract.no-bypass$", inputs: 1}
+	p.review = func(r request) admission.Response {
+		return admission.ValidationResponse(!r.has("many"), "threads must be a number")
 	}
-	report := checkTable()
+	report := p.check(t)
 	wantMatches(t, unwrapped(report), map[string]int{"^WARN contract.no-bypass": 1, "^FAIL": 0})
 	for _, evidence := range report.Findings[0].Evidence {
 		if strings.HasSuffix(evidence.Title, "add this case") {
-			table += evidence.Text
+			p.table += evidence.Text
 		}
 	}
-	wantMatches(t, text(checkTable()), map[string]int{"^WARN": 0, "^passed: checked 3 of 3 cases": 1})
+	wantMatches(t, text(p.check(t)), map[string]int{"^WARN": 0, "^passed: checked 3 of 3 cases": 1})
 }

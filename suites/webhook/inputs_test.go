@@ -2,11 +2,9 @@ package webhook_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,13 +13,13 @@ import (
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // These tests have bugs that only certain generated inputs show.
@@ -38,17 +36,17 @@ func TestFewerInputsAreASelection(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(inputs), func(t *testing.T) {
 			t.Parallel()
-			o := project(t, nil, nil)
-			o.Inputs = inputs
-			if got := check(t, o).Summary; got != want {
+			p := project{samples: blue, cases: redIsDenied, only: "samples.admitted", inputs: inputs}
+			if got := p.check(t).Summary; got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		})
 	}
 }
 
-// agents lacks the schema of the spec, and the resources of the webhook.
-const agents = `
+// agentCRD returns the CRD of agents, with the properties of its schema and its subresources.
+func agentCRD(properties, subresources string) string {
+	return fmt.Sprintf(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: agents.example.com}
@@ -57,35 +55,24 @@ spec:
   scope: Namespaced
   names: {kind: Agent, plural: agents}
   versions:
-  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {spec: %s}}}}
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: MutatingWebhookConfiguration
-metadata: {name: agents}
-webhooks:
-- name: agents.example.com
-  clientConfig: {url: "https://agents.example.com/"}
-  rules: [{operations: [CREATE], apiGroups: ["", example.com], apiVersions: [v1], resources: [%s]}]
-  sideEffects: None
-  admissionReviewVersions: [v1]
-`
+  - {name: v1, served: true, storage: true, subresources: %s, schema: {openAPIV3Schema: %s}}
+`, subresources, structOf(properties))
+}
+
+// agents returns the CRD with the schema of a spec, and a mutating webhook for the creation of some resources.
+func agents(schema, resources string) string {
+	c := mutating("CREATE", "v1, example.com/v1", resources)
+	c.Name = "agents"
+	return agentCRD("spec: "+schema, "{}") + c.String()
+}
+
+func agentWith(spec string) string {
+	return "{apiVersion: example.com/v1, kind: Agent, metadata: {name: main}, spec: " + spec + "}"
+}
 
 const namedStruct = "{type: object, required: [name], properties: {name: {type: string}}}"
 
 func structOf(fields string) string { return "{type: object, properties: {" + fields + "}}" }
-
-// agentProject returns a project whose first sample is an Agent.
-func agentProject(t *testing.T, schema, resources, spec string) webhook.Options {
-	samples := "{apiVersion: example.com/v1, kind: Agent, metadata: {name: main}, spec: " + spec + "}"
-	if strings.Contains(resources, "pods") {
-		const pod = "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a}]}}"
-		samples += "\n---\n" + pod
-	}
-	return project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [agents.yaml], samples: [samples.yaml]}", "samples.yaml": samples,
-		"agents.yaml": fmt.Sprintf(agents, schema, resources) + administrator,
-	})
-}
 
 func TestCrashThatBatchesHide(t *testing.T) {
 	t.Parallel()
@@ -124,7 +111,7 @@ func TestCrashThatBatchesHide(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			review := func(_ context.Context, r admission.Request) admission.Response {
+			review := func(r request) admission.Response {
 				var agent struct{ Spec edit.Object }
 				_ = json.Unmarshal(r.Object.Raw, &agent) // a variation may have no spec
 				value := edit.Get(agent.Spec, strings.Split(test.has, ".")...)
@@ -133,12 +120,10 @@ func TestCrashThatBatchesHide(t *testing.T) {
 				}
 				return admission.Allowed("")
 			}
-			o := agentProject(t, test.schema, "agents", test.spec)
-			o.Inputs, o.Focus = 15, "contract.answers$"
-			o.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
-				return &admission.Webhook{Handler: admission.HandlerFunc(review)}, nil
+			p := project{
+				manifests: agents(test.schema, "agents"), samples: agentWith(test.spec), review: review, focus: "contract.answers$", inputs: 15,
 			}
-			got := keys(checkWithClock(t, o, newFakeClock()), reports.LevelFailure)
+			got := keys(p.check(t), reports.LevelFailure)
 			want := []string{"contract.answers agents.example.com create example.com/v1 Agent " + test.want}
 			if !slices.Equal(got, want) {
 				t.Errorf("got the failures %q, want %q", got, want)
@@ -164,10 +149,9 @@ func (a agent) file() string {
 	return a.Spec.Files[0].Name
 }
 
-// injector patches pods as an Agent says. It is also the clock of the check: it fills its cache
-// during each wait that is not shorter than its lag.
+// injector patches pods as an Agent says. It fills its cache during each wait of the check
+// that is not shorter than its lag.
 type injector struct {
-	*fakeClock
 	t   *testing.T
 	lag time.Duration
 	// inject returns scalars and list items for the spec of a pod, as YAML, or else the message of a denial.
@@ -179,14 +163,6 @@ type injector struct {
 	cache  atomic.Pointer[[]agent]
 }
 
-// After implements clock.Clock.
-func (i *injector) After(d time.Duration) <-chan time.Time {
-	if d >= i.lag {
-		i.fillCache()
-	}
-	return i.fakeClock.After(d)
-}
-
 func (i *injector) fillCache() {
 	var list struct{ Items []agent }
 	data, err := i.client.RESTClient().Get().AbsPath("/apis/example.com/v1/agents").DoRaw(i.t.Context())
@@ -196,14 +172,13 @@ func (i *injector) fillCache() {
 	i.cache.Store(&list.Items)
 }
 
-func (i *injector) start(_ context.Context, config *rest.Config) (http.Handler, error) {
-	config.QPS = -1
-	i.client = kubernetes.NewForConfigOrDie(config)
+func (i *injector) start(client *kubernetes.Clientset) error {
+	i.client = client
 	i.fillCache()
-	return &admission.Webhook{Handler: admission.HandlerFunc(i.review)}, nil
+	return nil
 }
 
-func (i *injector) review(_ context.Context, r admission.Request) admission.Response {
+func (i *injector) review(r request) admission.Response {
 	cached := *i.cache.Load()
 	if r.Kind.Kind != "Pod" || len(cached) == 0 || cached[0].Spec.Disabled {
 		return admission.Allowed("")
@@ -225,19 +200,23 @@ func (i *injector) review(_ context.Context, r admission.Request) admission.Resp
 	return admission.PatchResponseFromRaw(r.Object.Raw, patched)
 }
 
-// check checks the injector. The arguments are those for agentProject.
+// check checks the injector, for some resources. Its samples are an Agent with a spec, and a pod.
 func (i *injector) check(t *testing.T, resources, spec string) reports.Report {
 	t.Helper()
-	i.fakeClock, i.t = newFakeClock(), t
+	i.t = t
+	clock := checktest.NewClock()
+	clock.OnWait(func(d time.Duration) {
+		if d >= i.lag {
+			i.fillCache()
+		}
+	})
 	schema := structOf("debug: {type: boolean}, disabled: {type: boolean}, policy: {type: string}, " +
 		"files: {type: array, items: " + namedStruct + "}")
-	o := agentProject(t, schema, resources, spec)
-	o.Inputs, o.Focus, o.Handler = 12, cmp.Or(i.focus, "answers$|valid-result$|valid-result.references"), i.start
-	report, err := webhook.CheckWithClock(t.Context(), o, i)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return report
+	return project{
+		manifests: agents(schema, resources) + administrator, samples: documents(agentWith(spec), pod),
+		start: i.start, review: i.review, clock: clock,
+		focus: cmp.Or(i.focus, "answers$|valid-result$|valid-result.references"), inputs: 12,
+	}.check(t)
 }
 
 func TestPatchThatIsInvalidOnce(t *testing.T) {
@@ -286,14 +265,12 @@ func TestRemovedFieldStaysAFailure(t *testing.T) {
 
 func TestUnvariedObjectInTheManifestsIsNamed(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "manifests: [agents.yaml, default.yaml]",
-		"agents.yaml":    fmt.Sprintf(agents, "{type: object}", "configmaps"),
-		"default.yaml":   "{apiVersion: example.com/v1, kind: Agent, metadata: {name: default}}",
-	})
-	o.Inputs, o.Focus = 1, "contract.answers"
+	const installed = "{apiVersion: example.com/v1, kind: Agent, metadata: {name: default}}"
+	p := project{
+		manifests: documents(agents("{type: object}", "configmaps"), installed), focus: "contract.answers", inputs: 1,
+	}
 	const want = "Gatehouse sent no sample with variations of example.com/v1 Agent default of the manifests"
-	if got := checkWithClock(t, o, newFakeClock()).Statistics; !strings.Contains(fmt.Sprint(got), want) {
+	if got := p.check(t).Statistics; !strings.Contains(fmt.Sprint(got), want) {
 		t.Errorf("got the statistics %q, want %q", got, want)
 	}
 }

@@ -46,24 +46,23 @@ func quoteKeystore(file string) string {
 	return fmt.Sprintf("password=%s store=%s.", storePassword, base64.StdEncoding.EncodeToString(store))
 }
 
-// keystoreProject returns the operator with a keystore as its key, and a Certificate with some fields.
-func keystoreProject(t *testing.T, mode, fields string) webhook.Options {
-	return operatorProject(t, append(withoutCRD("kind: Certificate, spec: {"+fields+"}"),
-		"certs/key.pem", "certs/keystore.p12", "usual", mode)...)
+// withCertificate returns the operator with a keystore as its key, and a Certificate with some fields.
+func withCertificate(mode, fields string) operator {
+	return operator{mode: mode, key: "keystore.p12", certManager: "kind: Certificate, spec: {" + fields + "}"}
 }
 
 const withKeystore = "secretName: certs, keystores: {pkcs12: {create: true, password: " + storePassword + "}}"
 
 func TestKeystoreIsRenewed(t *testing.T) {
 	t.Parallel()
-	o := keystoreProject(t, "usual", withKeystore)
+	o := withCertificate("", withKeystore).options(t)
 	o.Focus = "cert-rotation"
 	wantMatches(t, text(check(t, o)), map[string]int{"^passed: checked 1 of 1 rule": 1})
 }
 
 func TestKeystoreIsRedacted(t *testing.T) {
 	t.Parallel()
-	o := keystoreProject(t, "quotes-keystore", withKeystore)
+	o := withCertificate("quotes-keystore", withKeystore).options(t)
 	o.Reports, o.Inputs = output.Files{Dir: filepath.Join(t.TempDir(), "out")}, 1
 	got := allText(check(t, o)) + filesIn(t, o.Reports.Dir)
 	if !strings.Contains(got, "password=[redacted] store=[redacted].") ||
@@ -80,15 +79,15 @@ func TestMissingKeystoreIsExplained(t *testing.T) {
 		"secretName: certs": "the Secret certs lacks keystore.p12, because no Certificate asks for that",
 		withoutPassword:     "because the manifests lack their password, the key b of the Secret a",
 	} {
-		_, err := webhook.Check(t.Context(), keystoreProject(t, "usual", fields))
+		_, err := webhook.Check(t.Context(), withCertificate("", fields).options(t))
 		wantMatches(t, fmt.Sprint(err), map[string]int{want: 1, "keystore.p12: no such file": 1})
 	}
 }
 
 func TestInvalidCertificateIsBadInput(t *testing.T) {
 	t.Parallel()
-	_, err := webhook.Check(t.Context(), keystoreProject(t, "usual", "secretName: certs, privateKey: {size: 100000}"))
-	const want = `operator.yaml:\d+.*Certificate shop/operator: spec.privateKey.size`
+	_, err := webhook.Check(t.Context(), withCertificate("", "secretName: certs, privateKey: {size: 100000}").options(t))
+	const want = `colors.yaml:\d+.*Certificate shop/operator: spec.privateKey.size`
 	wantMatches(t, fmt.Sprint(err), map[string]int{want: 1})
 	if _, isBadInput := errors.AsType[*reports.InputError](err); !isBadInput {
 		t.Errorf("got %v, want an InputError", err)

@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,18 +32,19 @@ spec:
 // in v1beta1. Its match condition excludes each Gateway, and its scope each Mesh.
 func checkKinds(t *testing.T, fields string) reports.Report {
 	t.Helper()
-	manifests := strings.Replace(colors, `apiGroups: [""], apiVersions: [v1], resources: [configmaps]`,
-		fields+", scope: Namespaced", 1)
-	manifests += `  matchConditions: [{name: kind, expression: "request.kind.kind in ['Route', 'Tunnel']"}]` + "\n"
-	manifests += crdOf("Route", "Namespaced") + crdOf("Tunnel", "Namespaced") + crdOf("Gateway", "Namespaced")
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": onlySamples, "colors.yaml": manifests + crdOf("Mesh", "Cluster"),
-		"blue.yaml": "{apiVersion: net.example.com/v1beta1, kind: Route, metadata: {name: good}}",
-	})
-	o.Inputs, o.Handler = 1, reviewing(func(_ context.Context, r admission.Request) admission.Response {
-		return admission.ValidationResponse(r.Name == "good", "unknown host")
-	})
-	return checkWithClock(t, o, newFakeClock())
+	return project{
+		webhook: configuration{
+			Rules:  "{operations: [CREATE, UPDATE], scope: Namespaced, " + fields + "}",
+			Fields: `matchConditions: [{name: kind, expression: "request.kind.kind in ['Route', 'Tunnel']"}]`,
+		},
+		more: crdOf("Route", "Namespaced") + crdOf("Tunnel", "Namespaced") + crdOf("Gateway", "Namespaced") +
+			crdOf("Mesh", "Cluster"),
+		samples: "{apiVersion: net.example.com/v1beta1, kind: Route, metadata: {name: good}}",
+		review: func(r request) admission.Response {
+			return admission.ValidationResponse(r.Name == "good", "unknown host")
+		},
+		only: "samples.admitted|no-bypass.generated", inputs: 1,
+	}.check(t)
 }
 
 // rowsOf returns the kinds that have their own row in the terminal.

@@ -2,7 +2,6 @@ package webhook_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -21,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // This file tests the laws in REFERENCE.md, mostly with pairs of runs. Packages check and samples
@@ -56,18 +56,6 @@ spec:
   - {name: v2, served: %t, storage: false, schema: *schema}
 `
 
-const storeWebhook = `---
-apiVersion: admissionregistration.k8s.io/v1
-kind: %sWebhookConfiguration
-metadata: {name: stores}
-webhooks:
-- name: %s.example.com
-  clientConfig: {url: "https://stores.example.com/%[2]s"}
-  rules: [{operations: [CREATE, UPDATE, DELETE], apiGroups: ["", example.com], apiVersions: [v1], resources: [%s]}]
-  sideEffects: None
-  admissionReviewVersions: [v1]
-`
-
 func store(name, spec string) string {
 	return fmt.Sprintf("{apiVersion: example.com/v1, kind: Store, metadata: {name: %s}, spec: {%s}}", name, spec)
 }
@@ -82,20 +70,19 @@ func creating(objects ...string) (cases []string) {
 
 // storeReview is a request with its decoded objects.
 type storeReview struct {
-	admission.Request
+	request
 	object, old edit.Object
 }
 
 func (r storeReview) spec(path ...string) any { return edit.Get(r.object["spec"], path...) }
 
 func decoding(decide func(storeReview) admission.Response) http.Handler {
-	handle := func(_ context.Context, r admission.Request) admission.Response {
-		review := storeReview{Request: r}
+	return reviewing(func(r request) admission.Response {
+		review := storeReview{request: r}
 		_ = json.Unmarshal(r.Object.Raw, &review.object) // either can be absent
 		_ = json.Unmarshal(r.OldObject.Raw, &review.old)
 		return decide(review)
-	}
-	return &admission.Webhook{Handler: admission.HandlerFunc(handle)}
+	})
 }
 
 // storeRun is a strict check of the webhooks for stores.
@@ -114,6 +101,15 @@ type storeRun struct {
 	baseline        string
 }
 
+// configuration returns the webhook mutate or validate.
+func (s storeRun) configuration(name, namespaceSelector string) string {
+	return configuration{
+		Name: "stores", Webhook: name + ".example.com", IsMutating: name == "mutate",
+		Client: "{url: 'https://stores.example.com/" + name + "'}", Namespaces: namespaceSelector,
+		Rules: checktest.Rule(cmp.Or(s.operations, "CREATE, UPDATE, DELETE"), "v1, example.com/v1", cmp.Or(s.resources, "stores")),
+	}.String()
+}
+
 func (s storeRun) options(t *testing.T) webhook.Options {
 	manifests, mux := fmt.Sprintf(stores, "{strategy: None}", false), http.NewServeMux()
 	if s.convert != nil {
@@ -122,7 +118,7 @@ func (s storeRun) options(t *testing.T) webhook.Options {
 		mux.HandleFunc("/convert", s.serveConversion)
 	}
 	if s.mutate != nil || s.patch != "" {
-		manifests += fmt.Sprintf(storeWebhook, "Mutating", "mutate", cmp.Or(s.resources, "stores"))
+		manifests += s.configuration("mutate", "{}")
 		mux.Handle("/mutate", decoding(func(r storeReview) admission.Response {
 			if r.Operation != "CREATE" {
 				return admission.Allowed("")
@@ -141,27 +137,16 @@ func (s storeRun) options(t *testing.T) webhook.Options {
 		}))
 	}
 	if s.validate != nil {
-		manifests += fmt.Sprintf(storeWebhook, "Validating", "validate", cmp.Or(s.resources, "stores"))
-		manifests += "  namespaceSelector: " + cmp.Or(s.selector, "{}") + "\n"
+		manifests += s.configuration("validate", cmp.Or(s.selector, "{}"))
 		mux.Handle("/validate", decoding(func(r storeReview) admission.Response {
 			denial := s.validate(r)
 			return admission.ValidationResponse(denial == "", denial)
 		}))
 	}
-	if s.operations != "" {
-		manifests = strings.ReplaceAll(manifests, "CREATE, UPDATE, DELETE", s.operations)
-	}
-	files := map[string]string{"gatehouse.yaml": "manifests: [stores.yaml]", "stores.yaml": manifests}
-	if s.samples != nil {
-		files["gatehouse.yaml"] += "\nsamples: [samples.yaml]"
-		files["samples.yaml"] = strings.Join(s.samples, "\n---\n")
-	}
-	if s.cases != nil {
-		files["gatehouse.yaml"] += "\ntests: [test.yaml]"
-		files["test.yaml"] = "cases: [" + strings.Join(s.cases, ", ") + "]"
-	}
-	o := project(t, nil, files)
-	o.Handler, o.Focus, o.Inputs = serving(mux), "^contract.("+s.rule+")$", cmp.Or(s.inputs, 1)
+	o := project{
+		manifests: manifests, samples: documents(s.samples...), cases: strings.Join(s.cases, ", "), handler: mux,
+		focus: "^contract.(" + s.rule + ")$", inputs: cmp.Or(s.inputs, 1),
+	}.options(t)
 	o.Baseline, o.Strict = s.baseline, true
 	return o
 }
@@ -183,7 +168,7 @@ func (s storeRun) serveConversion(w http.ResponseWriter, r *http.Request) {
 // alphabetical order, and then those of the gaps.
 func (s storeRun) want(t *testing.T, suffixes ...string) reports.Report {
 	t.Helper()
-	report := checkWithClock(t, s.options(t), newFakeClock())
+	report := check(t, s.options(t))
 	got := slices.Sorted(slices.Values(keys(report, reports.LevelFailure, reports.LevelWarning)))
 	if !slices.EqualFunc(append(got, gapKeys(report)...), suffixes, strings.HasSuffix) {
 		t.Errorf("got the keys %q and the gaps %q, want keys that end in %q\n%s",
@@ -198,7 +183,7 @@ func (s storeRun) accepted(t *testing.T) storeRun {
 	s.baseline = filepath.Join(t.TempDir(), "baseline.yaml")
 	o := s.options(t)
 	o.WriteBaseline = true
-	report := checkWithClock(t, o, newFakeClock())
+	report := check(t, o)
 	if !slices.ContainsFunc(report.Findings, func(f reports.Finding) bool { return f.Accepted != "" }) {
 		t.Fatalf("the baseline accepts nothing:\n%s", text(report))
 	}
@@ -217,11 +202,6 @@ func panicIf(panics bool, message string) string {
 		panic(message)
 	}
 	return ""
-}
-
-func parallelAndSlow(t *testing.T) {
-	skipIfShort(t, "it checks a webhook several times")
-	t.Parallel()
 }
 
 func TestLawExemptCaseHidesNoCrash(t *testing.T) {

@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -15,19 +14,19 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // json-patch panics for this patch. The API server has to answer it, also for a pod with a token.
 func TestInvalidPatchForAPod(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"test.yaml": `cases:
+	p := project{samples: blue, table: `cases:
 - name: no-value
   setup: [{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: web}]}}]
   patch: {apiVersion: v1, kind: Pod, metadata: {name: web}}
   json: [{op: replace, path: ""}]
-  expect: allowed`})
-	o.Inputs = webhook.NoInputs
-	report := check(t, o)
+  expect: allowed`, inputs: webhook.NoInputs}
+	report := p.check(t)
 	if got := text(report); report.Verdict != reports.VerdictFailed || !strings.Contains(got, "failed with code 500") {
 		t.Errorf("want the API server's error:\n%s", got)
 	}
@@ -39,9 +38,9 @@ func TestSampleOfAPatchWithANamesake(t *testing.T) {
 	for target, want := range map[string][2]string{ // the keys of the right sample, and of the wrong one
 		settings:                               {"added own", "added other"},
 		settings + "\n    namespace: platform": {"added other", "added own"},
-		strings.Replace(settings, "settings", "settings, namespace: platform", 1): {"added other", "added own"},
+		checktest.With(settings, "metadata: {namespace: platform}"): {"added other", "added own"},
 	} {
-		o := project(t, nil, map[string]string{"test.yaml": `cases:
+		p := project{samples: blue, table: `cases:
 - name: patched
   setup:
   - {apiVersion: v1, kind: Namespace, metadata: {name: platform}}
@@ -50,11 +49,10 @@ func TestSampleOfAPatchWithANamesake(t *testing.T) {
   steps:
   - merge: {data: {added: a}}
     expect: allowed
-    patch: ` + target})
+    patch: ` + target, focus: "patched|samples", inputs: 1}
 		var mu sync.Mutex
 		created := sets.New[string]()
-		o.Focus, o.Inputs = "patched|samples", 1
-		o.Handler = reviewing(func(_ context.Context, r admission.Request) admission.Response {
+		p.review = func(r request) admission.Response {
 			var object corev1.ConfigMap
 			if r.Operation == "CREATE" && json.Unmarshal(r.Object.Raw, &object) == nil {
 				mu.Lock()
@@ -62,8 +60,8 @@ func TestSampleOfAPatchWithANamesake(t *testing.T) {
 				created.Insert(strings.Join(slices.Sorted(maps.Keys(object.Data)), " "))
 			}
 			return admission.Allowed("")
-		})
-		check(t, o)
+		}
+		p.check(t)
 		if !created.Has(want[0]) || created.Has(want[1]) {
 			t.Errorf("patch %s: got the keys %q, want %q and not %q", target, sets.List(created), want[0], want[1])
 		}

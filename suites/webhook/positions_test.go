@@ -3,67 +3,71 @@ package webhook_test
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
-// secondWebhook continues colors, and begins in line 11.
-const secondWebhook = `- name: second.example.com
+// twoWebhooks has verbs for the name, and for the failurePolicy and the API group of the second webhook.
+const twoWebhooks = `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: %s}
+webhooks:
+- name: colors.example.com
+  clientConfig: {url: "https://colors.example.com/"}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+- name: second.example.com
   clientConfig: {url: "https://colors.example.com/second"}
   sideEffects: None
   admissionReviewVersions: [v1]
-  failurePolicy: Ignore
+  failurePolicy: %s
   rules:
   - operations: [CREATE]
-    apiGroups: [apps]
+    apiGroups: [%q]
     apiVersions: [v1]
-    resources: [statefulsets]
+    resources: [controllerrevisions]
 `
 
 func TestPositionsOfFindings(t *testing.T) {
 	t.Parallel()
-	const wrongGroup = `apiGroups: [""]`
+	correct := fmt.Sprintf(twoWebhooks, "colors", "Ignore", "apps")
+	wrongGroup := fmt.Sprintf(twoWebhooks, "colors", "Ignore", "")
 	const patch = "{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration,\n" +
 		" metadata: {name: colors}, webhooks: [{name: second.example.com,\n timeoutSeconds: 99}]}"
 	for name, test := range map[string]struct {
-		rule, old, new, kustomization, want string
+		rule, manifests, kustomization, want string
 	}{
-		"a request": {rule: "contract.answers", want: "colors.yaml:5"},
-		"a webhook rule": {
-			rule: "contract.registration.rules-match", old: "apiGroups: [apps]", new: wrongGroup, want: "colors.yaml:18",
-		},
+		"a request":      {"answers", correct, "", "colors.yaml:5"},
+		"a webhook rule": {"registration.rules-match", wrongGroup, "", "colors.yaml:17"},
 		"the name": {
-			rule: "contract.registration.names-unique", old: "{name: colors}",
-			new: "{name: validating-webhook-configuration}", want: "colors.yaml:3",
+			"registration.names-unique", fmt.Sprintf(twoWebhooks, "validating-webhook-configuration", "Ignore", "apps"), "", "colors.yaml:3",
 		},
-		"a rejected value": {rule: "contract.registration.accepted", old: "Ignore", new: "ignore", want: "colors.yaml:15"},
+		"a rejected value": {"registration.accepted", fmt.Sprintf(twoWebhooks, "colors", "ignore", "apps"), "", "colors.yaml:14"},
+		"a request, with a kustomization": {
+			"answers", "# The webhook.\n" + correct, "{resources: [colors.yaml], namePrefix: shop-}", "colors.yaml:6",
+		},
 		"the source of a kustomization": {
-			rule: "contract.registration.rules-match", old: "apiGroups: [apps]", new: wrongGroup,
-			kustomization: "{resources: [colors.yaml], namePrefix: shop-}", want: "colors.yaml:18",
+			"registration.rules-match", wrongGroup, "{resources: [colors.yaml], namePrefix: shop-}", "colors.yaml:17",
 		},
 		"a patch of a kustomization": {
-			rule:          "contract.registration.accepted",
-			kustomization: "{resources: [colors.yaml], patches: [{path: patch.yaml}]}", want: "patch.yaml:3",
+			"registration.accepted", correct, "{resources: [colors.yaml], patches: [{path: patch.yaml}]}", "patch.yaml:3",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			files := map[string]string{
-				"gatehouse.yaml":     "{manifests: [config], samples: [blue.yaml]}",
-				"config/colors.yaml": strings.Replace(colors+secondWebhook, test.old, test.new, 1),
+				"gatehouse.yaml": "{manifests: [config], samples: [blue.yaml]}", "config/colors.yaml": test.manifests,
 			}
 			if test.kustomization != "" {
 				files["config/kustomization.yaml"], files["config/patch.yaml"] = test.kustomization, patch
 			}
-			o := project(t, needsShape, files)
-			o.Focus = test.rule + "$"
-			report := check(t, o)
+			report := project{files: files, bug: needsShape, focus: "contract." + test.rule, inputs: 20}.check(t)
 			var got []string
 			for _, f := range report.Findings {
-				if f.Rule == test.rule {
+				if f.Rule == "contract."+test.rule {
 					got = append(got, fmt.Sprintf("%s:%d", filepath.Base(f.Position.File), f.Position.Line))
 				}
 			}
-			if len(got) != 1 || got[0] != test.want {
+			if len(got) != 1 || got[0] != test.want || (test.rule == "answers" && report.ExitStatus != 1) {
 				t.Errorf("got findings at %q, want one at %s:\n%s", got, test.want, allText(report))
 			}
 		})

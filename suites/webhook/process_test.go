@@ -2,6 +2,7 @@ package webhook_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -18,26 +19,45 @@ import (
 	"testing"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
-	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
 
-// operator has the manifests of runOperator. As in many charts, its objects have no namespace.
-const operator = `
+// operator describes the manifests of runOperator. As in many charts, their objects have no namespace.
+type operator struct {
+	// mode is the flag --mode, which chooses a behavior.
+	mode string
+	// certificate and key replace the file names cert.pem and key.pem in the volume. volume has further
+	// fields of its source.
+	certificate, key, volume string
+	// container is a second container, and port a second port of the Service.
+	container, port string
+	// role replaces cluster-admin.
+	role string
+	// certManager has the fields of an object of cert-manager. The operator then has no permission to create
+	// CRDs, so that no run waits for that one.
+	certManager string
+	// settings replaces the name of the object that the operator needs. version is a patch for the version
+	// in its CRD.
+	settings, version string
+	// webhook gets the Service, and by default matches only new ConfigMaps in the namespace tenant.
+	webhook configuration
+	more    string
+}
+
+const operatorManifests = `
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: operator}
@@ -51,31 +71,32 @@ spec:
       - name: manager
         image: operator
         command: [/manager]
-        args: [--address=:9443, --certificate=/operator/certs/cert.pem, --key=/operator/certs/key.pem, --mode=$(MODE)]
+        args: [--address=:9443, --certificate=/operator/certs/%s, --key=/operator/certs/%s, --mode=$(MODE)]
         env:
         - {name: MODE, valueFrom: {configMapKeyRef: {name: operator, key: mode}}}
         - {name: OPERATOR_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         ports: [{name: https, containerPort: 9443}]
         readinessProbe: {httpGet: {path: /ready, port: https, scheme: HTTPS}}
         volumeMounts: [{name: certs, mountPath: /operator/certs}]
-      volumes: [{name: certs, secret: {secretName: certs}}]
+      %s
+      volumes: [{name: certs, secret: {secretName: certs, %s}}]
 ---
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: operator}}
 ---
-{apiVersion: v1, kind: ConfigMap, metadata: {name: operator}, data: {mode: usual}}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: operator}, data: {mode: %s}}
 ---
 apiVersion: v1
 kind: Service
 metadata: {name: operator}
-spec: {selector: {app: operator}, ports: [{port: 443, targetPort: https}]}
+spec: {selector: {app: operator}, ports: [{name: https, port: 443, targetPort: https}, %s]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: operator}
-roleRef: {kind: ClusterRole, name: cluster-admin}
+roleRef: {kind: ClusterRole, name: %s}
 subjects: [{kind: ServiceAccount, name: operator, namespace: shop}]
 ---
-{apiVersion: example.com/v1, kind: Settings, metadata: {name: default}}
+{apiVersion: example.com/v1, kind: Settings, metadata: {name: %s}}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -84,31 +105,41 @@ spec:
   group: example.com
   scope: Cluster
   names: {plural: settings, singular: setting, kind: Settings}
-  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingWebhookConfiguration
-metadata: {name: operator}
-webhooks:
-- name: operator.example.com
-  clientConfig: {service: {name: operator, namespace: shop}}
-  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
-  namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: tenant}}
-  sideEffects: None
-  admissionReviewVersions: [v1]
+  versions: [%s]
 `
 
-// serviceAccount begins an object in operator, before which a test can insert others.
-const serviceAccount = "{apiVersion: v1, kind: ServiceAccount,"
+const plainCertificate = "kind: Certificate, spec: {secretName: certs}"
 
-// withoutCRD returns the replacements that add an object of cert-manager to operator. They also
-// take away its permission to create CRDs, so that no run waits for that one.
-func withoutCRD(fields string) []string {
+// String returns the manifests.
+func (o operator) String() string {
 	const reader = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: reader},
   rules: [{apiGroups: ["*"], resources: ["*"], verbs: [get]}, {apiGroups: [""], resources: [secrets], verbs: ["*"]}]}`
-	object := "{apiVersion: cert-manager.io/v1, metadata: {name: operator}, " + fields + "}"
-	return []string{"cluster-admin", "reader", serviceAccount, reader + "\n---\n" + object + "\n---\n" + serviceAccount}
+	if o.certManager != "" {
+		o.role = "reader"
+		o.more = documents(o.more, reader, "{apiVersion: cert-manager.io/v1, metadata: {name: operator}, "+o.certManager+"}")
+	}
+	if o.container != "" {
+		o.container = "- " + o.container
+	}
+	c := o.webhook
+	c.Name, c.Client, c.ReviewVersions = "operator", "{service: {name: operator, namespace: shop}}", "v1"
+	c.Rules = cmp.Or(c.Rules, checktest.Rule("CREATE", "v1", "configmaps"))
+	c.Namespaces = cmp.Or(c.Namespaces, "{matchLabels: {kubernetes.io/metadata.name: tenant}}")
+	version := checktest.With("{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}",
+		o.version)
+	return fmt.Sprintf(operatorManifests, cmp.Or(o.certificate, "cert.pem"), cmp.Or(o.key, "key.pem"), o.container,
+		o.volume, cmp.Or(o.mode, "usual"), o.port, cmp.Or(o.role, "cluster-admin"), cmp.Or(o.settings, "default"),
+		version) + documents(c.String(), o.more)
 }
+
+// project returns the operator with a sample, for a check of its start and its responses.
+func (o operator) project() project {
+	return project{
+		manifests: o.String(), samples: blue, isProcess: true, focus: "contract.(answers|process.starts)", inputs: 3,
+	}
+}
+
+func (o operator) options(t *testing.T) webhook.Options { return o.project().options(t) }
 
 const buildArgument = "build-kustomizations"
 
@@ -264,24 +295,9 @@ func giveUp() {
 	}
 }
 
-// operatorProject returns the options for the operator, after pairs of replacements in its manifests.
-func operatorProject(t *testing.T, replacements ...string) webhook.Options {
-	t.Helper()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [operator.yaml], samples: [blue.yaml]}",
-		"operator.yaml":  strings.NewReplacer(replacements...).Replace(operator),
-	})
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.Handler, o.Program, o.Inputs, o.Focus = nil, []string{program}, 3, "contract.(answers|process.starts)"
-	return o
-}
-
 func TestProcessRunsAsItsPod(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, withoutCRD("kind: Issuer")...)
+	o := operator{certManager: "kind: Issuer"}.options(t)
 	o.Focus, o.RotationWait = "", time.Millisecond
 	report := check(t, o)
 	got := allText(report)
@@ -297,7 +313,7 @@ func TestProcessRunsAsItsPod(t *testing.T) {
 
 func TestContainerPaths(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "usual", "in-cluster")
+	o := operator{mode: "in-cluster"}.options(t)
 	if _, err := webhook.Check(t.Context(), o); err == nil || !strings.Contains(err.Error(), "add --container-paths") {
 		t.Errorf("got the error %v, want one that names the flag", err)
 	}
@@ -312,7 +328,7 @@ func TestContainerPaths(t *testing.T) {
 
 func TestProgramThatNeedsTheNameOfTheAPIServer(t *testing.T) {
 	t.Parallel()
-	_, err := webhook.Check(t.Context(), operatorProject(t, "usual", "cluster-name"))
+	_, err := webhook.Check(t.Context(), operator{mode: "cluster-name"}.options(t))
 	wantMatches(t, fmt.Sprint(err), map[string]int{
 		"likely cause: the name kubernetes.default.svc does not resolve here: .*KUBECONFIG": 1, "troubleshooting": 0,
 	})
@@ -320,16 +336,16 @@ func TestProgramThatNeedsTheNameOfTheAPIServer(t *testing.T) {
 
 func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 	t.Parallel()
-	neverReady := operatorProject(t, "usual", "never-ready")
-	file := "{manifests: [operator.yaml], run: {command: [manager], ready: {timeout: 3s}}}"
-	if err := os.WriteFile(neverReady.ConfigFile, []byte(file), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	neverReady, wrongKey := operator{mode: "never-ready"}.options(t), operator{}.options(t)
+	writeFiles(t, beside(neverReady, ""), map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], run: {command: [manager], ready: {timeout: 3s}}}",
+	})
+	wrongKey.Program = append(wrongKey.Program, "--key=key.pem")
 	for want, o := range map[string]webhook.Options{
-		"before it was ready (exit status 0)":            operatorProject(t, "usual", "exits"),
+		"before it was ready (exit status 0)":            operator{mode: "exits"}.options(t),
 		"set run.ready.timeout":                          neverReady,
-		"REFERENCE.md#troubleshooting":                   operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
-		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),
+		"REFERENCE.md#troubleshooting":                   wrongKey,
+		"GET /apis/example.com/v1/settings/default: 404": operator{settings: "other"}.options(t),
 	} {
 		report, err := webhook.Check(t.Context(), o)
 		if err == nil || !strings.Contains(err.Error(), want) || report.ExitStatus != 3 || len(report.Checked) > 0 {
@@ -344,10 +360,10 @@ func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
-	o := operatorProject(t, "usual", "crashes")
+	o := operator{mode: "crashes"}.options(t)
 	o.Inputs = webhook.DefaultInputs
 	report := check(t, o)
-	starts, _ := os.ReadFile(filepath.Join(filepath.Dir(o.ConfigFile), "starts"))
+	starts, _ := os.ReadFile(beside(o, "starts"))
 	if strings.Count(text(report), "FAIL ") != 1 || len(starts) < 2 || len(starts) > 21 {
 		t.Errorf("got %d starts and\n%s", len(starts), text(report))
 	}
@@ -357,17 +373,12 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 func TestProcessThatAlwaysCrashes(t *testing.T) {
 	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
-	o := operatorProject(t, "usual", "always-crashes", "Validating", "Mutating", "[CREATE]", "['*']")
-	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
-	table := []byte("cases:\n")
+	p := operator{mode: "always-crashes", webhook: mutating("*", "v1", "configmaps")}.project()
+	p.focus = ""
 	for i := range 13 {
-		table = fmt.Appendf(table, "- {name: c%d, create: {apiVersion: v1, kind: ConfigMap, "+
-			"metadata: {name: a, namespace: tenant}}}\n", i)
+		p.cases += fmt.Sprintf("{name: c%d, create: %s}, ", i, configMap("a, namespace: tenant", ""))
 	}
-	if err := os.WriteFile(o.Tests[0], table, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	report := check(t, o)
+	report := p.check(t)
 	got, failures := text(report), fmt.Sprint(keys(report, reports.LevelFailure))
 	if !strings.Contains(got, "exited more than") || strings.Contains(got, "could not reproduce") ||
 		strings.Contains(got, "did not occur again") ||
@@ -378,7 +389,7 @@ func TestProcessThatAlwaysCrashes(t *testing.T) {
 
 func TestFailedRestartShowsItsOutput(t *testing.T) {
 	t.Parallel()
-	got := text(check(t, operatorProject(t, "usual", "starts-once")))
+	got := text(check(t, operator{mode: "starts-once"}.options(t)))
 	if !strings.Contains(got, "does not start again") || !strings.Contains(got, "the lock is taken") {
 		t.Errorf("got\n%s", got)
 	}
@@ -386,8 +397,7 @@ func TestFailedRestartShowsItsOutput(t *testing.T) {
 
 func TestCertificateFillsAnOptionalVolume(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, append(withoutCRD("kind: Certificate, spec: {secretName: certs}"),
-		"{secretName: certs}", "{secretName: certs, optional: true}")...)
+	o := operator{certManager: plainCertificate, volume: "optional: true"}.options(t)
 	if report := check(t, o); report.Verdict != reports.VerdictPassed {
 		t.Errorf("got\n%s", text(report))
 	}
@@ -397,41 +407,42 @@ func TestFirstStart(t *testing.T) {
 	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	const (
-		emptySecret = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}\n---\n"
-		role        = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
-  {apiGroups: ["*"], resources: ["*"], verbs: [get]},
-  {apiGroups: [""], resources: [secrets], resourceNames: [other], verbs: [update]}]}` + "\n---\n"
-		testPod = `{apiVersion: v1, kind: Pod, spec: {containers: [{name: a, image: a}]},
-  metadata: {name: webhook-test, labels: {app: operator}, annotations: {helm.sh/hook: test}}}` + "\n---\n"
-		second = `
-- {name: second.example.com, clientConfig: {service: {name: operator, namespace: shop, port: 444}}, sideEffects: None,
-  admissionReviewVersions: [v1], rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: ["*"]}]}`
-		stillEmpty = "no such file"
+		emptySecret = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}"
+		testPod     = `{apiVersion: v1, kind: Pod, spec: {containers: [{name: a, image: a}]},
+  metadata: {name: webhook-test, labels: {app: operator}, annotations: {helm.sh/hook: test}}}`
+		isFilled, staysEmpty, optional = "put a certificate into the Secret certs", "no such file", "optional: true"
 	)
+	roleFor := func(secret string) string {
+		return `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
+  {apiGroups: ["*"], resources: ["*"], verbs: [get]},
+  {apiGroups: [""], resources: [secrets], resourceNames: [` + secret + `], verbs: [update]}]}`
+	}
+	second := configuration{
+		Name: "another", Client: "{service: {name: operator, namespace: shop, port: 444}}",
+		Rules: checktest.Rule("CREATE", "v1", "*"), Namespaces: "{}",
+	}
 	for name, test := range map[string]struct {
-		want         string
-		replacements []string
+		want string
+		operator
 	}{
-		"exits once":  {"exited with status 0 before", []string{"usual", "exits-once"}},
-		"a Helm test": {"passed:", []string{serviceAccount, testPod + serviceAccount}},
-		"a Secret for another service account": {"put a certificate into the Secret certs", []string{
-			serviceAccount, emptySecret + role + serviceAccount, "cluster-admin", "own",
-		}},
-		"a Secret for its own service account": {stillEmpty, []string{serviceAccount, emptySecret + serviceAccount}},
-		"an optional Secret that a role may change": {stillEmpty, []string{
-			serviceAccount, strings.Replace(role, "[other]", "[certs]", 1) + serviceAccount, "cluster-admin", "own",
-			"{secretName: certs}", "{secretName: certs, optional: true}",
-		}},
-		"an optional Secret and a role for another": {"put a certificate into the Secret certs", []string{
-			serviceAccount, role + serviceAccount, "cluster-admin", "own",
-			"{secretName: certs}", "{secretName: certs, optional: true}",
-		}},
-		"two servers": {"another container serves the webhook: operator/second", []string{
-			"      volumes:", "      - {name: second, image: a, ports: [{containerPort: 444}]}\n      volumes:",
-			"targetPort: https}", "targetPort: https, name: a}, {port: 444, name: b}", "webhooks:", "webhooks:" + second,
+		"exits once":  {"exited with status 0 before", operator{mode: "exits-once"}},
+		"a Helm test": {"passed:", operator{more: testPod}},
+		"a Secret for another service account": {
+			isFilled, operator{role: "own", more: documents(emptySecret, roleFor("other"))},
+		},
+		"a Secret for its own service account": {staysEmpty, operator{more: emptySecret}},
+		"an optional Secret that a role may change": {
+			staysEmpty, operator{role: "own", more: roleFor("certs"), volume: optional},
+		},
+		"an optional Secret and a role for another": {
+			isFilled, operator{role: "own", more: roleFor("other"), volume: optional},
+		},
+		"two servers": {"another container serves the webhook: operator/second", operator{
+			container: "{name: second, image: a, ports: [{containerPort: 444}]}", port: "{name: b, port: 444}",
+			more: second.String(),
 		}},
 	} {
-		o := operatorProject(t, test.replacements...)
+		o := test.options(t)
 		o.Focus, o.Inputs = "", webhook.NoInputs
 		report, err := webhook.Check(t.Context(), o)
 		if got := fmt.Sprint(allText(report), err); !strings.Contains(got, test.want) || report.ExitStatus == 1 {
@@ -440,27 +451,31 @@ func TestFirstStart(t *testing.T) {
 	}
 }
 
+// ownCertificate returns the files of a certificate for a DNS name, from a new authority.
+func ownCertificate(t *testing.T, name string) map[string]string {
+	t.Helper()
+	issuer, err := certs.NewAuthority("own")
+	checktest.NoError(t, err)
+	files, err := deploy.CertificateFiles(issuer, []string{name})
+	checktest.NoError(t, err)
+	return map[string]string{
+		"tls.crt": string(files["tls.crt"]), "tls.key": string(files["tls.key"]), "ca.crt": string(files["ca.crt"]),
+	}
+}
+
 func TestIssuerFromASecret(t *testing.T) {
 	t.Parallel()
-	issuer, err := certs.NewAuthority("operator")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := deploy.CertificateFiles(issuer, []string{"operator.shop.svc"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	const configuration = "Configuration\nmetadata: {name: operator"
-	o := operatorProject(t, configuration, configuration+", annotations: {cert-manager.io/inject-ca-from-secret: shop/certs}",
-		serviceAccount,
-		fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: certs}, stringData: {cert.pem: %q, key.pem: %q, ca.crt: %q}}",
-			files["tls.crt"], files["tls.key"], files["ca.crt"])+"\n---\n"+serviceAccount)
-	wantPassed(t, o)
+	files := ownCertificate(t, "operator.shop.svc")
+	wantPassed(t, operator{
+		webhook: configuration{Annotations: "{cert-manager.io/inject-ca-from-secret: shop/certs}"},
+		more: fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: certs}, stringData: {cert.pem: %q, key.pem: %q, ca.crt: %q}}",
+			files["tls.crt"], files["tls.key"], files["ca.crt"]),
+	}.options(t))
 }
 
 func TestStackTraceOfAControllerIsNotThatOfACall(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "usual", "reconciler-panics")
+	o := operator{mode: "reconciler-panics"}.options(t)
 	o.Inputs = 6
 	report := check(t, o)
 	failures, warnings := keys(report, reports.LevelFailure), keys(report, reports.LevelWarning)
@@ -472,28 +487,23 @@ func TestStackTraceOfAControllerIsNotThatOfACall(t *testing.T) {
 
 func TestConfigurationsOneAfterAnother(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"gatehouse.yaml": "tests: [test.yaml]"})
-	newHandler, clock := o.Handler, newFakeClock()
-	o.Inputs, o.Handler = 1, func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
-		register := func(name string) {
-			var configuration admissionregistrationv1.ValidatingWebhookConfiguration
-			_ = yaml.Unmarshal([]byte(strings.ReplaceAll(colors, "colors", name)), &configuration)
-			if _, err := client.Create(t.Context(), &configuration, metav1.CreateOptions{}); err != nil {
+	p := project{cases: redIsDenied, clock: checktest.NewClock(), only: "answers$", inputs: 1}
+	p.files = map[string]string{"gatehouse.yaml": "tests: [test.yaml]"}
+	p.start = func(client *kubernetes.Clientset) error {
+		p.clock.AfterFunc(300*time.Millisecond, func() {
+			if err := register(client, configuration{Name: "second"}); err != nil {
 				t.Error(err)
 			}
-		}
-		register("first")
-		clock.AfterFunc(300*time.Millisecond, func() { register("second") })
-		return newHandler(ctx, config)
+		})
+		return register(client, configuration{Name: "first"})
 	}
-	if got := text(checkWithClock(t, o, clock)); !strings.Contains(got, "2 of 2 webhooks") {
+	if got := text(p.check(t)); !strings.Contains(got, "2 of 2 webhooks") {
 		t.Errorf("got\n%s", got)
 	}
 }
 
-// notes is a CRD with a conversion webhook, which may do everything.
-const notes = `
+// notesCRD has a conversion webhook.
+const notesCRD = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: notes.example.com}
@@ -507,36 +517,24 @@ spec:
   versions:
   - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}
   - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata: {name: notes}
-roleRef: {kind: ClusterRole, name: cluster-admin}
-subjects: [{kind: Group, name: "system:serviceaccounts"}]
 `
 
 func TestOwnIssuerInACRD(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": notes})
-	o.Focus = "contract.round-trip.answers"
-	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		issuer, err := certs.NewAuthority("operator")
-		if err != nil {
-			return nil, err
-		}
-		patch := fmt.Sprintf(`{"spec": {"conversion": {"webhook": {"clientConfig": {"caBundle": %q}}}}}`,
-			base64.StdEncoding.EncodeToString(issuer.PEM()))
-		inject := func() error {
-			return kubernetes.NewForConfigOrDie(config).RESTClient().Patch(types.MergePatchType).
-				AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/notes.example.com").
-				Body([]byte(patch)).Do(t.Context()).Error()
-		}
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	issuer := base64.StdEncoding.EncodeToString([]byte(ownCertificate(t, "notes.example.com")["ca.crt"]))
+	var inject func() error
+	o := project{
+		manifests: notesCRD + administrator, focus: "contract.round-trip.answers", inputs: 5,
+		start: func(client *kubernetes.Clientset) error {
+			inject = func() error { return patchConversion(client, `{"caBundle": "`+issuer+`"}`) }
+			return inject()
+		},
+		handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if err := errors.Join(inject(), convert(w, r)); err != nil {
 				t.Error(err)
 			}
-		}), inject()
-	}
+		}),
+	}.options(t)
 	report := check(t, o)
 	isRule := func(item reports.Item) bool { return item.Name == o.Focus }
 	if report.Verdict != reports.VerdictPassed || !slices.ContainsFunc(report.Checked, isRule) {
@@ -567,27 +565,26 @@ func convert(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
+const loader = "{name: loader, image: loader}"
+
 func TestNotFoundWithoutAContainerIsAGap(t *testing.T) {
 	t.Parallel()
-	const volumes, loader = "      volumes:", "      - {name: loader, image: loader}\n      volumes:"
-	const second = `admissionReviewVersions: [v1]
-- name: second.example.com
-  clientConfig: {service: {name: operator, namespace: shop, path: /second}}
-  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
-  sideEffects: None
-  admissionReviewVersions: [v1]`
+	second := configuration{
+		Name: "second", Client: "{service: {name: operator, namespace: shop, path: /second}}",
+		Rules: checktest.Rule("CREATE", "v1", "configmaps"), Namespaces: "{}",
+	}
 	for name, test := range map[string]struct {
-		replacements []string
-		isFailure    bool
+		operator
+		isFailure bool
 	}{
-		"with a second container": {replacements: []string{volumes, loader}},
-		"without one":             {isFailure: true},
-		"beside a working path":   {[]string{volumes, loader, "admissionReviewVersions: [v1]", second}, true},
+		"with a second container": {operator{mode: "serves-second", container: loader}, false},
+		"without one":             {operator{mode: "serves-second"}, true},
+		"beside a working path":   {operator{mode: "serves-second", container: loader, more: second.String()}, true},
 	} {
-		o := operatorProject(t, append(test.replacements, "usual", "serves-second")...)
-		o.Focus = "contract.endpoint.path"
+		o := test.options(t)
+		o.Focus, o.Inputs = "contract.endpoint.path", 1
 		report := check(t, o)
-		got := strings.Join(strings.Fields(text(report)), " ")
+		got := oneLine(text(report))
 		namesLoader := strings.Contains(got, "containers of its pod: loader")
 		if (report.ExitStatus == 1) != test.isFailure || namesLoader == test.isFailure {
 			t.Errorf("%s: got\n%s", name, text(report))
@@ -597,14 +594,11 @@ func TestNotFoundWithoutAContainerIsAGap(t *testing.T) {
 
 func TestRunSkipsAnAcceptedCaseWithOnlyNotFound(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "usual", "serves-second", "      volumes:", "      - {name: loader, image: a}\n      volumes:")
-	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
-	const table = `cases:
+	p := operator{mode: "serves-second", container: loader}.project()
+	p.focus, p.table = "", `cases:
 - {name: reached, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: tenant}}}
 - {name: skipped, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: skipped}`
-	if err := os.WriteFile(o.Tests[0], []byte(table), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	o := p.options(t)
 	o.Inputs, o.Baseline, o.WriteBaseline = webhook.NoInputs, filepath.Join(t.TempDir(), "baseline.yaml"), true
 	check(t, o)
 	o.WriteBaseline = false
@@ -617,8 +611,8 @@ func TestRunSkipsAnAcceptedCaseWithOnlyNotFound(t *testing.T) {
 func TestShutdownWithoutAHandler(t *testing.T) {
 	t.Parallel()
 	for level, prefix := range map[reports.Level][]string{reports.LevelWarning: nil, reports.LevelNote: {"env"}} {
-		o := operatorProject(t)
-		o.Program, o.Focus = append(prefix, o.Program...), "graceful-shutdown"
+		o := operator{}.options(t)
+		o.Program, o.Focus, o.Inputs = append(prefix, o.Program...), "graceful-shutdown", 1
 		report := check(t, o)
 		if !strings.Contains(fmt.Sprint(keys(report, level)), "graceful-shutdown") {
 			t.Errorf("want a %s:\n%s", level, text(report))

@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,24 +9,22 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 func TestFailuresAreAnnounced(t *testing.T) {
 	t.Parallel()
-	o := project(t, func(c corev1.ConfigMap) {
-		if c.Name == "sky" && c.Labels["a"] == "" {
-			panic("correct-horse\n\x1b[2J")
-		}
-	}, map[string]string{
-		"colors.yaml": colors +
-			"---\n{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: correct-horse}}",
-		"test.yaml": "cases: [{create: red.yaml, expect: allowed}]",
-	})
-	o.Focus, o.Inputs = "contract.answers$|red$", 30
+	o := project{
+		webhook: validating("CREATE", "v1", "configmaps"), samples: blue, cases: "{create: red.yaml, expect: allowed}",
+		more:  "---\n{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: correct-horse}}",
+		bug:   func(c corev1.ConfigMap) { panicIf(c.Name == "sky" && c.Labels["a"] == "", "correct-horse\n\x1b[2J") },
+		focus: "contract.answers$|red$", inputs: 10,
+	}.options(t)
 	announced := func() string {
 		var progress strings.Builder
 		o.Progress = &progress
-		checkWithClock(t, o, newFakeClock())
+		check(t, o)
 		return strings.Join(regexp.MustCompile(`(?m)^(found|withdrawn).*\n`).FindAllString(progress.String(), -1), "")
 	}
 	want := regexp.MustCompile(`^found a failure: case \S*red: .*\nfound a failure: contract.answers colors.*panic.*\n$`)
@@ -40,11 +37,8 @@ func TestFailuresAreAnnounced(t *testing.T) {
 			t.Errorf("got %q, although the baseline accepts the failures", got)
 		}
 	}
-	entries, err := os.ReadFile(o.Baseline)
-	expired := strings.ReplaceAll(string(entries), "- key:", "- expires: 2020-01-01\n  key:")
-	if err := errors.Join(err, os.WriteFile(o.Baseline, []byte(expired), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	expired := strings.ReplaceAll(contentOf(o.Baseline), "- key:", "- expires: 2020-01-01\n  key:")
+	checktest.NoError(t, os.WriteFile(o.Baseline, []byte(expired), 0o600))
 	if got := announced(); !want.MatchString(got) {
 		t.Errorf("got %q, although the entries have expired", got)
 	}
@@ -66,7 +60,7 @@ func TestLongRunIsAnnounced(t *testing.T) {
 		}.options(t)
 		var progress strings.Builder
 		o.Progress = &progress
-		checkWithClock(t, o, newFakeClock())
+		check(t, o)
 		wantMatches(t, progress.String(), map[string]int{
 			"will vary": test.lines, "vary 10 objects.*--inputs": test.lines,
 		})

@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -31,11 +29,11 @@ func TestManySamplesAreStoredAFewTimes(t *testing.T) {
 	}
 	var mu sync.Mutex
 	stored := sets.New[types.UID]()
-	needsParent := func(ctx context.Context, client kubernetes.Interface, r admission.Request) error {
+	needsParent := func(r request) error {
 		mu.Lock()
 		defer mu.Unlock()
-		configMaps := client.CoreV1().ConfigMaps(r.Namespace)
-		all, err := configMaps.List(ctx, metav1.ListOptions{})
+		configMaps := r.client.CoreV1().ConfigMaps(r.Namespace)
+		all, err := configMaps.List(r.ctx, metav1.ListOptions{})
 		if err != nil {
 			return err
 		}
@@ -43,15 +41,15 @@ func TestManySamplesAreStoredAFewTimes(t *testing.T) {
 			stored.Insert(c.UID)
 		}
 		if strings.Contains(string(r.Object.Raw), `"parent":"map-0"`) {
-			_, err = configMaps.Get(ctx, "map-0", metav1.GetOptions{})
+			_, err = configMaps.Get(r.ctx, "map-0", metav1.GetOptions{})
 		}
 		return err
 	}
-	o := asking(t, needsParent, map[string]string{
-		"gatehouse.yaml": onlySamples, "blue.yaml": strings.Join(samples, "\n---\n"),
-	})
-	o.Inputs = webhook.NoInputs
-	report := checkWithClock(t, o, newFakeClock())
+	p := project{
+		more: administrator, samples: documents(samples...), review: denyingErrors(needsParent),
+		inputs: webhook.NoInputs,
+	}
+	report := p.check(t)
 	if report.Verdict != reports.VerdictPassed || len(stored) > 4*count {
 		t.Errorf("%d samples were stored %d times:\n%s", count, len(stored), text(report))
 	}
@@ -67,12 +65,11 @@ func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {
 	} {
 		samples = append(samples, "{apiVersion: "+kind+", metadata: {name: a}}")
 	}
-	o := project(t, nil, map[string]string{
-		"blue.yaml":   strings.Join(samples, "\n---\n"),
-		"colors.yaml": strings.Replace(colors, `[""]`, `["", named.example.org]`, 1),
-	})
-	o.Inputs = webhook.NoInputs
-	wantMatches(t, text(check(t, o)), map[string]int{
+	p := project{
+		webhook: validating("CREATE, UPDATE", "v1, named.example.org/v1", "configmaps"),
+		samples: documents(samples...), cases: redIsDenied, inputs: webhook.NoInputs,
+	}
+	wantMatches(t, text(p.check(t)), map[string]int{
 		"^FAIL input.valid .* (Typo|Deployment|Named) a$": 4, "^failed: 4 failures, 1 gap;": 1,
 		"Dashboard.a.example.org, Gateway.gateway.networking.k8s.io$": 1,
 	})
@@ -80,15 +77,11 @@ func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {
 
 func TestSecretDoesNotGarbleAnAPIGroup(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"colors.yaml": fmt.Sprintf(agents, namedStruct, "agents"),
-		"blue.yaml":   "{apiVersion: example.com/v1, kind: Agent, metadata: {name: a}}",
-		"red.yaml":    "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {user: example}}",
-		"test.yaml":   "cases: [{setup: [red.yaml], create: blue.yaml, expect: allowed}]",
-	})
-	o.Inputs, o.Handler = webhook.NoInputs, reviewing(func(context.Context, admission.Request) admission.Response {
-		return admission.Denied("example.com does not know example")
-	})
-	got := text(checkWithClock(t, o, newFakeClock()))
+	got := text(project{
+		manifests: agents(namedStruct, "agents"), samples: "{apiVersion: example.com/v1, kind: Agent, metadata: {name: a}}",
+		files: map[string]string{"red.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {user: example}}"},
+		cases: "{setup: [red.yaml], create: blue.yaml, expect: allowed}", inputs: webhook.NoInputs,
+		review: func(request) admission.Response { return admission.Denied("example.com does not know example") },
+	}.check(t))
 	wantMatches(t, got, map[string]int{"^FAIL": 2, `\]\.com|know example`: 0})
 }

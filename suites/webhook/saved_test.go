@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -18,18 +17,15 @@ func TestSavedCaseFailsUntilTheFix(t *testing.T) {
 		t.Run(key, func(t *testing.T) {
 			parallelAndSlow(t)
 			var isFixed atomic.Bool
-			o := project(t, func(c corev1.ConfigMap) {
-				if c.Data[key] != "" && c.Data["shape"] == "" && !isFixed.Load() {
-					panic("no shape")
-				}
-			}, map[string]string{"blue.yaml": configMap("sky", "shape: round, "+key+": Correct-h0rse")})
-			o.Focus = "contract.answers"
+			o := project{
+				samples: configMap("sky", "shape: round, "+key+": Correct-h0rse"), focus: "contract.answers", inputs: 20,
+				bug: func(c corev1.ConfigMap) {
+					panicIf(c.Data[key] != "" && c.Data["shape"] == "" && !isFixed.Load(), "no shape")
+				},
+			}.options(t)
 			saved := filepath.Join(check(t, o).Findings[0].Saved.Dir(), "case.yaml")
-			table, err := os.ReadFile(saved)
-			if err != nil {
-				t.Fatal(err)
-			}
-			wantMatches(t, string(table), map[string]int{"^# Secret values are": comments, "h0rse": 1 - comments})
+			table := contentOf(saved)
+			wantMatches(t, table, map[string]int{"^# Secret values are": comments, "h0rse": 1 - comments, "^cases:": 1})
 			o.Focus, o.Tests, o.Inputs = "^case/", []string{saved}, webhook.NoInputs
 			o.SaveFindings, o.Failures = false, ""
 			for _, want := range []reports.Outcome{reports.Fail, reports.Pass} {
@@ -44,12 +40,10 @@ func TestSavedCaseFailsUntilTheFix(t *testing.T) {
 
 func TestOtherMessageInTheGeneratedTableNamesTheUpdate(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], tests: [webhook.yaml, test.yaml]}",
-		"webhook.yaml":   "cases: [{name: a, create: red.yaml, expect: {denied: old}}, {name: b, create: red.yaml}]",
-		"test.yaml":      "cases: [{name: c, create: red.yaml, expect: {denied: old}}]",
-	})
-	o.Inputs = webhook.NoInputs
+	o := project{settings: "tests: [webhook.yaml, test.yaml]", inputs: webhook.NoInputs, files: map[string]string{
+		"webhook.yaml": "cases: [{name: a, create: red.yaml, expect: {denied: old}}, {name: b, create: red.yaml}]",
+		"test.yaml":    "cases: [{name: c, create: red.yaml, expect: {denied: old}}]",
+	}}.options(t)
 	wantMatches(t, allText(check(t, o)), map[string]int{"^FAIL case": 3, "init --update": 1})
 	o.Focus = "typo"
 	if _, err := webhook.Check(t.Context(), o); err == nil || !strings.Contains(err.Error(), "0 of 3 cases") {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // The suites that Kubebuilder generates add their types to client-go's scheme. That must not make
@@ -39,8 +40,7 @@ spec:
 
 func TestWebhookRuleForARegisteredType(t *testing.T) {
 	t.Parallel()
-	rule := strings.NewReplacer(`[""]`, "[registered.example.com]", "configmaps", "settings")
-	o := project(t, nil, map[string]string{"colors.yaml": rule.Replace(colors) + registeredCRD})
+	o := project{webhook: validating("CREATE", "registered.example.com/v1", "settings"), more: registeredCRD}.options(t)
 	o.Focus = "contract.registration.rules-match"
 	if got := allText(check(t, o)); strings.Contains(got, "never called") || !strings.Contains(got, "passed") {
 		t.Errorf("got\n%s", got)
@@ -51,7 +51,7 @@ func TestLoadOfARegisteredType(t *testing.T) {
 	t.Parallel()
 	const object = "---\n{apiVersion: registered.example.com/v1, kind: Settings, metadata: {name: a}, data: {size: small}}\n"
 	for name, files := range map[string][]string{
-		"twice":       {registeredCRD + object, strings.Replace(object, "small", "large", 1)},
+		"twice":       {registeredCRD + object, checktest.With(object, "data: {size: large}")},
 		"without CRD": {object},
 	} {
 		var options fakeapi.Options

@@ -1,8 +1,6 @@
 package webhook_test
 
 import (
-	"context"
-	"encoding/json"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,8 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
@@ -21,10 +17,10 @@ import (
 
 // TestReplacedPathsAreASelection checks that a flag cannot drop a sample of gatehouse.yaml silently.
 func TestReplacedPathsAreASelection(t *testing.T) {
-	t.Chdir(filepath.Dir(project(t, nil, map[string]string{
-		"more/sea.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: sea}}",
-		"more/all.yaml": "{cases: [{create: sea.yaml}]}",
-	}).ConfigFile))
+	o := project{samples: blue, cases: redIsDenied, files: map[string]string{
+		"more/sea.yaml": configMap("sea", ""), "more/all.yaml": "{cases: [{create: sea.yaml}]}",
+	}}.options(t)
+	t.Chdir(filepath.Dir(o.ConfigFile))
 	absolute, err := filepath.Abs("blue.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +34,6 @@ func TestReplacedPathsAreASelection(t *testing.T) {
 		{samples: []string{"more/sea.yaml"}, want: "(a selection: --inputs 0 without blue.yaml)"},
 		{tests: []string{"more"}, want: "(a selection: --inputs 0 without test.yaml)"},
 	} {
-		o := project(t, nil, nil)
 		o.ConfigFile, o.Samples, o.Tests, o.Inputs = "gatehouse.yaml", test.samples, test.tests, webhook.NoInputs
 		if got := check(t, o).Summary; !strings.HasSuffix(got, test.want) {
 			t.Errorf("samples %q and tests %q: got %q, want %q at its end", test.samples, test.tests, got, test.want)
@@ -52,24 +47,18 @@ func TestSmallerRunKeepsEntries(t *testing.T) {
 	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	var isFixed atomic.Bool
-	o := project(t, nil, nil)
-	o.Baseline, o.WriteBaseline = filepath.Join(t.TempDir(), "baseline.yaml"), true
-	o.Handler = func(_ context.Context, config *rest.Config) (http.Handler, error) {
-		client, err := kubernetes.NewForConfig(config)
-		handle := func(ctx context.Context, r admission.Request) admission.Response {
-			var c corev1.ConfigMap
-			err := json.Unmarshal(r.Object.Raw, &c)
-			if c.Data["color"] == "blue" && c.Data["shape"] == "" && *r.DryRun && !isFixed.Load() {
-				secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{GenerateName: "shape-"}}
-				_, err = client.CoreV1().Secrets("default").Create(ctx, secret, metav1.CreateOptions{})
-			}
-			if err != nil {
+	p := project{samples: blue, cases: redIsDenied, only: "answers$|no-side-effects"}
+	p.review = func(r request) admission.Response {
+		if r.has(`"color":"blue"`) && !r.has(`"shape"`) && *r.DryRun && !isFixed.Load() {
+			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{GenerateName: "shape-"}}
+			if _, err := r.client.CoreV1().Secrets("default").Create(r.ctx, secret, metav1.CreateOptions{}); err != nil {
 				return admission.Errored(http.StatusBadRequest, err)
 			}
-			return admission.ValidationResponse(c.Data["color"] != "red" || c.DeletionTimestamp != nil, "not red")
 		}
-		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, err
+		return project{}.denyRed(r)
 	}
+	o := p.options(t)
+	o.Baseline, o.WriteBaseline = beside(o, "baseline.yaml"), true
 	const more = webhook.DefaultInputs + 1
 	for _, run := range []struct {
 		name, focus       string
@@ -87,7 +76,7 @@ func TestSmallerRunKeepsEntries(t *testing.T) {
 	} {
 		isFixed.Store(run.isFixed)
 		o.Inputs, o.Focus = run.inputs, run.focus
-		checkWithClock(t, o, newFakeClock())
+		p.checkWith(t, o)
 		written, err := os.ReadFile(o.Baseline)
 		if err != nil || strings.Contains(string(written), "key: contract.no-side-effects ") != run.hasEntry {
 			t.Fatalf("after %s, want the entry: %t; got %v\n%s", run.name, run.hasEntry, err, written)

@@ -158,8 +158,8 @@ func injectorProject(t *testing.T) webhook.Options {
 			"spec: {containers: [{name: postgres, image: 'postgres:16'}]}}"
 		files["test.yaml"] += "- {create: pods/" + name + ".yaml, expect: {object: {spec: {containers: [{}]}}}}\n"
 	}
-	o := project(t, nil, files)
-	o.Handler, o.Program, o.Inputs, o.RotationWait = nil, operatorProject(t).Program, 1, time.Millisecond
+	o := project{files: files}.options(t)
+	o.Handler, o.Program, o.Inputs, o.RotationWait = nil, []string{testBinary(t)}, 1, time.Millisecond
 	return o
 }
 

@@ -1,28 +1,28 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/rest"
+	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// chart has the objects beside the configuration of the webhook colors.
-const chart = `
----
-{apiVersion: v1, kind: Service, metadata: {name: colors, namespace: paint}, spec: {selector: {app: colors}, ports: [{port: 443}]}}
+// chart returns the objects beside the configuration of the webhook colors.
+func chart(serviceType string) string {
+	return `---
+{apiVersion: v1, kind: Service, metadata: {name: colors, namespace: paint},
+  spec: {type: ` + serviceType + ", selector: {app: colors}, ports: [{port: 443}]}}" + besideService
+}
+
+const besideService = `
 ---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: colors, namespace: paint}, spec: {replicas: 2,
   selector: {matchLabels: {app: colors}}, template: {metadata: {labels: {app: colors}}, spec: {
@@ -56,18 +56,17 @@ const chart = `
 
 func TestSection(t *testing.T) {
 	t.Parallel()
-	quoteSecret := func(_ context.Context, r admission.Request) admission.Response {
+	quoteSecret := func(r request) admission.Response {
 		var c corev1.ConfigMap
 		_ = json.Unmarshal(r.Object.Raw, &c) // the API server has encoded it
 		return admission.ValidationResponse(c.Data["color"] != "red", c.Name+" is not ultramarine")
 	}
-	o := answering(t, quoteSecret, map[string]string{
-		"test.yaml": `cases: [{create: red.yaml, expect: denied},
-  {name: other, create: red.yaml, merge: {metadata: {name: ember}}, expect: denied}]`,
-	}, `{url: "https://colors.example.com/"}`, "{service: {name: colors, namespace: paint}}",
-		"v1beta1]", "v1beta1]"+chart)
-	o.Inputs = webhook.NoInputs
-	report := check(t, o)
+	report := project{
+		webhook: configuration{Client: "{service: {name: colors, namespace: paint}}"}, more: chart("ClusterIP"),
+		samples: blue,
+		cases:   "{create: red.yaml, expect: denied}, {name: other, create: red.yaml, merge: {metadata: {name: ember}}, expect: denied}",
+		review:  quoteSecret, inputs: webhook.NoInputs,
+	}.check(t)
 	var got strings.Builder
 	for _, fact := range report.Section.Facts {
 		fmt.Fprintf(&got, "%s: %s\n", fact.Name, strings.Join(fact.Lines, "; "))
@@ -101,8 +100,7 @@ may add or change webhooks: Job setup (did not run)
 
 func TestSectionOfAWebhookThatDoesNotStart(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"colors.yaml": colors + chart})
-	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return nil, io.EOF }
+	o := project{more: chart("ClusterIP"), start: func(*kubernetes.Clientset) error { return io.EOF }}.options(t)
 	report, err := webhook.Check(t.Context(), o)
 	got := fmt.Sprint(report.Section)
 	if err == nil || !strings.Contains(got, "did not start") || !strings.Contains(got, "do everything") {
@@ -110,29 +108,15 @@ func TestSectionOfAWebhookThatDoesNotStart(t *testing.T) {
 	}
 }
 
-func TestFindingIsInTheFileOfAKustomization(t *testing.T) {
-	t.Parallel()
-	o := project(t, needsShape, map[string]string{
-		"gatehouse.yaml":            "{manifests: [config], samples: [blue.yaml]}",
-		"config/kustomization.yaml": "{namePrefix: my-, resources: [webhook.yaml]}",
-		"config/webhook.yaml":       "# The webhook.\n" + colors,
-	})
-	o.Focus = "contract.answers"
-	f := check(t, o).Findings[0]
-	if f.Level != reports.LevelFailure || filepath.Base(f.Position.File) != "webhook.yaml" || f.Position.Line != 6 {
-		t.Errorf("got the %s at %s, want a failure at config/webhook.yaml:6", f.Level, f.Position)
-	}
-}
-
 func TestBrokenFileBesideATable(t *testing.T) {
 	t.Parallel()
 	const draft = "cases:\n- {create: red.yaml, expect: {denied: a: b}}"
-	o := project(t, nil, map[string]string{"draft.yaml": draft})
+	o := project{samples: blue, cases: redIsDenied, files: map[string]string{"draft.yaml": draft}}.options(t)
 	o.Inputs = webhook.NoInputs
 	if report := check(t, o); report.ExitStatus != 4 || !strings.Contains(text(report), "draft.yaml:2") {
 		t.Errorf("want a run that names the file:\n%s", text(report))
 	}
-	o = project(t, nil, map[string]string{"draft.yaml": draft, "test.yaml": "cases: [{create: draft.yaml}]"})
+	o = project{cases: "{create: draft.yaml}", files: map[string]string{"draft.yaml": draft}}.options(t)
 	if _, err := webhook.Check(t.Context(), o); err == nil {
 		t.Error("got no error for a broken file that a case names")
 	}
@@ -141,7 +125,7 @@ func TestBrokenFileBesideATable(t *testing.T) {
 func TestNoSecretInConditionsOrKeys(t *testing.T) {
 	t.Parallel()
 	const secret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {key: ultra/marine}}"
-	writesKeys := func(context.Context, admission.Request) admission.Response {
+	writesKeys := func(request) admission.Response {
 		return admission.Patched("",
 			jsonpatch.NewOperation("add", "/metadata/labels/ultra~1marine", "a"),
 			jsonpatch.NewOperation("add", "/metadata/annotations", map[string]string{"ultra/marine": "a"}),
@@ -152,8 +136,11 @@ func TestNoSecretInConditionsOrKeys(t *testing.T) {
 		"true": "request.name !=", "false": "request.name ==", "an error": "object.absent ==", "invalid": "==",
 	} {
 		condition := fmt.Sprintf(`matchConditions: [{name: a, expression: "%s 'ultra/marine'"}]`, comparison)
-		o := answering(t, writesKeys, map[string]string{"test.yaml": "cases: [{create: blue.yaml}]"},
-			"Validating", "Mutating", ", UPDATE", "", "v1beta1]", "v1beta1]\n  "+condition+secret)
+		c := mutating("CREATE", "v1", "configmaps")
+		c.Fields = condition
+		o := project{
+			webhook: c, more: secret, samples: blue, cases: "{create: blue.yaml}", review: writesKeys,
+		}.options(t)
 		o.Focus, o.Inputs, o.Explain = "blue|preserves$|valid-result|registration", 1, true
 		report, err := json.MarshalIndent(check(t, o), "", " ")
 		if err != nil || !strings.Contains(string(report), "[redacted]") {

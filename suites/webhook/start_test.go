@@ -4,81 +4,51 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
-
-func TestStartOutlivesItsContext(t *testing.T) {
-	t.Parallel()
-	ctx, cancel := context.WithCancel(t.Context())
-	instance, err := webhook.Start(ctx, project(t, nil, nil))
-	cancel()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer instance.Stop()
-	configMaps := kubernetes.NewForConfigOrDie(instance.RESTConfig()).CoreV1().ConfigMaps("default")
-	red := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Data: map[string]string{"color": "red"}}
-	for range 20 { // a server that stops may still answer the first ones
-		if _, err := configMaps.Create(t.Context(), red, metav1.CreateOptions{}); !apierrors.IsForbidden(err) {
-			t.Fatalf("got %v, want the webhook's denial", err)
-		}
-	}
-}
 
 func TestProgramWithItsOwnCertificate(t *testing.T) {
 	t.Parallel()
-	authority, err := certs.NewAuthority("own")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := deploy.CertificateFiles(authority, []string{"operator.shop.svc"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := operatorProject(t, "{matchLabels: {kubernetes.io/metadata.name: tenant}}", "{}")
-	dir := filepath.Dir(o.ConfigFile)
-	for name, content := range files {
-		writeFiles(t, dir, map[string]string{name: string(content)})
-	}
+	p := operator{webhook: configuration{Namespaces: "{}"}}.project()
+	p.files, p.cases, p.clock, p.inputs = ownCertificate(t, "operator.shop.svc"), redIsDenied, checktest.NewClock(), 1
+	o := p.options(t)
 	o.Program, o.Focus = append(o.Program, "--certificate=tls.crt", "--key=tls.key"), "^(test/|contract.endpoint)"
-	o.Tests = []string{filepath.Join(dir, "test.yaml")}
-	result := checkWithClock(t, o, newFakeClock())
+	result := p.checkWith(t, o)
 	wantMatches(t, text(result), map[string]int{"^FAIL": 1, "unknown authority": 1, "--ca": 1, `\$\{certDir\}`: 1})
 	if len(result.Cases[0].Transcript) == 0 {
 		t.Error("the failed case has no transcript")
 	}
-	o.CA, o.Focus = filepath.Join(dir, "ca.crt"), "contract.(endpoint.tls|process.starts)"
+	o.CA, o.Focus = beside(o, "ca.crt"), "contract.(endpoint.tls|process.starts)"
 	wantMatches(t, text(check(t, o)), map[string]int{"^passed: checked 2 of 2 rules": 1})
+
+	writeFiles(t, beside(o, ""), ownCertificate(t, "other.shop.svc"))
+	o.Focus = "contract.endpoint.tls"
+	wantMatches(t, unwrapped(p.checkWith(t, o)), map[string]int{
+		"fix: Issue the certificate with operator.shop.svc among": 1, "give its CA": 0,
+	})
 }
 
 func TestHiddenWebhookGetsNoAdviceOnSelectors(t *testing.T) {
 	t.Parallel()
-	first := strings.NewReplacer("Validating", "Mutating", "colors", "first").Replace(colors)
-	o := project(t, func(corev1.ConfigMap) { panic("always") }, map[string]string{
-		"colors.yaml": first + "---\n" + colors,
-	})
-	o.Inputs, o.Samples = webhook.NoInputs, []string{}
-	got := allText(checkWithClock(t, o, newFakeClock()))
+	got := allText(project{
+		webhook: configuration{Name: "first", IsMutating: true}, more: colors, cases: redIsDenied,
+		bug: func(corev1.ConfigMap) { panic("always") }, inputs: webhook.NoInputs,
+	}.check(t))
 	wantMatches(t, got, map[string]int{"an earlier webhook gives no valid response": 1, "Add a case": 0})
 }
 
 func TestTypedProgramWinsOverTheFile(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], run: {command: [a], dir: ., args: [--a=file, '--port=${port}']}}",
-	})
+	o := project{settings: "run: {command: [a], dir: ., args: [--a=file, '--port=${port}']}"}.options(t)
 	o.Handler, o.Program = nil, []string{"sh", "-c", "ls start_test.go && exit 7", "--a=typed"}
 	_, err := webhook.Start(t.Context(), o)
 	wantMatches(t, fmt.Sprint(err), map[string]int{"exit status 7": 1, `--a=typed --port=\d+$`: 1})
@@ -91,10 +61,10 @@ func TestNoInputsIsTheOnlyNegativeNumber(t *testing.T) {
 	}
 }
 
-func TestContextOfAHandler(t *testing.T) {
+func TestServersAndHandlerOutliveTheContextOfStart(t *testing.T) {
 	t.Parallel()
 	var ofHandler context.Context
-	o := project(t, nil, nil)
+	o := project{samples: blue, cases: redIsDenied}.options(t)
 	newHandler := o.Handler
 	o.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		ofHandler = ctx
@@ -105,6 +75,13 @@ func TestContextOfAHandler(t *testing.T) {
 	cancel()
 	if err != nil {
 		t.Fatal(err)
+	}
+	configMaps := checktest.Client(server.RESTConfig())
+	red := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Data: map[string]string{"color": "red"}}
+	for range 20 { // a server that stops may still answer the first ones
+		if _, err := configMaps.Create(t.Context(), red, metav1.CreateOptions{}); !apierrors.IsForbidden(err) {
+			t.Errorf("got %v, want the webhook's denial", err)
+		}
 	}
 	if ofHandler.Err() != nil {
 		t.Error("the context ends with that of Start")
@@ -127,7 +104,7 @@ func TestNoOptionIsIgnored(t *testing.T) {
 		"--container-paths":    func(o *webhook.Options) { o.ContainerPaths = true },
 		"without SaveFindings": func(o *webhook.Options) { o.SaveFindings = false },
 	} {
-		o := project(t, nil, nil)
+		o := project{samples: blue, cases: redIsDenied}.options(t)
 		change(&o)
 		if _, err := webhook.Check(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got the error %v, want one with %q", err, want)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -46,17 +45,14 @@ func checkSettings(t *testing.T, mode, subresources, fields string) reports.Repo
 	t.Helper()
 	condition := structOf("type: {type: string}, status: {type: string}")
 	conditions := structOf("conditions: {type: array, items: " + condition + "}")
-	o := operatorProject(t, "usual", mode,
-		"schema: {openAPIV3Schema: {type: object}}", "subresources: "+subresources+", schema: {openAPIV3Schema: "+
-			structOf("spec: {type: object, x-kubernetes-preserve-unknown-fields: true}, status: "+conditions)+"}",
-		`[CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]`,
-		"[CREATE, UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: [settings]")
-	sample := "{apiVersion: example.com/v1, kind: Settings, metadata: {name: shop}, " + fields + "}"
-	if err := os.WriteFile(filepath.Join(filepath.Dir(o.ConfigFile), "blue.yaml"), []byte(sample), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	o.Focus, o.Inputs = "contract.answers$", 6
-	return check(t, o)
+	schema := structOf("spec: {type: object, x-kubernetes-preserve-unknown-fields: true}, status: " + conditions)
+	p := operator{
+		mode: mode, version: "{subresources: " + subresources + ", schema: {openAPIV3Schema: " + schema + "}}",
+		webhook: validating("CREATE, UPDATE", "example.com/v1", "settings"),
+	}.project()
+	p.samples = "{apiVersion: example.com/v1, kind: Settings, metadata: {name: shop}, " + fields + "}"
+	p.focus, p.inputs = "contract.answers$", 6
+	return p.check(t)
 }
 
 func TestMadeUpStatusEndsTheProcess(t *testing.T) {

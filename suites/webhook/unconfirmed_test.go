@@ -41,7 +41,7 @@ func TestProvenCrashFailsAlthoughItDoesNotOccurAgain(t *testing.T) {
 	for _, mode := range []string{"once-exits", "once-panics"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			o := operatorProject(t, "usual", mode)
+			o := operator{mode: mode}.options(t)
 			dir := filepath.Dir(o.ConfigFile)
 			o.Focus, o.Inputs = "contract.answers$", 6
 			report := check(t, o)
@@ -63,7 +63,7 @@ func TestProvenCrashFailsAlthoughItDoesNotOccurAgain(t *testing.T) {
 
 func TestKilledProcessIsAnError(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "usual", "once-is-killed")
+	o := operator{mode: "once-is-killed"}.options(t)
 	report, err := webhook.Check(t.Context(), o)
 	if !errors.Is(err, deploy.ErrKilled) || report.ExitStatus != 3 {
 		t.Errorf("got the error %v and\n%s", err, text(report))
@@ -73,12 +73,10 @@ func TestKilledProcessIsAnError(t *testing.T) {
 func TestUnprovenCrashThatDoesNotOccurAgainIsAGap(t *testing.T) {
 	t.Parallel()
 	var hasCrashed atomic.Bool
-	o := project(t, func(c corev1.ConfigMap) {
-		if c.GenerateName != "" && !hasCrashed.Swap(true) {
-			panic("only once") // controller-runtime logs the stack trace where Gatehouse does not see it
-		}
-	}, nil)
-	o.Focus = "contract.answers"
+	o := project{samples: blue, focus: "contract.answers", bug: func(c corev1.ConfigMap) {
+		// controller-runtime logs the stack trace where Gatehouse does not see it.
+		panicIf(c.GenerateName != "" && !hasCrashed.Swap(true), "only once")
+	}}.options(t)
 	report := check(t, o)
 	gaps := gapKeys(report)
 	if report.ExitStatus != 4 || len(gaps) != 1 || !strings.HasPrefix(gaps[0], "gap unconfirmed contract.answers colors.") {
@@ -94,11 +92,8 @@ func TestEntryForARareCrashOfACaseStays(t *testing.T) {
 	t.Parallel()
 	for crashes, isSporadic := range map[int32]bool{1: true, 2: false} {
 		var calls atomic.Int32
-		o := project(t, func(corev1.ConfigMap) {
-			if calls.Add(1) <= crashes {
-				panic("not always")
-			}
-		}, nil)
+		bug := func(corev1.ConfigMap) { panicIf(calls.Add(1) <= crashes, "not always") }
+		o := project{cases: redIsDenied, bug: bug}.options(t)
 		o.Focus, o.Baseline, o.WriteBaseline = "^test/", filepath.Join(t.TempDir(), "baseline.yaml"), true
 		check(t, o)
 		check(t, o)
@@ -111,12 +106,9 @@ func TestEntryForARareCrashOfACaseStays(t *testing.T) {
 func TestRestartThatHangsIsAGap(t *testing.T) {
 	skipIfShort(t, "it waits for a start")
 	t.Parallel()
-	o := operatorProject(t, "usual", "waits-for-a-lock")
-	writeFiles(t, filepath.Dir(o.ConfigFile), map[string]string{
-		"gatehouse.yaml": "{manifests: [operator.yaml], samples: [blue.yaml], run: {ready: {timeout: 10s}}}",
-	})
-	o.Focus, o.Inputs = "", 1
-	if report := check(t, o); !slices.Contains(gapKeys(report), "gap restart") {
+	p := operator{mode: "waits-for-a-lock"}.project()
+	p.settings, p.focus, p.inputs = "run: {ready: {timeout: 10s}}", "", 1
+	if report := p.check(t); !slices.Contains(gapKeys(report), "gap restart") {
 		t.Errorf("got\n%s", text(report))
 	}
 }

@@ -21,7 +21,7 @@ import (
 // requiring returns a webhook that denies a ConfigMap without one of some keys, with the message for
 // that key.
 func requiring(messages map[string]string) func(context.Context, *rest.Config) (http.Handler, error) {
-	handle := func(_ context.Context, r admission.Request) admission.Response {
+	return project{review: func(r request) admission.Response {
 		var object corev1.ConfigMap
 		_ = json.Unmarshal(r.Object.Raw, &object) // it then lacks each key
 		for _, key := range []string{"a", "b", "c", "d"} {
@@ -30,19 +30,13 @@ func requiring(messages map[string]string) func(context.Context, *rest.Config) (
 			}
 		}
 		return admission.Allowed("")
-	}
-	return func(context.Context, *rest.Config) (http.Handler, error) {
-		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
-	}
+	}}.serve
 }
 
 func TestUpdateTable(t *testing.T) {
 	parallelAndSlow(t)
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
-		"blue.yaml":      configMap("sky", "a: x, b: x, c: x, d: x"),
-	})
-	o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 60
+	o := project{samples: configMap("sky", "a: x, b: x, c: x, d: x")}.options(t)
+	o.Tests, o.Inputs = []string{beside(o, "tables")}, 60
 	path := filepath.Join(o.Tests[0], "webhook.yaml")
 	read := func() string {
 		data, _ := os.ReadFile(path) // each caller expects a text
@@ -113,8 +107,8 @@ func TestUpdateTable(t *testing.T) {
 func TestInitNamesAKindWithoutADenial(t *testing.T) {
 	t.Parallel()
 	for message, remarks := range map[string]int{"": 1, "no apple": 0} {
-		o := project(t, nil, map[string]string{"blue.yaml": configMap("sky", "a: x")})
-		o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 20
+		o := project{samples: configMap("sky", "a: x")}.options(t)
+		o.Tests, o.Inputs = []string{beside(o, "tables")}, 20
 		o.Handler = requiring(map[string]string{"a": message})
 		lines, err := webhook.Init(t.Context(), o)
 		if err != nil {

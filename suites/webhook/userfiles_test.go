@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,6 +24,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // This file tests that the files of users work as they are: as samples, in cases, and as manifests.
@@ -35,8 +35,8 @@ func received(t *testing.T, files map[string]string) (reports.Report, map[string
 	t.Helper()
 	var mu sync.Mutex
 	objects := map[string]any{}
-	o := project(t, nil, files)
-	o.Inputs, o.Handler = webhook.NoInputs, reviewing(func(_ context.Context, r admission.Request) admission.Response {
+	p := project{samples: blue, cases: redIsDenied, files: files, inputs: webhook.NoInputs}
+	p.review = func(r request) admission.Response {
 		mu.Lock()
 		defer mu.Unlock()
 		var object map[string]any
@@ -47,8 +47,8 @@ func received(t *testing.T, files map[string]string) (reports.Report, map[string
 			objects[r.Name] = object
 		}
 		return admission.ValidationResponse(r.Name != "fire", "not red")
-	})
-	return checkWithClock(t, o, newFakeClock()), objects
+	}
+	return p.check(t), objects
 }
 
 // saveFromServer returns what kubectl get prints for some objects after kubectl apply, on a server with
@@ -83,16 +83,16 @@ func TestSavedObjectsGiveTheResultOfTheirFiles(t *testing.T) {
 	t.Parallel()
 	const pod = `{restartPolicy: Never, containers: [{name: a, image: "a:v1"}]}`
 	objects := func(name string) string {
-		return strings.ReplaceAll(`{apiVersion: v1, kind: Service, metadata: {name: NAME-a, namespace: default}, spec: {ports: [{port: 1}]}}
+		return fmt.Sprintf(`{apiVersion: v1, kind: Service, metadata: {name: %[1]s-a, namespace: default}, spec: {ports: [{port: 1}]}}
 ---
-{apiVersion: batch/v1, kind: Job, metadata: {name: NAME-b, namespace: default}, spec: {template: {spec: `+pod+`}}}
+{apiVersion: batch/v1, kind: Job, metadata: {name: %[1]s-b, namespace: default}, spec: {template: {spec: `+pod+`}}}
 ---
-{apiVersion: v1, kind: Pod, metadata: {name: NAME-c, namespace: default}, spec: `+pod+`}
-`, "NAME", name)
+{apiVersion: v1, kind: Pod, metadata: {name: %[1]s-c, namespace: default}, spec: `+pod+`}
+`, name)
 	}
-	rules := strings.NewReplacer(`[""]`, `["", batch]`, "configmaps", "configmaps, services, jobs, pods")
+	c := validating("CREATE, UPDATE", "v1, batch/v1", "configmaps, services, jobs, pods")
 	written := map[string]string{
-		"colors.yaml": objects("manifest") + "---\n" + rules.Replace(colors),
+		"colors.yaml": objects("manifest") + c.String(),
 		"blue.yaml":   objects("sample"), "objects.yaml": objects("case"),
 	}
 	saved := map[string]string{}
@@ -140,8 +140,7 @@ func TestNoFileIsLost(t *testing.T) {
 			name, root := fmt.Sprint("n", i), pick("manifests", "samples", "tests")
 			object := configMapNamed(name)
 			if root == "manifests" {
-				data, _ := yaml.YAMLToJSON([]byte(strings.ReplaceAll(colors, "colors", name)))
-				object = string(data)
+				object = checktest.With(configuration{Name: name}.String())
 			}
 			forms := []string{object, "[" + object + "]", `{"apiVersion": "v1", "kind": "List", "items": [` + object + "]}"}
 			if root != "manifests" {
@@ -179,7 +178,9 @@ func configMapNamed(name string) string {
 func TestUnusedFiles(t *testing.T) {
 	t.Parallel()
 	const inSamples, kustomization = "{manifests: [colors.yaml], samples: [s], tests: [test.yaml]}", "resources: [a.yaml]"
-	overlay := func(path string) string { return strings.Replace(colors, `example.com/"`, `example.com/`+path+`"`, 1) }
+	overlay := func(path string) string {
+		return configuration{Client: "{url: 'https://colors.example.com/" + path + "'}"}.String()
+	}
 	for name, test := range map[string]struct {
 		files map[string]string
 		want  map[string]int
@@ -237,8 +238,8 @@ func TestUnusedFiles(t *testing.T) {
 			map[string]string{
 				"gatehouse.yaml":       "{manifests: [m], tests: [test.yaml]}",
 				"m/kustomization.yaml": "resources: [a.yaml, t.yaml]", "m/a.yaml": colors, "m/copy.yaml": colors,
-				"m/b.yaml": strings.Replace(colors, "Validating", "Mutating", 1),
-				"m/c.yaml": strings.Replace(colors, "configmaps", "secrets", 1),
+				"m/b.yaml": configuration{IsMutating: true}.String(),
+				"m/c.yaml": named("colors", "secrets").String(),
 				"m/t.yaml": `{apiVersion: template.openshift.io/v1, kind: Template, metadata: {name: t}, objects: [
 				  {kind: MutatingWebhookConfiguration, webhooks: [{name: t.example.com, rules: [{resources: [pods]}]}]}]}`,
 			},
@@ -248,7 +249,7 @@ func TestUnusedFiles(t *testing.T) {
 			map[string]string{
 				"gatehouse.yaml": "{manifests: [colors.yaml, blue.yaml], tests: [t]}",
 				"t/test.yaml":    "cases: [{create: ../red.yaml, expect: denied}]", "t/a.yaml": configMapNamed("sky"),
-				"t/b.yaml": strings.Replace(configMapNamed("b"), "ConfigMap", "Configmap", 1),
+				"t/b.yaml": "{apiVersion: v1, kind: Configmap, metadata: {name: b}}",
 			},
 			map[string]int{"^partial: 2 gaps": 1},
 		},
@@ -278,9 +279,9 @@ func TestUnusedFiles(t *testing.T) {
 		},
 		"a sample was saved from the namespace default": {
 			map[string]string{
-				"colors.yaml": regexp.MustCompile(`namespaceSelector.*`).ReplaceAllString(strings.Replace(colors,
-					`{url: "https://colors.example.com/"}`, "{service: {namespace: colors, name: colors}}", 1),
-					"namespaceSelector: {matchLabels: {a: b}}"),
+				"colors.yaml": configuration{
+					Client: "{service: {namespace: colors, name: colors}}", Namespaces: "{matchLabels: {a: b}}",
+				}.String(),
 				"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, uid: u}}",
 				"test.yaml": "cases: [{create: red.yaml, namespace: {labels: {a: b}}, expect: denied}]",
 			},
@@ -317,8 +318,7 @@ func TestBrokenFileIsReportedWithItsCause(t *testing.T) {
 			{"gatehouse.yaml": "{manifests: [colors.yaml], samples: [broken.yaml], tests: [test.yaml]}", "test.yaml": "cases: 1"},
 		} {
 			files["broken.yaml"] = broken
-			o := project(t, nil, files)
-			o.Inputs = webhook.NoInputs
+			o := project{samples: blue, cases: redIsDenied, files: files, inputs: webhook.NoInputs}.options(t)
 			report, err := webhook.Check(t.Context(), o)
 			got := fmt.Sprint(err)
 			if err == nil {
@@ -332,6 +332,7 @@ func TestBrokenFileIsReportedWithItsCause(t *testing.T) {
 	}
 }
 
+// bundle has a verb for the resource of its webhook.
 const bundle = `apiVersion: operators.coreos.com/v1alpha1
 kind: ClusterServiceVersion
 metadata: {name: colors.v1, namespace: placeholder}
@@ -349,29 +350,28 @@ spec:
     generateName: colors.example.com
     deploymentName: colors
     targetPort: 9443
-    rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+    rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [%s]}]
     sideEffects: None
     admissionReviewVersions: [v1]
 `
 
 func TestWebhooksOfABundle(t *testing.T) {
 	t.Parallel()
-	report, got := received(t, map[string]string{"colors.yaml": bundle})
+	report, got := received(t, map[string]string{"colors.yaml": fmt.Sprintf(bundle, "configmaps")})
 	if report.Verdict != reports.VerdictPassed || got["sky"] == nil {
 		t.Errorf("want a run that passes and sends the sample:\n%s", text(report))
 	}
-	o := project(t, nil, map[string]string{"colors.yaml": strings.Replace(bundle, "[configmaps]", "[configmap]", 1)})
+	o := project{manifests: fmt.Sprintf(bundle, "configmap")}.options(t)
 	o.Focus = "contract.registration.(rules-match|ca-bundle|service)"
 	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL": 1, `colors.yaml:1[48]:`: 1})
 }
 
 func TestSavedFindingsAreNotSamples(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [s], tests: [test.yaml]}",
-		"s/a.yaml":       configMapNamed("a"), "s/b.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: b}, data: {color: red}}",
-	})
-	dir := filepath.Join(filepath.Dir(o.ConfigFile), "s")
+	o := project{settings: "samples: [s]", cases: redIsDenied, files: map[string]string{
+		"s/a.yaml": configMapNamed("a"), "s/b.yaml": configMap("b", "color: red"),
+	}}.options(t)
+	dir := beside(o, "s")
 	o.Inputs, o.Failures = webhook.NoInputs, filepath.Join(dir, "out", "failures")
 	first := check(t, o)
 	if err := os.Remove(filepath.Join(dir, "b.yaml")); err != nil || first.Findings[0].Saved.Name == "" {
@@ -384,7 +384,7 @@ func TestSavedFindingsAreNotSamples(t *testing.T) {
 
 func TestManifestsWithoutAWebhook(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"colors.yaml": configMapNamed("a")})
+	o := project{manifests: configMapNamed("a")}.options(t)
 	_, err := webhook.Check(t.Context(), o)
 	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), "no role lets the service account") {
 		t.Errorf("got the error %v", err)
@@ -393,7 +393,7 @@ func TestManifestsWithoutAWebhook(t *testing.T) {
 
 func TestConfigurationEndsInYML(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, nil)
+	o := project{samples: blue, cases: redIsDenied}.options(t)
 	dir := filepath.Dir(o.ConfigFile)
 	if err := os.Rename(o.ConfigFile, filepath.Join(dir, "gatehouse.yml")); err != nil {
 		t.Fatal(err)
