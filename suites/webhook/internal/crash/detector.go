@@ -12,12 +12,16 @@
 // background stack trace is one that the program also prints while it receives no review, as when a
 // controller panics.
 //
+// A step takes the stack traces that are there when it ends, and a bisection finds the calls behind
+// later ones. Either way, the review is sent again to confirm that it causes them.
+//
 // Start reading at [Detector.InspectStep], and then denial.crash.
 package crash
 
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -35,8 +39,8 @@ type Functions struct {
 	Pause func() (resume func())
 }
 
-// Detector classifies webhook calls as allowed, denied or crashed. Only InspectCall is safe for
-// concurrent use.
+// Detector classifies webhook calls as allowed, denied or crashed. Only Await and InspectCall are
+// safe for concurrent use.
 type Detector struct {
 	// isProcess means that Gatehouse started the program, and so sees all of its output. It is
 	// false for an in-process Handler and for a server at a URL.
@@ -55,17 +59,27 @@ func NewDetector(p *project.Project, f Functions) *Detector {
 	}
 }
 
+// Await gives the program time to print a stack trace, if a response of a request suggests a crash.
+// Call it before the inspection of a request whose result cannot wait for FindLate.
+func (d *Detector) Await(ctx context.Context, r *check.Result, output func() string) {
+	suggestsCrash := func(c *check.Call) bool { return isSuspicious(r, c) }
+	if d.isProcess && slices.ContainsFunc(d.expected.needingStackTraces(r), suggestsCrash) {
+		d.stackFinder.read(ctx, output, d.stackFinder.waits.StackTrace)
+	}
+}
+
 // InspectStep classifies the webhook calls of one request. It sets r.Denial for a deliberate
 // denial, or r.Broken and r.Problem for a failed call, and Crash and StackTraces in each call.
 // output returns what the program has printed since the request began.
-func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func() string, p Patience) {
+func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func() string) {
 	for _, c := range r.Calls {
 		d.expected.notice(c)
 		d.expected.setCrash(c)
 		d.findPanicOfHandler(c, output)
 	}
 	if d.isProcess {
-		d.stackFinder.findAll(ctx, r, d.expected.needingStackTraces(r), output, p)
+		calls := d.expected.needingStackTraces(r)
+		d.stackFinder.explain(ctx, r, calls, d.stackFinder.printedFor(ctx, calls, output))
 	}
 	for _, c := range r.Calls {
 		d.expected.setCrash(c)
@@ -77,12 +91,13 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 // It looks for a stack trace only if the program itself made the request, and no check was
 // interfering with the program, for example by restarting it. Other failures are only counted. It
 // is safe for concurrent use, also during a step.
-func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string, p Patience) {
+func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func() string) {
 	c := r.Calls[0]
 	d.expected.setCrash(c)
 	d.findPanicOfHandler(c, output)
 	if d.isProcess && r.Circumstance == check.FromProgram && isSuspicious(r, c) && d.expected.needsStackTrace(c) {
-		c.StackTraces = d.stackFinder.attribute(ctx, c, d.stackFinder.await(ctx, c, output, p), p)
+		seen := d.stackFinder.printedFor(ctx, r.Calls, output)
+		d.stackFinder.keep(c, d.stackFinder.attribute(ctx, c, seen))
 		d.expected.setCrash(c)
 	}
 	r.Problem = cmp.Or(c.Problem(), c.Crash)

@@ -6,19 +6,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
-
-// newDetector returns a detector for a slowLogger that Gatehouse has started as a process.
-func newDetector(p *slowLogger, expected ...string) *Detector {
-	described := project.New()
-	described.Config = &config.File{Run: &config.Run{}}
-	t := p.late.stackFinder
-	d := NewDetector(described, Functions{Follow: t.follow, Resend: t.resend, Pause: t.pause})
-	d.expected.texts = expected
-	return d
-}
 
 func TestStepsAndOwnRequestsEndAlike(t *testing.T) {
 	for _, test := range []struct {
@@ -35,13 +23,15 @@ func TestStepsAndOwnRequestsEndAlike(t *testing.T) {
 		for _, circumstance := range []check.Circumstance{check.Ordinary, check.FromProgram} {
 			synctest.Test(t, func(t *testing.T) {
 				p := newSlowLogger(t, 80*time.Millisecond)
-				d, output := newDetector(p, test.expected...), p.output.Follow()
+				d, output := p.detector, p.output.Follow()
+				d.expected.texts = test.expected
 				r := &check.Result{Calls: []*check.Call{p.respond(test.review)}, Circumstance: circumstance}
+				d.Await(t.Context(), r, output)
 				if circumstance == check.FromProgram {
-					d.InspectCall(t.Context(), r, output, LearnedPatience)
+					d.InspectCall(t.Context(), r, output)
 				} else {
 					r.RawMessage = messageFor(r.Calls[0])
-					d.InspectStep(t.Context(), r, output, LearnedPatience)
+					d.InspectStep(t.Context(), r, output)
 				}
 				if got := endOf(r); got != test.want {
 					t.Errorf("%+v, circumstance %d: got %s", test, circumstance, got)
@@ -73,10 +63,11 @@ func TestStackTraceOfAControllerIsNotACrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, 0)
 		p.startController(time.Millisecond, 50*time.Millisecond)
-		d, output := newDetector(p), p.output.Follow()
+		d, output := p.detector, p.output.Follow()
 		r := &check.Result{Calls: []*check.Call{p.respond(deliberate)}}
 		r.RawMessage = messageFor(r.Calls[0])
-		d.InspectStep(t.Context(), r, output, LearnedPatience)
+		d.Await(t.Context(), r, output)
+		d.InspectStep(t.Context(), r, output)
 		if !r.Denied() || d.Background().String() != stackTrace("controller") {
 			t.Errorf("the request is %s, and the background is %q", endOf(r), d.Background())
 		}

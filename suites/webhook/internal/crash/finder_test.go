@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
@@ -25,22 +26,27 @@ import (
 
 // slowLogger is a program whose output comes some time after its responses.
 type slowLogger struct {
-	t       *testing.T
-	delay   time.Duration
-	output  process.Tail
-	webhook installation.Webhook
-	late    lateStackTraces
+	t        *testing.T
+	delay    time.Duration
+	output   process.Tail
+	webhook  installation.Webhook
+	detector *Detector
 }
 
 // The reviews that a slowLogger knows. It denies the last two with the same message and the code 500.
 const allowed, swallowed, deliberate, crashing = "allowed", "swallowed", "deliberate", "crashing"
 
+// failing is a review that gets the HTTP status 500.
+const failing = "failing"
+
 func newSlowLogger(t *testing.T, delay time.Duration) *slowLogger {
 	p := &slowLogger{t: t, delay: delay}
-	p.late.stackFinder = &stackFinder{
-		waits: project.DefaultWaits(), follow: p.output.Follow, pause: func() func() { return func() {} },
-		resend: func(_ context.Context, c *check.Call) *check.Call { return p.respond(c.Request.Name) },
-	}
+	described := project.New()
+	described.Config = &config.File{Run: &config.Run{}}
+	p.detector = NewDetector(described, Functions{
+		Follow: p.output.Follow, Pause: func() func() { return func() {} },
+		Resend: func(_ context.Context, c *check.Call) *check.Call { return p.respond(c.Request.Name) },
+	})
 	return p
 }
 
@@ -53,7 +59,10 @@ func (p *slowLogger) respond(review string) *check.Call {
 	if !c.Response.Allowed {
 		c.Response.Result = &metav1.Status{Code: http.StatusInternalServerError, Message: "internal error"}
 	}
-	if review == crashing || review == swallowed {
+	if review == failing {
+		c.Code = http.StatusInternalServerError
+	}
+	if review != allowed && review != deliberate {
 		time.AfterFunc(p.delay, func() { fmt.Fprintln(&p.output, stackTrace(review)) })
 	}
 	return c
@@ -65,13 +74,28 @@ func (p *slowLogger) startController(after, period time.Duration) {
 	time.AfterFunc(after, func() { wait.Until(crash, period, p.t.Context().Done()) })
 }
 
-// send makes a step, and returns its call and the time that it took.
-func (p *slowLogger) send(review string, wait Patience) (*check.Call, time.Duration) {
-	start, output := time.Now(), p.output.Follow()
-	r := &check.Result{Code: http.StatusOK, Calls: []*check.Call{p.respond(review)}}
-	p.late.stackFinder.findAll(p.t.Context(), r, r.Calls, output, wait)
-	p.late.add(r, r.Calls, output)
-	return r.Calls[0], time.Since(start)
+// send makes a step, and returns its call.
+func (p *slowLogger) send(review string) *check.Call {
+	output := p.output.Follow()
+	return p.inspect(p.resultOf(review), output)
+}
+
+// confirm is like send for a step that confirms a finding.
+func (p *slowLogger) confirm(review string) *check.Call {
+	output := p.output.Follow()
+	r := p.resultOf(review)
+	p.detector.Await(p.t.Context(), r, output)
+	return p.inspect(r, output)
+}
+
+func (p *slowLogger) resultOf(review string) *check.Result {
+	return &check.Result{Code: http.StatusOK, Calls: []*check.Call{p.respond(review)}}
+}
+
+func (p *slowLogger) inspect(r *check.Result, output func() string) *check.Call {
+	p.detector.InspectStep(p.t.Context(), r, output)
+	p.detector.Watch(r, output)
+	return r.Calls[0]
 }
 
 // TestEachCallGetsItsOwnStackTrace sends random reviews to programs with random delays, of which
@@ -88,16 +112,18 @@ func TestEachCallGetsItsOwnStackTrace(t *testing.T) {
 				p.startController(milliseconds(random.IntN(period))+2*time.Microsecond, milliseconds(period))
 			}
 			reviews := slices.Concat(slices.Repeat([]string{allowed, allowed, allowed, deliberate}, 20),
-				[]string{crashing, crashing, crashing, swallowed})
+				[]string{crashing, crashing, crashing, swallowed, failing, failing})
 			var calls []*check.Call
 			for _, i := range random.Perm(len(reviews)) {
-				c, _ := p.send(reviews[i], LearnedPatience)
-				calls = append(calls, c)
+				calls = append(calls, p.send(reviews[i]))
 			}
-			p.late.find(t.Context(), func(check.Step) {})
+			p.detector.FindLate(t.Context(), func(check.Step) {})
 			for i, c := range calls {
-				want := map[string]string{crashing: stackTrace(crashing), swallowed: stackTrace(swallowed)}
-				if got := c.StackTraces.String(); got != want[c.Request.Name] {
+				want := stackTrace(c.Request.Name)
+				if c.Request.Name == allowed || c.Request.Name == deliberate {
+					want = ""
+				}
+				if got := c.StackTraces.String(); got != want {
 					t.Errorf("seed %d, delay %s: call %d is %s, and has %q", seed, p.delay, i, c.Request.Name, got)
 				}
 			}
@@ -108,31 +134,53 @@ func TestEachCallGetsItsOwnStackTrace(t *testing.T) {
 func TestWaitForAStackTrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, 80*time.Millisecond)
-		isLong := func(review string, wait Patience) bool {
-			_, took := p.send(review, wait)
-			return took >= project.DefaultWaits().StackTrace
+		isLong := func(send func(string) *check.Call, review string) bool {
+			start := time.Now()
+			send(review)
+			return time.Since(start) >= project.DefaultWaits().StackTrace
 		}
-		if isLong(allowed, FullPatience) || !isLong(deliberate, LearnedPatience) ||
-			isLong(deliberate, LearnedPatience) {
-			t.Error("want a long wait only for the first denial")
+		if isLong(p.confirm, allowed) || isLong(p.send, deliberate) {
+			t.Error("a step waits, although no such response has had a stack trace")
 		}
-		if !isLong(deliberate, FullPatience) {
+		if !isLong(p.confirm, deliberate) {
 			t.Error("a confirmation does not wait fully")
 		}
-		p.send(crashing, LearnedPatience)
-		time.Sleep(time.Minute)
-		p.send(allowed, LearnedPatience)
-		if !isLong(deliberate, LearnedPatience) {
-			t.Error("a late stack trace does not restore the long wait")
+		p.confirm(crashing)
+		if !isLong(p.send, deliberate) {
+			t.Error("a step does not wait, although such a response has had a stack trace")
+		}
+		start := time.Now()
+		if c := p.confirm(failing); len(c.StackTraces) == 0 || time.Since(start) > 2*time.Second {
+			t.Errorf("a certain crash got %q after %s, want its stack trace without a pause", c.StackTraces, time.Since(start))
 		}
 	})
+}
+
+// TestControllerStartsToPanicDuringACrash covers the stack traces that a certain crash gets without a pause.
+func TestControllerStartsToPanicDuringACrash(t *testing.T) {
+	for period := 50 * time.Millisecond; period < 2*time.Second; period += 50 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			p := newSlowLogger(t, time.Millisecond+time.Microsecond)
+			p.confirm(crashing) // shows that this program prints without much delay
+			p.startController(10*time.Millisecond+2*time.Microsecond, period)
+			p.confirm(failing)
+			for range 10 {
+				if c := p.confirm(deliberate); len(c.StackTraces) > 0 {
+					t.Errorf("period %s: a deliberate denial has %q", period, c.StackTraces)
+				}
+			}
+			if got := p.detector.Background().String(); got != stackTrace("controller") {
+				t.Errorf("period %s: got the background %q", period, got)
+			}
+		})
+	}
 }
 
 func TestStackTraceInALongLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, noise := newSlowLogger(t, time.Millisecond), strings.Repeat("reconciled\n", 2000)
 		go wait.Until(func() { fmt.Fprint(&p.output, noise) }, 15*time.Millisecond, t.Context().Done())
-		if c, _ := p.send(crashing, LearnedPatience); c.StackTraces.String() != stackTrace(crashing) {
+		if c := p.confirm(crashing); c.StackTraces.String() != stackTrace(crashing) {
 			t.Errorf("got %.200q", c.StackTraces)
 		}
 	})
@@ -145,7 +193,7 @@ func TestStackTraceIsPrintedLineByLine(t *testing.T) {
 		for i, line := range strings.Split(trace, "\n") {
 			time.AfterFunc(time.Duration(i+1)*50*time.Millisecond, func() { fmt.Fprintln(&p.output, line) })
 		}
-		if got := p.late.stackFinder.read(t.Context(), p.output.Follow(), time.Second); got.String() != trace {
+		if got := p.detector.stackFinder.read(t.Context(), p.output.Follow(), time.Second); got.String() != trace {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -155,8 +203,8 @@ func TestOneVeryLateStackTraceIsNotBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newSlowLogger(t, time.Millisecond)
 		time.AfterFunc(time.Second, func() { fmt.Fprintln(&p.output, stackTrace("earlier")) })
-		p.send(crashing, LearnedPatience)
-		if got := p.late.stackFinder.known.background(); len(got) > 0 {
+		p.confirm(crashing)
+		if got := p.detector.Background(); len(got) > 0 {
 			t.Errorf("got the background %q", got)
 		}
 	})
@@ -169,14 +217,14 @@ func TestReconcilerWithBackoffIsNotBlamed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := newSlowLogger(t, 5*time.Millisecond+time.Microsecond)
 			reconcile := func() { fmt.Fprintln(&p.output, stackTrace("reconciler")) }
-			p.send(crashing, LearnedPatience) // shows that this program prints without much delay
+			p.confirm(crashing) // shows that this program prints without much delay
 			time.AfterFunc(time.Millisecond, reconcile)
-			p.send(allowed, LearnedPatience)
+			p.confirm(deliberate)
 			for at, delay := time.Millisecond, firstDelay; at < time.Minute; at, delay = at+delay, 2*delay {
 				defer time.AfterFunc(at+3*time.Microsecond, reconcile).Stop()
 			}
 			for _, review := range []string{allowed, allowed, deliberate} {
-				if c, _ := p.send(review, LearnedPatience); len(c.StackTraces) > 0 {
+				if c := p.confirm(review); len(c.StackTraces) > 0 {
 					t.Errorf("first delay %s: the review %q has %q", firstDelay, review, c.StackTraces)
 				}
 			}

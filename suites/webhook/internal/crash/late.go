@@ -10,7 +10,7 @@ import (
 )
 
 // lateStackTraces finds the calls whose stack traces were printed after InspectStep returned. A run
-// cannot wait after each of thousands of ordinary responses. So lateStackTraces keeps the calls
+// cannot wait after each of thousands of responses. So lateStackTraces keeps the calls
 // that came shortly before such a stack trace, and later sends them again to find the cause.
 type lateStackTraces struct {
 	stackFinder *stackFinder
@@ -55,7 +55,7 @@ func (l *lateStackTraces) add(r *check.Result, calls []*check.Call, output func(
 func (l *lateStackTraces) expire() {
 	const maxSuspects, maxTimes = 5000, 4
 	waits, seen := l.stackFinder.waits, l.stackFinder.foregroundIn(l.recent[0].output())
-	unexplained := l.stackFinder.known.noticeUnexplained(seen)
+	unexplained := l.stackFinder.known.unexplained(seen)
 	suspectsAll := hasRareStackTrace(unexplained, l.unexplained, maxTimes) && len(l.suspects) < maxSuspects
 	if suspectsAll {
 		l.unexplained = append(l.unexplained, unexplained)
@@ -91,21 +91,26 @@ func (l *lateStackTraces) find(ctx context.Context, prepare func(check.Step)) []
 }
 
 // search bisects the suspects: it sends their reviews again in smaller and smaller groups, and
-// returns the single calls that cause a stack trace.
+// returns the single calls that cause a stack trace. For ordinary responses, and for all after many
+// groups, it only looks for new stack traces.
 func (l *lateStackTraces) search(
 	ctx context.Context, suspects []pastCall, prepare func(check.Step),
 ) (found []pastCall) {
-	const maxGroups = 100
+	const manyGroups, maxGroups = 100, 200
 	groups := [][]pastCall{suspects}
 	for i := 0; i < maxGroups && len(groups) > 0 && ctx.Err() == nil; i++ {
 		group := groups[0]
 		groups = groups[1:]
-		switch seen := l.resendAll(ctx, group, prepare); {
+		seen := l.resendAll(ctx, group, prepare)
+		if len(seen) > 0 && (i >= manyGroups || !group[0].isSuspicious()) {
+			seen = l.stackFinder.known.unexplained(seen)
+		}
+		switch {
 		case len(seen) == 0:
 		case len(group) > 1:
 			groups = slices.Insert(groups, 0, group[:len(group)/2], group[len(group)/2:])
 		default:
-			group[0].StackTraces = l.stackFinder.attributeBetweenSteps(ctx, group[0].Call, seen, FullPatience)
+			l.stackFinder.blame(ctx, group[0].Call, seen)
 			if len(group[0].StackTraces) > 0 {
 				found = append(found, group[0])
 			}
@@ -114,9 +119,8 @@ func (l *lateStackTraces) search(
 	return found
 }
 
-// resendAll sends the reviews of some calls again, and returns the stack traces that follow. It
-// omits those that the program also prints without a review and, for calls with ordinary responses,
-// those that are already attributed to a call.
+// resendAll sends the reviews of some calls again, and returns the stack traces that follow, except
+// those that the program also prints without a review.
 func (l *lateStackTraces) resendAll(ctx context.Context, calls []pastCall, prepare func(check.Step)) stacktrace.List {
 	if len(calls) == 0 {
 		return nil
@@ -129,8 +133,5 @@ func (l *lateStackTraces) resendAll(ctx context.Context, calls []pastCall, prepa
 	t.waits.Sleep(ctx, t.waits.StackTrace)
 	seen := t.foregroundIn(output())
 	t.listen(ctx, seen, 1)
-	if calls[0].isSuspicious() {
-		return seen.Except(t.known.background())
-	}
-	return t.known.noticeUnexplained(seen)
+	return seen.Except(t.known.background())
 }

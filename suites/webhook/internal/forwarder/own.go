@@ -58,9 +58,12 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	case wasDisturbed || o.disturbances.Load() > 0:
 		r.Circumstance = check.FromDisturbedProgram
 	}
-	patience := o.beginInspection(r)
+	isCollected := o.beginInspection(r)
 	defer o.endInspection(r)
-	o.detector.InspectCall(ctx, r, output, patience)
+	if isCollected && r.Circumstance == check.FromProgram {
+		o.detector.Await(ctx, r, output)
+	}
+	o.detector.InspectCall(ctx, r, output)
 	if r.Circumstance == check.FromProgram && (r.Broken != nil || r.Denied()) {
 		r.Step, r.Output = ownStep(c.Request), stacktrace.Excerpt(output())
 		o.add(r)
@@ -68,19 +71,16 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	return r
 }
 
-// beginInspection marks a result as being inspected, so that take waits for it. It returns how long
-// the detector should wait for a stack trace.
-func (o *ownRequests) beginInspection(r *check.Result) crash.Patience {
+// beginInspection marks a result as being inspected, so that take waits for it. It reports whether
+// a check collects the result.
+func (o *ownRequests) beginInspection(r *check.Result) (isCollected bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.inspected.Insert(r)
 	if o.followed != nil {
 		*o.followed = append(*o.followed, r.Calls...)
 	}
-	if o.isCollecting {
-		return crash.FullPatience
-	}
-	return crash.LearnedPatience
+	return o.isCollecting
 }
 
 func (o *ownRequests) endInspection(r *check.Result) {
