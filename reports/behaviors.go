@@ -12,13 +12,13 @@ import (
 // Behavior is a behavior of behaviors.yaml with its verdict. It does not include the notes for
 // authors.
 type Behavior struct {
-	model.Behavior
+	model.Behavior `redact:"-"`
 	// Verdict says whether the behavior passed.
 	Verdict BehaviorVerdict `json:"verdict"`
 	// Reason says why the behavior has neither passed nor failed.
 	Reason string `json:"reason,omitempty"`
 	// Cases are the ids of the cases that cover the behavior.
-	Cases []string `json:"cases"`
+	Cases []string `json:"cases" redact:"-"`
 }
 
 // BehaviorVerdict says whether a behavior passed, according to the cases that cover it.

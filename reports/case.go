@@ -91,13 +91,13 @@ func (NotRunCause) Values() []string {
 // Case is the result of one case.
 type Case struct {
 	// ID is the id of the case: AREA/FILE/NAME.
-	ID string `json:"id"`
+	ID string `json:"id" redact:"-"`
 	// Title is the title of the case.
-	Title string `json:"title"`
+	Title string `json:"title" redact:"-"`
 	// Area is the directory of the case's table.
-	Area string `json:"area"`
+	Area string `json:"area" redact:"-"`
 	// Behaviors are the ids of the behaviors that the case covers.
-	Behaviors []string `json:"behaviors,omitempty"`
+	Behaviors []string `json:"behaviors,omitempty" redact:"-"`
 	// Mechanisms are the parts of admission that the case needs, such as validating-webhooks.
 	Mechanisms []model.Mechanism `json:"mechanisms,omitempty"`
 	// Missing lists the mechanisms that the case needs, but that have no effect on this server or
@@ -106,12 +106,12 @@ type Case struct {
 	Missing []model.Mechanism `json:"missing,omitempty"`
 	// Untested lists the Behaviors that a failed case could not test, for example because the
 	// server rejected its setup. The case does not fail them, but keeps them from passing.
-	Untested []string `json:"untested,omitempty"`
+	Untested []string `json:"untested,omitempty" redact:"-"`
 	// Fault is the id of the known fault of Kubernetes that the case tests for, if any.
-	Fault string `json:"fault,omitempty"`
+	Fault string `json:"fault,omitempty" redact:"-"`
 	// File is the fixture's path, relative to the repository or to the directory given with
 	// --fixtures.
-	File string `json:"file"`
+	File string `json:"file" redact:"-"`
 	// Line is the line of the case in File.
 	Line int `json:"line"`
 	// Outcome is the result of the case.
@@ -122,7 +122,7 @@ type Case struct {
 	Reason string `json:"reason,omitempty"`
 	// Lacks names what the target lacks for a case that was not run, such as hooks or pods. All cases
 	// with the same value share a gap.
-	Lacks string `json:"lacks,omitempty"`
+	Lacks string `json:"lacks,omitempty" redact:"-"`
 	// Fix says how to give the target what it lacks for the case, if that is known.
 	Fix string `json:"fix,omitempty"`
 	// Failures are the expectations that did not hold, in order. If Outcome is error, the last one
@@ -152,13 +152,13 @@ type Case struct {
 	// tests on servers that record decisions.
 	Decided []Decided `json:"decided,omitempty"`
 	// Saved is where the requests of the case are saved.
-	Saved Saved `json:"saved,omitzero"`
+	Saved Saved `json:"saved,omitzero" redact:"-"`
 }
 
 // Failure is one expectation that did not hold.
 type Failure struct {
 	// Step is the path of the step in the case, such as steps[1].
-	Step string `json:"step"`
+	Step string `json:"step" redact:"-"`
 	// Line is the line of the expectation (or of its step) in the fixture.
 	Line int `json:"line,omitempty"`
 	// Path is the expectation, such as expect.calls[0].request.uid.
@@ -189,7 +189,7 @@ func (f Failure) String() string {
 // Step is one request of a case, with its response and its effects.
 type Step struct {
 	// Step is the path of the step in the case, such as setup[0] or steps[1].
-	Step string `json:"step"`
+	Step string `json:"step" redact:"-"`
 	// Request is the request line, such as POST /api/v1/namespaces/x/configmaps?dryRun=All.
 	Request string `json:"request"`
 	// Body is the body of the request.
@@ -201,7 +201,7 @@ type Step struct {
 	// Warnings are the texts of the response's Warning headers.
 	Warnings []string `json:"warnings,omitempty"`
 	// AuditID is the response's Audit-ID header.
-	AuditID string `json:"auditID,omitempty"`
+	AuditID string `json:"auditID,omitempty" redact:"-"`
 	// Calls are the webhook calls made during the step, in order of arrival.
 	Calls []Call `json:"calls,omitempty"`
 	// Decision explains in words what admission decided. It is empty if the server does not record
@@ -214,7 +214,7 @@ type Step struct {
 // Call is one call to a test webhook, as its server recorded it.
 type Call struct {
 	// Hook is the name of the webhook server in the fixture.
-	Hook string `json:"hook"`
+	Hook string `json:"hook" redact:"-"`
 	// Review is the AdmissionReview that the API server sent.
 	Review string `json:"review"`
 	// Response is the response of the webhook.

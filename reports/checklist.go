@@ -32,9 +32,9 @@ type Item struct {
 	// Kind says what the item is.
 	Kind ItemKind `json:"kind"`
 	// Name identifies the item. It consists of ids and paths, so it is the same in every run.
-	Name string `json:"name"`
+	Name string `json:"name" redact:"-"`
 	// Position is where the item is defined in the user's files.
-	Position model.Position `json:"position,omitzero"`
+	Position model.Position `json:"position,omitzero" redact:"-"`
 	// Requests is the number of requests for the item, if they were counted.
 	Requests int `json:"requests,omitempty"`
 }
@@ -53,7 +53,7 @@ func (i Item) WithoutCount() Item {
 type Gap struct {
 	// Key identifies the gap in a baseline. It begins with the word gap, and is made of ids and
 	// paths.
-	Key string `json:"key"`
+	Key string `json:"key" redact:"-"`
 	// Items are the items that were not checked.
 	Items []Item `json:"items"`
 	// Reason says why the items were not checked.
@@ -67,7 +67,7 @@ type Gap struct {
 	// Fix says what the user can do to get the items checked.
 	Fix string `json:"remedy,omitempty"`
 	// Accepted says why the baseline accepts the gap. It is empty if no baseline accepts it.
-	Accepted string `json:"accepted,omitempty"`
+	Accepted string `json:"accepted,omitempty" redact:"-"`
 
 	// IsNote means that the gap must not fail a run, because the user has chosen it, or because it
 	// comes from a limit of Gatehouse or from the speed of the machine. AddChecklist makes it a note.
@@ -76,7 +76,7 @@ type Gap struct {
 	IsSporadic bool `json:"-"`
 	// Follows, if not "", is the id of the rule whose findings cause the gap. A baseline that accepts
 	// all of them also accepts the gap.
-	Follows string `json:"-"`
+	Follows string `json:"-" redact:"-"`
 	// Parts are narrower keys, one for each case or behavior. A baseline with all of them also accepts
 	// the gap.
 	Parts []string `json:"-"`

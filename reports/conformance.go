@@ -21,19 +21,19 @@ type Conformance struct {
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`
 	// Areas are the areas, in the order of behaviors.yaml, with their counts.
-	Areas []Area `json:"areas"`
+	Areas []Area `json:"areas" redact:"-"`
 	// Mechanisms holds the counts for each part of admission that the selected cases need, such as
 	// validating-webhooks. A case can need several mechanisms, or none.
-	Mechanisms []MechanismCounts `json:"mechanisms,omitempty"`
+	Mechanisms []MechanismCounts `json:"mechanisms,omitempty" redact:"-"`
 	// Levels counts the behaviors by kind and level.
-	Levels []LevelCounts `json:"levels"`
+	Levels []LevelCounts `json:"levels" redact:"-"`
 	// Behaviors are the behaviors, in the order of behaviors.yaml, with their verdicts.
 	Behaviors []Behavior `json:"behaviors"`
 	// Faults are the known faults of Kubernetes, with their states on this server.
-	Faults []Fault `json:"faults,omitempty"`
+	Faults []Fault `json:"faults,omitempty" redact:"-"`
 	// Reasons lists the statements of the Kubernetes documentation that no case checks, grouped by
 	// the reason why they are left out.
-	Reasons []model.Reason `json:"reasons,omitempty"`
+	Reasons []model.Reason `json:"reasons,omitempty" redact:"-"`
 }
 
 // Area is an area of behaviors.yaml with the counts of its behaviors and cases.

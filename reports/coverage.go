@@ -14,9 +14,9 @@ type PolicyCoverage struct {
 	// Kind is ValidatingAdmissionPolicy, MutatingAdmissionPolicy or CustomResourceDefinition.
 	Kind string `json:"kind"`
 	// Name is the policy's name.
-	Name string `json:"name"`
+	Name string `json:"name" redact:"-"`
 	// File is the manifest that contains the policy, and Line is the policy's first line in it.
-	File string `json:"file"`
+	File string `json:"file" redact:"-"`
 	Line int    `json:"line"`
 	// Expressions are the policy's expressions, in the order of their evaluation.
 	Expressions []ExpressionCoverage `json:"expressions"`
@@ -153,9 +153,9 @@ type Decided struct {
 	// Step is the path of the step in the case, such as steps[1].
 	Step string `json:"step"`
 	// Policy is the policy's name.
-	Policy string `json:"policy"`
+	Policy string `json:"policy" redact:"-"`
 	// Binding is the name of the binding. It is empty if the policy itself did not apply.
-	Binding string `json:"binding,omitempty"`
+	Binding string `json:"binding,omitempty" redact:"-"`
 	// Ruling is the policy's decision.
 	Ruling Ruling `json:"ruling"`
 	// Expressions are the paths of the expressions that led to the decision, the most important one
@@ -164,7 +164,7 @@ type Decided struct {
 	Expressions []string `json:"expressions,omitempty"`
 	// File and Line are the position of the first of these expressions, or else of the policy. They
 	// are empty if the policy is not in a manifest.
-	File string `json:"file,omitempty"`
+	File string `json:"file,omitempty" redact:"-"`
 	Line int    `json:"line,omitempty"`
 	// Reason is the server's explanation.
 	Reason string `json:"reason"`

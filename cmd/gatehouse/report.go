@@ -11,7 +11,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/redact"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // reportFlags are the flags of gatehouse report.
@@ -97,11 +97,10 @@ func report(flags reportFlags, stdout io.Writer) error {
 func readReports(names []string) ([]reports.NamedReport, error) {
 	var parts []reports.NamedReport
 	for _, name := range names {
-		part, err := output.Read(name)
+		part, err := source.ReadReport(name)
 		if err != nil {
 			return nil, err
 		}
-		redact.Report(&part.Report)
 		parts = append(parts, part)
 	}
 	return parts, nil

@@ -10,7 +10,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 )
 
 // This file decides when a case runs again, and which outcome its runs add up to. Here, a run is
@@ -67,7 +66,7 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 		if result.Outcome == reports.Fail && len(h.runs) > 1 {
 			s.confirmed.Add(1)
 		}
-		driver.RedactCase(s.redactor, &result)
+		s.redactor.All(&result) // it is shown before the report
 		return result, fatal
 	}
 }

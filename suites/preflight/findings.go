@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -150,7 +151,8 @@ func (in *interpreter) changesIn(s *submission, p problem) (changes []string) {
 		return nil
 	}
 	var others []string
-	for _, change := range in.redactor.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
+	for _, change := range edit.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
+		change = in.redactor.Change(old.Unstructured.Object, change)
 		inside, isInside := strings.CutPrefix(change.Path.String()+".", p.cause)
 		if !isInside || !strings.ContainsAny(inside[:min(1, len(inside))], ".[") {
 			continue

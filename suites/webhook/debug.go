@@ -40,7 +40,7 @@ func Debug(ctx context.Context, o Options) (reports.Report, *Session, error) {
 	out := cmp.Or(o.Progress, io.Discard)
 	o.Progress = struct{ io.Writer }{out} // no terminal: the program's lines would break a status line
 	j := newJob(o)
-	j.webhook.Debugging = func(lines string) { fmt.Fprintln(out, output.Escape(lines)) }
+	j.webhook.Debugging = func(lines string) { fmt.Fprintln(out, output.Escape(j.webhook.Redactor().Text(lines))) }
 	report, err := j.report(ctx)
 	if j.webhook.Program.Endpoint() == nil || j.startErr != nil || ctx.Err() != nil {
 		return report, nil, errors.Join(err, j.stop())

@@ -66,23 +66,22 @@ func filesIn(t *testing.T, dir string) (all string) {
 	return all
 }
 
-// TestEachTextIsRedacted fails for a new text in a result, until redactResult or this test names it.
+// TestEachTextIsRedacted fails for a new field with the tag redact:"-", until this test names it too.
 func TestEachTextIsRedacted(t *testing.T) {
 	const credential = "madeUp8Qw2"
-	// These fields identify something, or only have words of Gatehouse. Unfinished redacts Subject and Command.
-	kept := strings.Fields(`Name Names Subject Command WebhookServer Suite Selection Checked Rules Tests
-		Decisions Kinds Rule Key Field Version Item Items Position Source Case Focus Saved Accepted ID Area Cases.Behaviors
-		Untested Fault File Path Policy Binding AuditID Hook Kind EmulatedVersion Server Mutating NamespaceLabels
-		Undeletable Description Columns Cases.Title Section.Title Tables.Title Transcript.Step Step.Step
-		Failures.Step Retries.Step Wording.Step Decided.Step Decided.Expressions
-		Areas Mechanisms Levels Faults Reasons Behaviors.Behavior Behaviors.Cases Lacks Follows Parts Input AcceptedGaps`)
+	// These fields identify something, or only have words of Gatehouse.
+	kept := strings.Fields(`Result.Name WebhookServer Suite Selection Target.Name Target.Version Checked Rules Tests
+		Decisions Kinds Findings.Rule Key Field Findings.Version Item Items Position Source Case Focus Saved Accepted
+		Cases.ID Area Cases.Behaviors Untested Fault Cases.File Coverage.File Coverage.Name Decided.File Policy Binding
+		AuditID Hook Cases.Title Transcript.Step Step.Step Failures.Step Retries.Step Wording.Step
+		Areas Conformance.Mechanisms Levels Faults Reasons Behaviors.Behavior Behaviors.Cases Lacks Follows Input`)
 	var result reports.Result
 	eachText(reflect.ValueOf(&result).Elem(), "", func(text reflect.Value, _ string) { text.SetString(credential) })
-	redactResult(Redactor(Options{Credentials: []string{credential}}), &result)
-	eachText(reflect.ValueOf(&result).Elem(), "", func(text reflect.Value, path string) {
+	Redactor(Options{Credentials: []string{credential}}).All(&result)
+	eachText(reflect.ValueOf(&result).Elem(), ".Result", func(text reflect.Value, path string) {
 		isKept := slices.ContainsFunc(kept, func(name string) bool { return strings.Contains(path+".", "."+name+".") })
 		if isRedacted := text.String() != credential; isRedacted == isKept {
-			t.Errorf("Result%s is %q", path, text)
+			t.Errorf("%s is %q", path, text)
 		}
 	})
 }

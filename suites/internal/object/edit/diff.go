@@ -21,8 +21,6 @@ import (
 type Change struct {
 	Path     Path
 	Old, New any
-	// Redact, if not nil, returns the change without the values of Secrets. String calls it.
-	Redact func(Change) Change
 }
 
 // IsRemoval reports whether a field or a list item was removed.
@@ -30,9 +28,6 @@ func (c Change) IsRemoval() bool { return c.New == nil }
 
 // String describes the change, such as "spec.replicas changes from 1 to 2".
 func (c Change) String() string {
-	if c.Redact != nil {
-		c = c.Redact(c)
-	}
 	switch last := len(c.Path) - 1; {
 	case c.Old == nil && last > 0 && IsIndex(c.Path[last]): // the index is not the item's position
 		return fmt.Sprintf("%s gets an item: %s", c.Path[:last], Brief(c.New))

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"

@@ -29,6 +29,8 @@ type Redactor struct {
 	values []string // normalized and sorted
 	// plainCredentials are the values that look like a word or a name, and are not those of a Secret.
 	plainCredentials sets.Set[string]
+	// heard are the values that look like a word or a name, and that a webhook has said; see Hearing.
+	heard sets.Set[string]
 	// findsCredentials means that unknown values are redacted too, by their name or their look.
 	findsCredentials bool
 	// needsWholeValues means that the beginning of a value stays; see OnlyWhole.
@@ -114,9 +116,9 @@ func (r Redactor) isInGroup(text string, start, end int) bool {
 }
 
 // Text redacts the Secret values in a text that a webhook or a policy wrote.
-func (r Redactor) Text(text string) string {
-	return r.replace(text, func(string, int, int) bool { return false })
-}
+func (r Redactor) Text(text string) string { return r.replace(text, isNever) }
+
+func isNever(string, int, int) bool { return false }
 
 // ServerText redacts the Secret values in a message of the API server. Such a message can quote an
 // object into which a value was copied, such as by kustomize. Unlike Text, it keeps a value that is
@@ -128,6 +130,26 @@ func (r Redactor) ServerText(text string) string { return r.replace(text, isWord
 // table. It keeps each value that is a short lowercase name or number, such as "my-app" or "5432",
 // because such a text is likely to have it for its own reasons.
 func (r Redactor) OwnText(text string) string { return r.replace(text, isPlainName) }
+
+// Sentence is like OwnText for a sentence of Gatehouse that may quote a webhook. It also redacts the
+// short names and numbers that the webhook has said; see Hearing.
+func (r Redactor) Sentence(text string) string {
+	return r.replace(text, func(text string, start, end int) bool {
+		return isPlainName(text, start, end) && !r.heard.Has(text[start:end])
+	})
+}
+
+// Hearing returns a Redactor that knows which values a webhook has said in some texts.
+func (r Redactor) Hearing(texts ...string) Redactor {
+	for _, text := range texts {
+		for _, s := range r.find(text, isNever) {
+			if value := text[s.start:s.end]; plainName.MatchString(value) && !r.heard.Has(value) {
+				r.heard = r.heard.Union(sets.New(value))
+			}
+		}
+	}
+	return r
+}
 
 // Key is like ServerText for a part of a baseline key. It keeps the credentials that look like a
 // word or a name, because a key must not depend on the variables of a job.
@@ -295,19 +317,9 @@ func (r Redactor) inPatched(value any) any {
 	return mapTexts("", value, r.Text, r.inWritten)
 }
 
-// Diff is like edit.Diff, but the descriptions of the changes have no values of Secrets.
-func (r Redactor) Diff(schema *edit.Schema, from, to map[string]any) []edit.Change {
-	changes := edit.Diff(schema, from, to)
-	if from == nil {
-		from = to
-	}
-	redact := func(c edit.Change) edit.Change {
-		return edit.Change{Path: r.Texts(c.Path), Old: r.Field(from, c.Path, c.Old), New: r.Field(from, c.Path, c.New)}
-	}
-	for i := range changes {
-		changes[i].Redact = redact
-	}
-	return changes
+// Change redacts a change of an object. Call it before Change.String, which cuts the values.
+func (r Redactor) Change(object map[string]any, c edit.Change) edit.Change {
+	return edit.Change{Path: r.Texts(c.Path), Old: r.Field(object, c.Path, c.Old), New: r.Field(object, c.Path, c.New)}
 }
 
 // Status redacts the Secret values in an error of the API server. isSecret says whether the request

@@ -5,6 +5,9 @@
 // searches for the values: in what a webhook or a policy has written, and in messages about objects
 // that may have a copy of a value.
 //
+// Code decides on raw text, and redacts it where it leaves a run, before it is cut. [Redactor.All] is
+// the last step for each result.
+//
 // A credential is a value whose name or look says so, such as that of --api-token, or a JWT. A
 // Redactor finds those in each text. A program can also print one alone, so [InVariables],
 // [InArguments] and [InObjects] collect them from its input for [Redactor.WithCredentials].

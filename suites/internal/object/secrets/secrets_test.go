@@ -261,3 +261,38 @@ func TestWithBinaryValue(t *testing.T) {
 		}
 	}
 }
+
+func TestAllCoversNewFieldsAndChangesNothingShared(t *testing.T) {
+	type name string
+	type added struct {
+		Key      string   `redact:"-"`
+		Command  []string `redact:"arguments"`
+		Named    name
+		Pointer  *[2]string
+		Map      map[string][]string
+		Anything any
+	}
+	newValue := func(text string) added {
+		return added{
+			Key: "madeUp8Qw2", Command: []string{"--token", text}, Named: name(text), Pointer: &[2]string{"a", text},
+			Map: map[string][]string{"a": {text}}, Anything: []any{text, 1, nil},
+		}
+	}
+	got := newValue("madeUp8Qw2")
+	shared := got
+	ForCommand(nil, "madeUp8Qw2").All(&got)
+	if !reflect.DeepEqual(got, newValue("[redacted]")) || !reflect.DeepEqual(shared, newValue("madeUp8Qw2")) {
+		t.Errorf("got %+v, and the shared values %+v", got, shared)
+	}
+}
+
+func TestSentenceRedactsAWordThatTheWebhookHasSaid(t *testing.T) {
+	r := NewRedactor(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "swordfish", "b": "object"}})
+	const sentence = "the webhook denies the object: swordfish is wrong"
+	if got := r.Hearing("swordfish is wrong").Sentence(sentence); got != "the webhook denies the object: [redacted] is wrong" {
+		t.Errorf("got %q", got)
+	}
+	if got := r.Sentence(sentence); got != sentence {
+		t.Errorf("the first redactor has changed: got %q", got)
+	}
+}

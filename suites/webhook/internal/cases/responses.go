@@ -11,25 +11,30 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // responsesTo summarizes, for the table runner, how each webhook responded to a request, or why it
-// was not called.
-func (r *Runner) responsesTo(result *check.Result, auditID string) runner.Responses {
+// was not called. What the runner only shows is redacted; what it compares is raw.
+func (r *Runner) responsesTo(raw *check.Result, auditID string) runner.Responses {
+	redactor := r.project.Redactor()
+	redaction := check.NewRedaction(redactor)
+	result := redaction.Result(raw)
 	responses := runner.Responses{IsCalled: map[string]bool{}}
 	var lines []string
 	for _, h := range r.project.Manifests.AllWebhooks() {
 		var texts []string
 		for _, c := range result.Calls {
 			if c.Webhook == h {
-				texts = append(texts, describeCall(result, c))
+				changes := redaction.Changes(result.Subject(), c.Changes())
+				texts = append(texts, reports.OneLine(redactor.Sentence(describeCall(result, c, changes))))
 			}
 		}
 		if !h.IsConversion {
 			responses.IsCalled[h.Name] = responses.IsCalled[h.Name] || result.Called(h)
 		}
-		skipped := strings.TrimSuffix("not called: "+r.registration.WhySkipped(h, auditID), ": ")
+		skipped := strings.TrimSuffix("not called: "+redactor.Text(r.registration.WhySkipped(h, auditID)), ": ")
 		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), skipped)
 		lines = append(lines, titleOf(h)+": "+text)
 	}
@@ -61,11 +66,11 @@ func titleOf(h *installation.Webhook) string {
 	return fmt.Sprintf("webhook %s (configuration %s)", h.Name, h.Configuration)
 }
 
-// describeCall returns one line about the response to a call, with its changes and its warnings.
-func describeCall(r *check.Result, c *check.Call) string {
-	var changes []string
-	for _, change := range c.Changes() {
-		changes = append(changes, change.String())
+// describeCall describes the response to a call, with its changes and its warnings.
+func describeCall(r *check.Result, c *check.Call, changes []edit.Change) string {
+	var descriptions []string
+	for _, change := range changes {
+		descriptions = append(descriptions, change.String())
 	}
 	text := "allowed"
 	switch {
@@ -80,10 +85,10 @@ func describeCall(r *check.Result, c *check.Call) string {
 	case c.Denies():
 		text = "denied: " + c.Reason()
 	case changes != nil:
-		text = "changed: " + strings.Join(changes, ", ")
+		text = "changed: " + strings.Join(descriptions, ", ")
 	}
-	for _, warning := range c.Warnings() {
+	for _, warning := range c.Response.Warnings {
 		text += "; warning: " + warning
 	}
-	return reports.OneLine(text)
+	return text
 }

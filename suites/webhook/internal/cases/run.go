@@ -56,6 +56,7 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 			f.Actual = "" // the message already says why the request failed
 		}
 	}
+	c.result.Redactor = c.Redactor()
 	return c.result
 }
 

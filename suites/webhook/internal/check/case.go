@@ -1,6 +1,11 @@
 package check
 
-import "github.com/gatehouse-dev/gatehouse/reports"
+import (
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
 
 // CaseResult is the outcome of one of the author's cases, with the requests that it made.
 type CaseResult struct {
@@ -16,6 +21,8 @@ type CaseResult struct {
 	Gap reports.Gap
 	// IsSporadic means that the case has failed, but passed when it ran again.
 	IsSporadic bool
+	// Redactor knows the values of the run in which the case was sent. Requests and Gap are raw.
+	Redactor secrets.Redactor
 }
 
 // Last returns the result of the case's last request, or an empty result if it made none.
@@ -24,6 +31,16 @@ func (c CaseResult) Last() *Result {
 		return &Result{}
 	}
 	return c.Requests[len(c.Requests)-1]
+}
+
+// Redacted returns the result with redacted copies of its requests; see [Redaction].
+func (c CaseResult) Redacted() CaseResult {
+	redaction := NewRedaction(c.Redactor)
+	c.Requests = slices.Clone(c.Requests)
+	for i, r := range c.Requests {
+		c.Requests[i] = redaction.Result(r)
+	}
+	return c
 }
 
 // HasOtherMessage reports whether the case got the denial that it expects, but with another text.

@@ -64,6 +64,15 @@ type Diagnostic struct {
 	// blamedField names the field for which Operation is blamed. Unlike the operation itself, it does
 	// not depend on the order of the patch.
 	blamedField string
+	// quoted is the change that Message describes; see Quoting.
+	quoted edit.Change
+}
+
+// Quoting returns the diagnostic with the description of a change at the end of its message. Do not
+// format a change yourself: its description cuts the values, so a report could not redact them.
+func (d Diagnostic) Quoting(change edit.Change) Diagnostic {
+	d.Message, d.quoted = d.Message+change.String(), change
+	return d
 }
 
 // Finding is a Diagnostic with its position, and with what the run knows about it.

@@ -169,7 +169,7 @@ func TestOperationsAgreeWithTheWholePatch(t *testing.T) {
 			var before, after Object
 			_, _ = utiljson.Unmarshal(whole, &before), utiljson.Unmarshal(patched, &after)
 			if (err == nil) != (got.Err == nil) ||
-				(err == nil && fmt.Sprint(got.Changes) != fmt.Sprint(c.changesBetween(before, after))) {
+				(err == nil && fmt.Sprint(got.Changes) != fmt.Sprint(changesBetween(before, after))) {
 				t.Fatalf("%s: operation %d: got %v and %v, want %s and %v",
 					c.Response.Patch, i, got.Changes, got.Err, patched, err)
 			}

@@ -11,7 +11,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // Pass is one run of a check.
@@ -23,7 +22,6 @@ type Pass struct {
 	Input
 
 	ctx           context.Context
-	redactor      secrets.Redactor
 	check, origin *Check
 	used          []*Result // the results on which the outcome of the check depends
 	*attempt
@@ -86,13 +84,12 @@ func (p *Pass) unexpected(r *Result) Outcome {
 // Context returns the context of the run.
 func (p *Pass) Context() context.Context { return p.ctx }
 
-// Diff returns the changes between two states of an object, compared according to its schema. The
-// values of Secrets are redacted, so messages can quote the changes.
+// Diff returns the changes between two states of an object, compared according to its schema.
 func (p *Pass) Diff(from, to Object) []edit.Change {
 	if from == nil || to == nil {
-		return p.redactor.Diff(nil, from, to)
+		return edit.Diff(nil, from, to)
 	}
-	return p.redactor.Diff(p.SchemaOf(from), from, to)
+	return edit.Diff(p.SchemaOf(from), from, to)
 }
 
 // report fills in the defaults of a diagnostic, and adds its finding to those for the current input.
@@ -117,8 +114,6 @@ func (p *Pass) report(at tree.Position, d Diagnostic) {
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
 		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
 	}
-	f.KeyPart, f.Field = p.redactor.Key(f.KeyPart), p.redactor.Key(f.Field) // a patch can use a value as a key
-	f.Message = p.redactor.ServerText(f.Message)
 	f.Key = f.KeyFor(f.Input.Edits)
 	p.findings = append(p.findings, f)
 }

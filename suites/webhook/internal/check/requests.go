@@ -193,7 +193,7 @@ func (p *Pass) RepeatsDenial() bool {
 // hasDenialOf reports whether one webhook has denied two requests with the same code and message.
 func (r *Result) hasDenialOf(other *Result) bool {
 	return r.Denied() && other.Denied() && r.Denial.Webhook == other.Denial.Webhook &&
-		r.Denial.Status().Code == other.Denial.Status().Code && r.RawReason() == other.RawReason()
+		r.Denial.Status().Code == other.Denial.Status().Code && r.Reason() == other.Reason()
 }
 
 const editingID = "update"

@@ -19,8 +19,7 @@ import (
 )
 
 // Result is what happened to a step. If its request could not be sent, Code is 0, and the request
-// is neither allowed nor denied. The values of Secrets are redacted in its messages, but not in its
-// objects.
+// is neither allowed nor denied.
 type Result struct {
 	Step
 	// Input is the input from which the step was built. Its Sample is nil if the input is not
@@ -54,7 +53,7 @@ type Result struct {
 	operations []Operation // nil until they are needed
 	// Output is what the webhook's process wrote during the request.
 	Output string
-	// LastOutput is the end of the output of a process that has ended, also from before the request.
+	// LastOutput is the output of a process that has ended, also from before the request.
 	LastOutput string
 	// APIRequests are the requests that the webhook's process made during the request.
 	APIRequests []apiproxy.Request
@@ -69,8 +68,6 @@ type Result struct {
 	// Gap says why the request could not be sent. It is empty if there is nothing to report to the
 	// user.
 	Gap reports.Gap
-	// RawMessage is Message with the values of Secrets. Do not show it.
-	RawMessage string
 }
 
 // Circumstance describes who sent a request and in what situation, which the calls alone do not
@@ -171,15 +168,6 @@ func (r *Result) Reason() string {
 		return r.Denial.Reason()
 	}
 	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
-	return message
-}
-
-// RawReason is Reason before its redaction. Use it for comparisons, and do not show it.
-func (r *Result) RawReason() string {
-	if r.Denial != nil {
-		return r.Denial.RawReason()
-	}
-	message, _, _ := strings.Cut(r.RawMessage, "\n")
 	return message
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
@@ -36,8 +35,6 @@ type Options struct {
 	OmitsStatistics bool
 	// Progress, if not nil, gets the status of the run.
 	Progress func(string)
-	// Redactor removes the values of Secrets from findings.
-	Redactor secrets.Redactor
 }
 
 // run is the state of a call of Run.
@@ -126,10 +123,7 @@ func (r *run) newAttempt() *attempt {
 }
 
 func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
-	return &Pass{
-		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, redactor: r.Redactor, check: c, origin: c,
-		attempt: a,
-	}
+	return &Pass{UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a}
 }
 
 // runnable returns the checks that have one of the scopes and whose prerequisites are met.

@@ -35,7 +35,7 @@ func symptomOf(f Finding) (s symptom) {
 	case c.Err != nil: // one bug gives various network errors
 		s.reason = fmt.Sprint("defect", f.Result.Defect)
 	default: // f.Reason has only the start of the response
-		s.reason = fmt.Sprint("status", c.Code, " ", c.Evidence().Response)
+		s.reason = fmt.Sprint("status", c.Code, " ", string(c.Body))
 	}
 	// The key of a lost field names it, or joins several on purpose.
 	if f.blamedField != "" && f.Check.Generalize == nil {

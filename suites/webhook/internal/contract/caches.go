@@ -117,8 +117,9 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 		case r.Denied():
 			return check.Failedf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
 		case len(changes) > 0:
-			return check.Failedf(r, "the object lacks a change that the webhook makes a moment later: %s",
-				changes[0])
+			return check.Failed(check.Diagnostic{
+				Result: r, Message: "the object lacks a change that the webhook makes a moment later: ",
+			}.Quoting(changes[0]))
 		}
 		return check.Passed(r)
 	})

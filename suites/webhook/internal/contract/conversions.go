@@ -47,7 +47,7 @@ func convertsLists(p *pass) check.Outcome {
 		}
 		step := directStep{"two-objects", "review with two objects"}
 		return failedCall(p, r, sent, step,
-			"Gatehouse sent two objects in one ConversionReview, but the response lacks the second", "")
+			"Gatehouse sent two objects in one ConversionReview, but the response lacks the second")
 	})
 }
 

@@ -24,11 +24,11 @@ func classify(r *check.Result) {
 		case problem != "":
 		case c.Crash != "":
 			problem = c.Crash
-		case strings.Contains(r.RawMessage, name+" denied the request"):
+		case strings.Contains(r.Message, name+" denied the request"):
 			if !c.Response.Allowed {
 				r.Denial = c
 			}
-		case strings.Contains(r.RawMessage, name) && !meansNamesake(r, c):
+		case strings.Contains(r.Message, name) && !meansNamesake(r, c):
 			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
 			problem = "the API server rejects the response: " + strings.TrimLeft(reason, ": ")
 		}

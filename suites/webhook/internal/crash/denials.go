@@ -68,14 +68,14 @@ func (e *expectedDenials) notice(c *check.Call) {
 	if c.Denies() && !c.HasServerError() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.RawReason(), text) })
+		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.Reason(), text) })
 	}
 }
 
 // asksFor reports whether a case expects the message of a denial. For a panic, the expected text
 // must itself begin with "panic: ".
 func (e *expectedDenials) asksFor(c *check.Call) bool {
-	message := c.RawStatus().Message
+	message := c.Status().Message
 	isPanic := strings.HasPrefix(message, panicPrefix)
 	e.mu.Lock()
 	defer e.mu.Unlock()

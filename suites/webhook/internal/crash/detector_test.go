@@ -30,7 +30,7 @@ func TestStepsAndOwnRequestsEndAlike(t *testing.T) {
 				if circumstance == check.FromProgram {
 					d.InspectCall(t.Context(), r, output)
 				} else {
-					r.RawMessage = messageFor(r.Calls[0])
+					r.Message = messageFor(r.Calls[0])
 					d.InspectStep(t.Context(), r, output)
 				}
 				if got := endOf(r); got != test.want {
@@ -65,7 +65,7 @@ func TestStackTraceOfAControllerIsNotACrash(t *testing.T) {
 		p.startController(time.Millisecond, 50*time.Millisecond)
 		d, output := p.detector, p.output.Follow()
 		r := &check.Result{Calls: []*check.Call{p.respond(deliberate)}}
-		r.RawMessage = messageFor(r.Calls[0])
+		r.Message = messageFor(r.Calls[0])
 		d.Await(t.Context(), r, output)
 		d.InspectStep(t.Context(), r, output)
 		if !r.Denied() || d.Background().String() != stackTrace("controller") {

@@ -198,7 +198,7 @@ func (t *stackFinder) read(ctx context.Context, output func() string, limit time
 	t.waits.Until(ctx, 2*t.waits.StackTrace, func() (isWhole bool) { // a program can print them line by line
 		earlier := seen
 		seen = t.foregroundIn(output())
-		return slices.Equal(earlier, seen) && !seen.IsPartial()
+		return earlier.String() == seen.String() && !seen.IsPartial()
 	})
 	return seen
 }

@@ -102,8 +102,8 @@ func admissionRow(run Run, group []*installation.Webhook) (row reports.Row) {
 		}
 	}
 	row.Details.Add("rules", rules...)
-	row.Details.Add("denied", run.Responses.Denied(group)...)
-	row.Details.Add("changed", run.Responses.Changed(group)...)
+	row.Details.Add("denied", run.Responses.Denied(group, run.Redactor.Text)...)
+	row.Details.Add("changed", run.Responses.Changed(group, run.Redactor.Text)...)
 	row.Details.Add("without a response in this run", unreached...)
 
 	first := group[0]

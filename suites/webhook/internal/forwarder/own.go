@@ -15,7 +15,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/crash"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // ownRequests observes the webhook calls that Gatehouse's test requests did not cause. Most come
@@ -65,7 +64,7 @@ func (o *ownRequests) observe(ctx context.Context, output func() string, call fu
 	}
 	o.detector.InspectCall(ctx, r, output)
 	if r.Circumstance == check.FromProgram && (r.Broken != nil || r.Denied()) {
-		r.Step, r.Output = ownStep(c.Request), stacktrace.Excerpt(output())
+		r.Step, r.Output = ownStep(c.Request), output()
 		o.add(r)
 	}
 	return r

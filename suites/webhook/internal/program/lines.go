@@ -7,8 +7,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
-// lineWriter passes the output of a program to Project.Debugging. It waits for whole lines, because it
-// must redact them.
+// lineWriter passes the output of a program to Project.Debugging. It waits for whole lines, because
+// Debugging must redact them.
 type lineWriter struct {
 	project *project.Project
 	pending []byte
@@ -24,7 +24,7 @@ func (w *lineWriter) Write(part []byte) (int, error) {
 	}
 	if end >= 0 {
 		lines := bytes.TrimSuffix(w.pending[:end+1], []byte("\n"))
-		w.project.Debugging(w.project.Redactor().Text(process.WithoutColors(lines)))
+		w.project.Debugging(process.WithoutColors(lines))
 		w.pending = bytes.Clone(w.pending[end+1:])
 	}
 	return len(part), nil

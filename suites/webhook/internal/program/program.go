@@ -27,14 +27,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
 // Program is the server of the webhooks under test, together with the proxy through which it
-// reaches the API server. It redacts the values of Secrets in its output. The zero value is a
+// reaches the API server. The zero value is a
 // program that has not started.
 type Program struct {
 	project   *project.Project
@@ -183,8 +182,9 @@ func (p *Program) startProxy(ctx context.Context) error {
 func (p *Program) startServer(ctx context.Context) (err error) {
 	defer p.project.Waits.For(project.ForStart).Begin()()
 	p.endpoint, err = p.newServer(ctx)
-	if failed, hasRun := errors.AsType[*deploy.StartError](p.redactOutput(err)); hasRun {
+	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
 		p.info.StartError = p.explainStart(failed)
+		p.redactOutput(failed)
 		return nil
 	}
 	if err != nil {
@@ -209,35 +209,18 @@ func (p *Program) newServer(ctx context.Context) (*deploy.Endpoint, error) {
 	return deploy.Connect(ctx, p.project.Config.URL, p.project.CA)
 }
 
-// Follow starts to capture the program's output. The returned function returns the redacted output
-// so far, or only its end if it is long.
-func (p *Program) Follow() func() string {
-	output := p.endpoint.Follow()
-	return func() string { return p.project.Redactor().Text(output()) }
-}
+// Follow starts to capture the program's output. The returned function returns the output so far, or
+// only its end if it is long.
+func (p *Program) Follow() func() string { return p.endpoint.Follow() }
 
-// FollowCrashes is like Follow, but its function returns "" while the output has no stack trace. That
-// saves the time to redact a log each time that it is searched.
-func (p *Program) FollowCrashes() func() string {
-	output := p.endpoint.Follow()
-	return func() string {
-		if text := output(); stacktrace.HasCrash(text) {
-			return p.project.Redactor().Text(text)
-		}
-		return ""
-	}
-}
+// LastOutput returns what the current server has printed since it was ready.
+func (p *Program) LastOutput() string { return p.output() }
 
-// LastOutput returns the redacted end of what the current server has printed since it was ready.
-func (p *Program) LastOutput() string { return process.End(p.output()) }
-
-// redactOutput redacts and shortens the program's output in err if that is a *deploy.StartError,
-// and returns err.
-func (p *Program) redactOutput(err error) error {
+// redactOutput redacts and then shortens the program's output in err if that is a *deploy.StartError.
+func (p *Program) redactOutput(err error) {
 	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
 		failed.Output = process.End(withoutRepeats(p.project.Redactor().Text(failed.Output)))
 	}
-	return err
 }
 
 // IsOwn reports whether a certificate was issued by Gatehouse's certificate authority.
@@ -264,7 +247,8 @@ func (p *Program) Restart(ctx context.Context) error {
 	if p.info.Images != nil && !errors.As(err, new(*deploy.StartError)) { // the engine or an init container has failed
 		p.api.Fail(err)
 	}
-	p.endpoint, p.restartError = cmp.Or(endpoint, p.endpoint), p.redactOutput(err)
+	p.redactOutput(err)
+	p.endpoint, p.restartError = cmp.Or(endpoint, p.endpoint), err
 	p.output = p.Follow()
 	return err
 }
@@ -321,7 +305,7 @@ func (p *Program) restartGap() reports.Gap {
 	if failed, hasRun := errors.AsType[*deploy.StartError](p.restartError); hasRun {
 		problem, gap.IsNote = failed.Summary(), !failed.HasEnded && p.recoveries == 0 && p.FixForLease() != ""
 	}
-	gap.Reason = "the webhook does not start again: " + p.project.Redactor().Text(problem)
+	gap.Reason = "the webhook does not start again: " + problem
 	return gap
 }
 

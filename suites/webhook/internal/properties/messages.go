@@ -80,7 +80,7 @@ func disclosedSecrets(r *check.Result, c *check.Call) []check.Diagnostic {
 	if r.Sent["kind"] != "Secret" {
 		return nil
 	}
-	texts := fmt.Sprint(c.RawReason(), c.Response.Warnings, c.Response.AuditAnnotations)
+	texts := fmt.Sprint(c.Reason(), c.Response.Warnings, c.Response.AuditAnnotations)
 	identity := fmt.Sprintln(c.Request.Namespace, c.Request.Name, edit.Get(r.Sent, "metadata", "generateName"))
 	data, _ := r.Sent["data"].(object)
 	for _, key := range slices.Sorted(maps.Keys(data)) {
@@ -116,12 +116,12 @@ func warningProblems(_ *check.Result, c *check.Call) []check.Diagnostic {
 	const maxTotal, cutAt = 4096, 256 // characters
 	var found []check.Diagnostic
 	seen, total, totalIfCut := sets.New(""), 0, 0
-	for i, redacted := range c.Warnings() {
-		switch warning := c.Response.Warnings[i]; {
+	for i, warning := range c.Response.Warnings {
+		switch {
 		case seen.Has(warning):
 		case strings.ContainsFunc(warning, unicode.IsControl):
 			found = append(found,
-				problem("control", "API servers drop the warning %q: it has control characters", redacted))
+				problem("control", "API servers drop the warning %q: it has control characters", warning))
 		case total > maxTotal && totalIfCut >= maxTotal:
 			return append(found,
 				problem("total", "API servers drop warning %d: those before it have %d characters", i+1, total))

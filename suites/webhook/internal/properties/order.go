@@ -181,9 +181,10 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 		changes = edit.Except(changes, varying)
 	}
 	if len(changes) > 0 {
-		return check.Failedf(after, "Gatehouse simulated another webhook that adds metadata and, in pod specs, "+
-			"containers; the two orders give different objects: with that webhook last instead of first, %s",
-			changes[0])
+		return check.Failed(check.Diagnostic{
+			Result: after, Message: "Gatehouse simulated another webhook that adds metadata and, in pod specs, " +
+				"containers; the two orders give different objects: with that webhook last instead of first, ",
+		}.Quoting(changes[0]))
 	}
 	return check.Passed(after)
 }

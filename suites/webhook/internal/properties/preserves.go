@@ -299,7 +299,8 @@ func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Diag
 	f := fieldFinding(e.Result, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
 	f = f.Blame(change)
 	if !change.IsRemoval() {
-		f.Message += ", so that " + change.String()
+		f.Message += ", so that "
+		f = f.Quoting(change)
 	}
 	isCustom, isElsewhere := p.ResourceOf(e.Body).CRD != nil, e.isWrittenElsewhere(change)
 	switch {
@@ -335,7 +336,7 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 		if effect.isRemoved(change) {
 			return check.Join()
 		}
-		f := fieldFinding(r, change, "the patch replaces a value that the user set: "+change.String())
+		f := fieldFinding(r, change, "the patch replaces a value that the user set: ").Quoting(change)
 		f.Webhook = r.Changer(change.Path)
 		isChanged := func(field edit.Path) bool { return slices.Equal(field, change.Path) }
 		isCustomZero := isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil

@@ -117,7 +117,7 @@ func readerOutcome(reader check.Reader, v variation, r *check.Result) check.Outc
 // that a note counts it. In the message, the description of v directly follows reason.
 func waived(v variation, r *check.Result, reason string) check.Outcome {
 	return check.NotChecked(reports.Gap{
-		Reason: fmt.Sprintf("%s %s: %s", reason, v.Input, reports.Shorten(r.ReasonWithoutName(), 300)),
+		Reason: fmt.Sprintf("%s %s: %s", reason, v.Input, r.ReasonWithoutName()),
 		Fix:    "To test such a field, give it a valid value in a sample.", IsNote: true,
 	}).For(r.Deciding().Webhook.Title())
 }

@@ -28,8 +28,8 @@ const (
 	Generated
 )
 
-// Responses collects what each webhook denied and changed during a run. The values of Secrets are
-// redacted, and the number of entries is limited.
+// Responses collects what each webhook denied and changed during a run. The number
+// of entries is limited.
 type Responses map[*installation.Webhook]*responses
 
 type responses struct {
@@ -44,9 +44,9 @@ type responses struct {
 }
 
 type denial struct {
-	origin Origin
-	text   string
-	count  int
+	origin        Origin
+	kind, message string
+	count         int
 }
 
 // parent identifies a field in which a webhook changed something, such as metadata.labels of a Pod.
@@ -61,6 +61,9 @@ const maxEntries, maxText = 200, 1000
 // Cut shortens a text of a webhook to the length that reports show.
 func Cut(text string) string { return reports.ShortenWithCount(text, maxText) }
 
+// keep limits a text that is recorded. That leaves room to redact it before Cut.
+func keep(text string) string { return reports.Shorten(text, 64*maxText) }
+
 // Add records the denial or the changes of a webhook call, which must have a valid response.
 func (all Responses) Add(c *check.Call, origin Origin) {
 	if c.Webhook.IsConversion {
@@ -74,7 +77,7 @@ func (all Responses) Add(c *check.Call, origin Origin) {
 	}
 	for _, change := range c.Changes() {
 		for _, field := range fieldsOf(change) {
-			all[c.Webhook].addChange(c.Request.Kind.Kind, c.Redactor.Texts(field))
+			all[c.Webhook].addChange(c.Request.Kind.Kind, field)
 		}
 	}
 }
@@ -115,7 +118,7 @@ func (r *responses) addDenial(c *check.Call, origin Origin) {
 	case denials[key] != nil:
 		denials[key].count++
 	case len(denials) < maxEntries:
-		denials[key] = &denial{origin: origin, text: c.Request.Kind.Kind + ": “" + Cut(message) + "”", count: 1}
+		denials[key] = &denial{origin: origin, kind: c.Request.Kind.Kind, message: keep(message), count: 1}
 	default:
 		r.omittedDenials++
 	}
@@ -123,7 +126,7 @@ func (r *responses) addDenial(c *check.Call, origin Origin) {
 
 func (r *responses) addChange(kind string, field edit.Path) {
 	last := len(field) - 1
-	p, key := parent{kind, Cut(field[:last].String()), field[0] == "metadata"}, Cut(field[last])
+	p, key := parent{kind, keep(field[:last].String()), field[0] == "metadata"}, keep(field[last])
 	isFull := r.changes[p].Len() >= maxEntries || (r.changes[p] == nil && len(r.changes) >= maxEntries)
 	if isFull && !r.changes[p].Has(key) {
 		r.omittedChanges++
@@ -145,8 +148,8 @@ func (all Responses) of(webhooks []*installation.Webhook) (recorded []*responses
 }
 
 // Denied returns a report line for each distinct reason of a denial. The lines are sorted by
-// Origin, and then with the most frequent first.
-func (all Responses) Denied(webhooks []*installation.Webhook) (lines []string) {
+// Origin, and then with the most frequent first. It calls redact before it cuts a message.
+func (all Responses) Denied(webhooks []*installation.Webhook, redact func(string) string) (lines []string) {
 	var denials []*denial
 	omitted := 0
 	for _, r := range all.of(webhooks) {
@@ -156,15 +159,17 @@ func (all Responses) Denied(webhooks []*installation.Webhook) (lines []string) {
 		omitted += r.omittedDenials
 	}
 	slices.SortFunc(denials, func(a, b *denial) int {
-		return cmp.Or(cmp.Compare(a.origin, b.origin), b.count-a.count, cmp.Compare(a.text, b.text))
+		return cmp.Or(cmp.Compare(a.origin, b.origin), b.count-a.count, cmp.Compare(a.kind, b.kind),
+			cmp.Compare(a.message, b.message))
 	})
 	var texts []string
 	counts := map[string]int{} // a text can have several origins
 	for _, d := range denials {
-		if counts[d.text] == 0 {
-			texts = append(texts, d.text)
+		text := d.kind + ": “" + Cut(redact(d.message)) + "”"
+		if counts[text] == 0 {
+			texts = append(texts, text)
 		}
-		counts[d.text] += d.count
+		counts[text] += d.count
 	}
 	for _, text := range texts {
 		if others := counts[text] - 1; others > 0 {
@@ -175,12 +180,16 @@ func (all Responses) Denied(webhooks []*installation.Webhook) (lines []string) {
 	return withOmitted(lines, omitted, "other denial")
 }
 
-// Changed returns lines such as "Pod: spec.{containers, volumes}". Those for metadata come last.
-func (all Responses) Changed(webhooks []*installation.Webhook) []string {
+// Changed returns lines such as "Pod: spec.{containers, volumes}". Those for metadata come last. It
+// calls redact as Denied does.
+func (all Responses) Changed(webhooks []*installation.Webhook, redact func(string) string) []string {
 	changes, omitted := map[parent]sets.Set[string]{}, 0
 	for _, r := range all.of(webhooks) {
 		for p, keys := range r.changes {
-			changes[p] = changes[p].Union(keys)
+			p.path = Cut(redact(p.path))
+			for key := range keys {
+				changes[p] = changes[p].Union(sets.New(Cut(redact(key))))
+			}
 		}
 		omitted += r.omittedChanges
 	}

@@ -334,7 +334,7 @@ func (m *Manager) WhySkipped(h *installation.Webhook, auditID string) string {
 	for _, record := range m.api.Decisions(auditID) {
 		for _, step := range record.Steps {
 			if step.Configuration == name && step.Outcome == decision.Skipped {
-				return m.project.Redactor().Text(step.Reason)
+				return step.Reason
 			}
 		}
 	}

@@ -14,7 +14,6 @@ import (
 type Announcer struct {
 	webhook func() Webhook
 	print   func(line string)
-	redact  func(string) string
 	// accepted are the keys that the baseline accepts.
 	accepted  []string
 	announced []reports.Finding
@@ -23,7 +22,7 @@ type Announcer struct {
 // NewAnnouncer returns an Announcer that leaves out the failures with some keys. w returns what is known
 // about the webhook at the time of the call.
 func NewAnnouncer(w func() Webhook, accepted []string, print func(line string)) *Announcer {
-	return &Announcer{webhook: w, print: print, redact: w().Redactor.Text, accepted: accepted}
+	return &Announcer{webhook: w, print: print, accepted: accepted}
 }
 
 // Case announces the failure of a case, if it has one.
@@ -39,7 +38,8 @@ func (a *Announcer) Finding(f check.Finding) {
 	isOfRule := func(key string) bool { return strings.HasPrefix(key+" ", f.Check.ID+" ") }
 	if !slices.ContainsFunc(a.accepted, isOfRule) {
 		var result reports.Result
-		result.Add(f.Check.Documented(), newFinding(a.webhook(), f))
+		w := a.webhook()
+		result.Add(f.Check.Documented(), newFinding(w, check.NewRedaction(w.Redactor).Finding(f)))
 		a.announce(result.Findings)
 	}
 }
@@ -67,7 +67,7 @@ func (a *Announcer) withdraw(final []reports.Finding) {
 }
 
 // brief returns the beginning of a text, redacted and in one line.
-func (a *Announcer) brief(text string) string { return driver.Brief(a.redact(text)) }
+func (a *Announcer) brief(text string) string { return driver.Brief(a.webhook().Redactor.Text(text)) }
 
 func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 	return func(other reports.Finding) bool {

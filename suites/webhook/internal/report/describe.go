@@ -36,7 +36,7 @@ func (b *builder) describe(result *reports.Result) {
 	}
 	if words := b.Program.CommandLine; words != nil && !b.Program.IsCommandInError {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
-			Title: "the command", Text: output.CommandLine(b.Redactor.Texts(words)),
+			Title: "the command", Text: output.CommandLine(words),
 		})
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.Program.ImageIDs)) {

@@ -58,7 +58,7 @@ func (b *builder) noteRequestDifferences(result *reports.Result) {
 		result.Add(podRule(), reports.Finding{
 			Key: "token-mount",
 			Message: "unlike in a cluster, the containers that a webhook added got no service account token mount: " +
-				b.Redactor.Text(reports.Some(added, maxNames)),
+				reports.Some(added, maxNames),
 			Effect: "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 		})
 	}

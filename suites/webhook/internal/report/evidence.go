@@ -44,12 +44,11 @@ func evidenceOf(w Webhook, f check.Finding) (evidence []reports.Evidence) {
 	}
 	step := reports.Step{Request: r.Request, Code: r.Code, Response: r.Message}
 	if c := decidingCall(f); c != nil {
-		call := c.Evidence()
-		response, operations := readable(call.Response)
+		response, operations := readable(string(c.Body))
 		add("response", cmp.Or(response, c.Problem()))
 		add("patch", strings.Join(operations, "\n"))
 		step.Calls = []reports.Call{{
-			Hook: c.Webhook.String(), Review: shorten(call.Review), Response: shorten(call.Response),
+			Hook: c.Webhook.String(), Review: shorten(string(c.Review)), Response: shorten(string(c.Body)),
 		}}
 	}
 	if f.ShowsCase {
@@ -58,7 +57,8 @@ func evidenceOf(w Webhook, f check.Finding) (evidence []reports.Evidence) {
 	if f.ShowsRegression {
 		add(regressionTitle, w.CaseWriter.RegressionCase(f))
 	}
-	add("output of the webhook", stacktrace.WithOwnFrames(cmp.Or(f.StackTraces.String(), r.LastOutput, r.Output)))
+	output := cmp.Or(f.StackTraces.String(), stacktrace.Excerpt(cmp.Or(r.LastOutput, r.Output)))
+	add("output of the webhook", stacktrace.WithOwnFrames(output))
 	if step.Request != "" {
 		evidence = append(evidence, reports.Evidence{Step: &step})
 	}
@@ -78,9 +78,9 @@ func titleOf(f check.Finding) string {
 	return f.Result.Title + " (" + f.Input.String() + ")"
 }
 
-// operationText returns a patch operation as redacted JSON.
+// operationText returns a patch operation as JSON.
 func operationText(o check.Operation) string {
-	if _, operations := readable(o.Call.Evidence().Response); o.Index < len(operations) {
+	if _, operations := readable(string(o.Call.Body)); o.Index < len(operations) {
 		return operations[o.Index]
 	}
 	return ""

@@ -9,7 +9,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -25,6 +24,7 @@ type builder struct {
 // Build adds a run to its result, and withdraws what early has announced in vain. It returns the requests
 // of the findings.
 func Build(result *reports.Result, run Run, early *Announcer) *Requests {
+	run = redacted(run)
 	b := &builder{Run: run, requests: newRequests(run)}
 	var list reports.Checklist
 	driver.AddInvalid(result, b.Project.Unreadable...) // first, because other findings may follow from them
@@ -54,7 +54,7 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 		markNotesAboutRun(result.Findings)
 	}
 	early.withdraw(result.Findings)
-	redactResult(b.Redactor, result)
+	redactResult(result, b.Redactor)
 	return b.requests
 }
 
@@ -66,32 +66,5 @@ func markNotesAboutRun(findings []reports.Finding) {
 		if f.Level == reports.LevelNote && rules.Has(f.Rule) {
 			findings[i].AboutRun = true
 		}
-	}
-}
-
-// redactResult removes the values of Secrets from the sentences of a result, so that the code that
-// writes a sentence need not know whether it quotes one. Objects, responses and the program's output
-// are redacted where they are read. Keys stay as they are, because baselines have them.
-func redactResult(redactor secrets.Redactor, result *reports.Result) {
-	redact := func(texts ...*string) {
-		for _, text := range texts {
-			*text = redactor.OwnText(*text)
-		}
-	}
-	for i := range result.Findings {
-		f := &result.Findings[i]
-		redact(&f.Message, &f.Fix, &f.Cause, &f.Crash.File)
-		for _, evidence := range [][]reports.Evidence{f.Evidence, f.Excerpt} {
-			for k := range evidence {
-				redact(&evidence[k].Title)
-			}
-		}
-	}
-	for i := range result.Gaps {
-		gap := &result.Gaps[i]
-		redact(&gap.Reason, &gap.Detail, &gap.Fix)
-	}
-	for i := range result.Cases {
-		redact(&result.Cases[i].Reason)
 	}
 }

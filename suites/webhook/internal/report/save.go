@@ -73,14 +73,14 @@ func (q *Requests) Save(result *reports.Result, root string) (err error) {
 // reviewOf returns the body of the review that reproduces a finding. It returns "" for a finding
 // without a review. call may be nil.
 func (q *Requests) reviewOf(finding reports.Finding, call *check.Call) string {
-	deciding := cmp.Or(call, q.cases[finding.Case].Last().Deciding())
+	deciding := cmp.Or(call, q.cases[finding.Case].Redacted().Last().Deciding())
 	if deciding == nil {
 		return ""
 	}
 	if q.FirstReviews[deciding.Webhook] == "" {
 		q.FirstReviews[deciding.Webhook] = filepath.Join(finding.Saved.Dir(), output.ReviewFile)
 	}
-	return deciding.Evidence().Review
+	return string(deciding.Review)
 }
 
 // tableOf returns a table with one case, or "" if the case is "".

@@ -111,7 +111,7 @@ func (s *searcher) run(o check.Options) error {
 			request += " (" + s.webhook.Redactor().OwnText(f.Input.String()) + ")"
 		}
 		s.table.Remarks = append(s.table.Remarks,
-			fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, f.Result.Failure()))
+			fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, s.failureOf(f.Result)))
 	}
 	return nil
 }
@@ -197,12 +197,20 @@ func (s *searcher) findVariance(r *request) {
 	first := cmp.Or(result.Denial, result.Patcher())
 	for i := 0; i < repetitions && first != nil && result.Broken == nil; i++ {
 		again := s.webhook.Forwarder.Post(s.ctx, first, first.Review)
-		r.problem = cmp.Or(r.problem, again.Problem())
+		if r.problem == "" && again.Problem() != "" {
+			r.problem = s.failureOf(&check.Result{Calls: []*check.Call{again}, Problem: again.Problem()})
+		}
 		r.hasVaryingText = r.hasVaryingText || again.Reason() != first.Reason()
 		if !bytes.Equal(again.Response.Patch, first.Response.Patch) {
 			r.varying = append(r.varying, edit.Diff(nil, first.Patched(), again.Patched())...)
 		}
 	}
+}
+
+// failureOf returns why a request has failed, for a remark.
+func (s *searcher) failureOf(r *check.Result) string {
+	redactor := s.webhook.Redactor()
+	return redactor.Sentence(check.NewRedaction(redactor).Result(r).Failure())
 }
 
 // maxCases is the largest number of cases for a kind. People must read each of them.

@@ -117,7 +117,7 @@ func (t *Table) newDenials(table casetext.Document, generated []finishedCase, kn
 		case c.expect == nil:
 			t.Remarks = append(t.Remarks, c.name+" "+c.remark)
 		case c.response.Denied():
-			add(c, ", which is denied: "+c.response.Reason())
+			add(c, ", which is denied: "+c.response.redactedReason)
 			if next := i + 1; next < len(generated) && generated[next].isNeighbor && generated[next].expect != nil {
 				add(generated[next], ", the most similar request that is allowed")
 			}

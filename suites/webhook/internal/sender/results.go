@@ -9,25 +9,24 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// fill copies the request line and the API server's response into r, and redacts the messages.
+// fill copies the request line and the API server's response into r.
 func (s *Sender) fill(r *check.Result, request string, response *client.Response) {
 	r.Request, r.Code, r.Object = request, response.Code, response.Fields()
-	r.Warnings = s.project.Redactor().Texts(response.Warnings)
+	r.Warnings = response.Warnings
 	isOwnTimeout := response.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
 	if response.Code == 0 || isOwnTimeout {
 		s.api.Fail(response.Err())
 	}
-	status := s.project.Redactor().Status(response.Status(), secrets.Is(r.Old) || secrets.Is(r.Body))
-	if r.Patcher() != nil { // the API server may quote what a webhook has written
-		status.Message = s.project.Redactor().Text(status.Message)
-	}
-	r.RawMessage, r.Message = response.Status().Message, status.Message
+	status := response.Status()
+	r.Message = status.Message
 	if status.Details != nil {
 		r.Causes = status.Details.Causes
+	}
+	for _, cause := range r.Causes { // they quote what a webhook may have written
+		s.project.Hear(cause.Message)
 	}
 }
 

@@ -28,7 +28,12 @@ func TestSend(t *testing.T) {
 		if r.Allowed() != (name == "allow") || r.Denied() != (name == "deny") || r.HasCrashed() != (name == "crash") {
 			t.Errorf("%s: got the code %d: %s", name, r.Code, r.Message)
 		}
-		texts := fmt.Sprint(r.Message, r.Reason(), r.Output, r.Calls[0].Evidence())
+		if name == "deny" && !strings.Contains(r.Reason(), checktest.Password) {
+			t.Errorf("the checks do not see the raw reason: %s", r.Reason())
+		}
+		r = check.NewRedaction(w.Redactor()).Result(r)
+		texts := fmt.Sprintf("%s %s %s %s %s", r.Message, w.Redactor().Sentence(r.Reason()), r.Output, r.Calls[0].Review,
+			r.Calls[0].Body)
 		if strings.Contains(texts, checktest.Password) {
 			t.Errorf("%s: the password is in %s", name, texts)
 		}

@@ -21,9 +21,9 @@ import (
 // FatalStatus is a made-up status for which the webhook's process ends outside a review. The process
 // survives the same object without it.
 type FatalStatus struct {
-	// Object is the stored object with the status. It is not redacted.
+	// Object is the stored object with the status.
 	Object Object
-	// Ending describes the exit, and Output is the redacted end of what the process printed.
+	// Ending describes the exit, and Output is what the process printed.
 	Ending, Output string
 	// Skipped counts the later steps that were not sent, because they store a made-up status of this
 	// kind.
