@@ -12,8 +12,7 @@ func (r *Result) Accept(reasonFor func(key string) string) {
 		r.Findings[i].Accepted = reasonFor(f.Key)
 	}
 	for i, gap := range r.Gaps {
-		r.Gaps[i].Accepted = cmp.Or(reasonFor(gap.Key), reasonForAll(gap.Parts, reasonFor),
-			reasonForAll(r.causesOf(gap), reasonFor))
+		r.Gaps[i].Accepted = cmp.Or(reasonFor(gap.Key), reasonForAll(r.causesOf(gap), reasonFor))
 	}
 }
 

@@ -77,9 +77,6 @@ type Gap struct {
 	// Follows, if not "", is the id of the rule whose findings cause the gap. A baseline that accepts
 	// all of them also accepts the gap.
 	Follows string `json:"-" redact:"-"`
-	// Parts are narrower keys, one for each case or behavior. A baseline with all of them also accepts
-	// the gap.
-	Parts []string `json:"-"`
 }
 
 // Checklist tracks which items of a run were checked. An item counts as not checked until Check is
@@ -192,8 +189,6 @@ func (l *Checklist) gaps() (gaps []Gap) {
 			if !isKnown {
 				i, byKey[id] = len(gaps), len(gaps)
 				gaps = append(gaps, gap)
-			} else {
-				gaps[i].Parts = append(gaps[i].Parts, gap.Parts...)
 			}
 			gaps[i].Items = append(gaps[i].Items, item)
 		}

@@ -170,8 +170,8 @@ func lacking(cause reports.NotRunCause) []reports.Case {
 func TestWhatTheTargetLacksIsOneGap(t *testing.T) {
 	for _, cause := range []reports.NotRunCause{reports.CauseTarget, reports.CauseRoute, reports.CauseKind} {
 		run := samples.Run(lacking(cause)...)
-		if len(run.Gaps) != 1 || run.Gaps[0].Key != "gap target hooks" || len(run.Gaps[0].Parts) < 2 {
-			t.Errorf("%s: got the gaps %+v, want one with several parts", cause, run.Gaps)
+		if len(run.Gaps) != 1 || run.Gaps[0].Key != "gap target hooks" || len(run.Gaps[0].Items) == 0 {
+			t.Errorf("%s: got the gaps %+v, want one with items", cause, run.Gaps)
 		}
 	}
 }

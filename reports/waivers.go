@@ -60,8 +60,7 @@ func lackKey(c Case) string { return string(CauseTarget) + " " + c.Lacks }
 func gapOfBehavior(b Behavior, lacking map[string]Case) Gap {
 	for _, id := range b.Cases {
 		if c, isLacking := lacking[id]; isLacking {
-			own := newKey(GapRule(), Item{Kind: KindBehavior, Name: b.ID}.String())
-			return Gap{Key: lackKey(c), Reason: c.Reason, Fix: c.Fix, Parts: []string{own}}
+			return Gap{Key: lackKey(c), Reason: c.Reason, Fix: c.Fix}
 		}
 	}
 	return Gap{Reason: b.Reason}
@@ -84,7 +83,7 @@ func (r *Result) addWaivedCases() {
 				Key: e.keyOf(c), Items: c.itemsAmong(notChecked), Reason: reason, Fix: e.fix, IsSporadic: c.IsFlaky(),
 			}
 			if c.Lacks != "" {
-				gap.Key, gap.Parts = newKey(GapRule(), lackKey(c)), []string{gap.Key}
+				gap.Key = newKey(GapRule(), lackKey(c))
 			}
 			r.addGap(gap)
 		}
@@ -123,7 +122,7 @@ func (c Case) itemsAmong(behaviors sets.Set[string]) (items []Item) {
 	return items
 }
 
-// addGap adds a gap, or its items and parts to the gap with the same key.
+// addGap adds a gap, or its items to the gap with the same key.
 func (r *Result) addGap(gap Gap) {
 	i := slices.IndexFunc(r.Gaps, func(other Gap) bool { return other.Key == gap.Key })
 	if i < 0 {
@@ -131,7 +130,6 @@ func (r *Result) addGap(gap Gap) {
 		return
 	}
 	known := &r.Gaps[i]
-	known.Parts = append(known.Parts, gap.Parts...)
 	for _, item := range gap.Items {
 		if !slices.Contains(known.Items, item) {
 			known.Items = append(known.Items, item)

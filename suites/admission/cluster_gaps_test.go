@@ -25,18 +25,19 @@ func TestMissingAddressIsOneGap(t *testing.T) {
 	})
 }
 
-// TestOldBaselineAcceptsItsGaps has a file of v0.1.0, which gave each behavior its own gap.
-func TestOldBaselineAcceptsItsGaps(t *testing.T) {
+// TestOldBaselineOpensWhole has a file of v0.1.0, which gave each behavior its own gap. It follows the
+// step in the changelog.
+func TestOldBaselineOpensWhole(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cluster := startCluster(t, fakeapi.Options{}, nil)
 		old, path := readFile(t, "testdata/v0.1.0.baseline.yaml"), filepath.Join(t.TempDir(), "baseline.yaml")
 		check(t, os.WriteFile(path, []byte(old), 0o600))
-		cluster.expect(t, withoutAddress+" --baseline "+path, reports.VerdictPassed)
-		cluster.expect(t, withoutAddress+" --write-baseline --baseline "+path, reports.VerdictPassed)
-		if got := readFile(t, path); got != old {
-			t.Errorf("the baseline has changed:\n%s", got)
-		}
-		check(t, os.WriteFile(path, []byte(old[:strings.LastIndex(old, "- key:")]), 0o600))
 		cluster.expect(t, withoutAddress+" --baseline "+path, reports.VerdictPartial)
+		cluster.expect(t, withoutAddress+" --write-baseline --baseline "+path, reports.VerdictPassed)
+		if added, isWhole := strings.CutPrefix(readFile(t, path), old); !isWhole ||
+			!strings.HasPrefix(added, "- key: gap target hooks\n") || strings.Count(added, "- key:") != 1 {
+			t.Errorf("want the old entries and one new entry, got:\n%s", readFile(t, path))
+		}
+		cluster.expect(t, withoutAddress+" --baseline "+path, reports.VerdictPassed)
 	})
 }

@@ -151,10 +151,7 @@ func (j *job) driverOptions() driver.Options {
 	}
 }
 
-func (j *job) scope() driver.Scope {
-	static := []string{rules.ServedRule().ID, rules.TypesRule().ID, rules.ResourcesRule().ID, bindingRule().ID}
-	return driver.Scope{WouldFind: j.wouldFind, StaticRules: static}
-}
+func (j *job) scope() driver.Scope { return driver.Scope{WouldFind: j.wouldFind} }
 
 // wouldFind reports whether the run was complete enough to produce the finding with this baseline
 // key, so that its absence means that the entry is obsolete. That is not so after a failed case,

@@ -7,12 +7,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 )
 
-// scope returns what the findings depend on: the object that their key names, the cluster, the user and
-// the old manifests. A directory counts too, because kustomizations change the objects of the same files.
+// scope returns what the findings depend on: the cluster, the user and the old manifests. A directory
+// counts too, because kustomizations change the objects of the same files.
 func (o Options) scope() (s driver.Scope) {
-	for _, rule := range Rules() {
-		s.StaticRules = append(s.StaticRules, rule.ID)
-	}
 	addPaths := func(flag string, paths ...string) {
 		for _, path := range paths {
 			s.Arguments = append(s.Arguments, flag+filepath.ToSlash(filepath.Clean(path)))

@@ -18,11 +18,6 @@ func (j *job) scope() driver.Scope {
 	if j.Inputs > DefaultInputs { // a run with the default may not send the request that shows a finding
 		scope.Arguments = []string{"--inputs", strconv.Itoa(j.Inputs)}
 	}
-	for _, c := range checks() {
-		if c.Needs == check.NeedManifests {
-			scope.StaticRules = append(scope.StaticRules, c.ID)
-		}
-	}
 	return scope
 }
 

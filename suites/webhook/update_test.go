@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -56,16 +55,6 @@ func TestUpdateTable(t *testing.T) {
 	if _, err := webhook.Init(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	written := read()
-	older := regexp.MustCompile(` # init: \w+`).ReplaceAllString(written, "")
-	if err := os.WriteFile(path, []byte(older), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	update(messages, 0, map[string]int{"^added a checksum ": 3})
-	if read() != written {
-		t.Fatalf("got\n%s\nwant\n%s", read(), written)
-	}
-
 	edited := strings.NewReplacer("no banana}", "banana} # any wording", "\n", "\r\n").Replace(read())
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)

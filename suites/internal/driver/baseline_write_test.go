@@ -93,14 +93,13 @@ func TestUnchangedBaselineKeepsItsBytes(t *testing.T) {
 	}
 }
 
-func TestGapIsAcceptedWithItsCauseOrItsParts(t *testing.T) {
+func TestGapIsAcceptedWithItsCause(t *testing.T) {
 	for baseline, want := range map[string]bool{
 		"[{key: rule failure}, {key: rule warning}]": true, "[{key: rule failure}]": false,
-		"[{key: gap one}, {key: gap two}]": true, "[{key: gap one}]": false,
-		"[{key: gap one}, {key: gap two, expires: 2020-01-01}]": false,
+		"[{key: rule failure}, {key: rule warning, expires: 2020-01-01}]": false,
 	} {
 		r := newResult(reports.LevelFailure, reports.LevelWarning, reports.LevelNote)
-		r.Gaps[0].Follows, r.Gaps[0].Parts = "rule", []string{"gap one", "gap two"}
+		r.Gaps[0].Follows = "rule"
 		if got := apply(t, writeBaseline(t, baseline), false, r).Gaps[0].Accepted != ""; got != want {
 			t.Errorf("%s: the gap is accepted: %t, want %t", baseline, got, want)
 		}

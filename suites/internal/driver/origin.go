@@ -26,9 +26,6 @@ type Scope struct {
 	Arguments []string
 	// Items were tested, although the result may not list them as checked.
 	Items []reports.Item
-	// StaticRules are the ids of the rules whose findings depend only on the item that their key names
-	// after the id, and on no case or sample.
-	StaticRules []string
 }
 
 func (s Scope) wouldFind(r reports.Result, key string) bool {
@@ -93,15 +90,10 @@ type tested struct {
 	names sets.Set[string]
 	// keys has the keys that say by themselves what they are about.
 	keys sets.Set[string]
-	// staticRules is that of Scope, and itemNames has the names of the items without their kinds.
-	staticRules, itemNames sets.Set[string]
 }
 
 func (s Scope) tested(r reports.Result) tested {
-	t := tested{
-		names: sets.New(s.command(r)), keys: sets.New[string](),
-		staticRules: sets.New(s.StaticRules...), itemNames: sets.New[string](),
-	}
+	t := tested{names: sets.New(s.command(r)), keys: sets.New[string]()}
 	items := slices.Concat(r.Checked, s.Items)
 	for _, c := range r.Cases {
 		if c.Outcome.IsExecuted() {
@@ -111,7 +103,6 @@ func (s Scope) tested(r reports.Result) tested {
 	}
 	for _, item := range items {
 		t.names.Insert(item.String(), nameOf(item), nameOf(FileItem(item.Position.File)))
-		t.itemNames.Insert(item.Name)
 	}
 	for _, item := range r.Checked {
 		t.keys.Insert(reports.GapRule().ID + " " + item.String())
@@ -123,12 +114,6 @@ func (s Scope) tested(r reports.Result) tested {
 func (t tested) has(e baselineEntry) bool {
 	if len(e.Origin) > 0 {
 		return t.names.HasAll(e.Origin...)
-	}
-	words := strings.Split(e.Key, " ")
-	for end := 2; end <= len(words) && t.staticRules.Has(words[0]); end++ {
-		if t.itemNames.Has(strings.Join(words[1:end], " ")) {
-			return true
-		}
 	}
 	return t.keys.Has(e.Key)
 }

@@ -97,14 +97,11 @@ func (d Document) Entries() (entries []Entry) {
 // IsGenerated reports whether a case still has the content that Gatehouse has written.
 func (d Document) IsGenerated(e Entry) bool { return strings.Contains(string(d), e.Checksum) }
 
-// HasChecksums reports whether any case has a checksum, even one that no longer fits.
-func (d Document) HasChecksums() bool { return strings.Contains(string(d), checksumPrefix) }
-
-// WithChecksums adds its checksum to each case with a message for which isGenerated is true.
-func (d Document) WithChecksums(isGenerated func(Entry) bool) Document {
+// WithChecksums adds its checksum to each case with a message.
+func (d Document) WithChecksums() Document {
 	lines := strings.Split(string(d), "\n")
 	for _, e := range d.Entries() {
-		if e.Message != "" && isGenerated(e) && !d.IsGenerated(e) {
+		if e.Message != "" && !d.IsGenerated(e) {
 			lines[e.node.Line-1] += " " + e.Checksum
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func generated(text string) casetext.Document {
-	return casetext.Document(text).WithChecksums(func(casetext.Entry) bool { return true })
+	return casetext.Document(text).WithChecksums()
 }
 
 // TestOnlyTheMessageChanges tries each style of a text in each position, with messages that need quotes.

@@ -189,11 +189,7 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 	if !list.HasCases() {
 		return ""
 	}
-	return string(withChecksums(casetext.Document(t.header() + list.String())))
-}
-
-func withChecksums(generated casetext.Document) casetext.Document {
-	return generated.WithChecksums(func(casetext.Entry) bool { return true })
+	return string(casetext.Document(t.header() + list.String()).WithChecksums())
 }
 
 // finishedCase is a request with the results of its two runs.

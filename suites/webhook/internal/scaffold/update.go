@@ -29,7 +29,7 @@ func (t *Table) Update(
 	ctx context.Context, server *undertest.Webhook, existing casetext.Document, first, second Run,
 ) (casetext.Document, error) {
 	generated := t.finish(ctx, server, first.Draft, second.Draft)
-	updated := t.addChecksums(t.renewMessages(existing, first.Existing, second.Existing), generated)
+	updated := t.renewMessages(existing, first.Existing, second.Existing)
 	known := sets.New[string]()
 	for _, c := range slices.Concat(first.Existing, first.Others) {
 		for _, r := range c.Requests {
@@ -44,7 +44,7 @@ func (t *Table) Update(
 		return updated, nil
 	}
 	const head = "cases:\n"
-	return updated.WithCases(string(withChecksums(casetext.Document(head + added))[len(head):]))
+	return updated.WithCases(string(casetext.Document(head + added).WithChecksums()[len(head):]))
 }
 
 // renewMessages replaces the message of each generated case that fails with another one in both runs.
@@ -76,27 +76,6 @@ func messageOf(r response, field string) string {
 		return inTable(r.warning)
 	}
 	return ""
-}
-
-// addChecksums marks the cases that are exactly what init would write now, in a table that is older than
-// the checksums. In any other table, a case without a fitting checksum is a person's.
-func (t *Table) addChecksums(table casetext.Document, generated []finishedCase) casetext.Document {
-	if table.HasChecksums() {
-		return table
-	}
-	checksums := sets.New[string]()
-	for _, c := range generated {
-		for _, e := range casetext.Document("cases:\n" + t.caseOf(c.request, c.expect)).Entries() {
-			checksums.Insert(e.Checksum)
-		}
-	}
-	marked := table.WithChecksums(func(e casetext.Entry) bool { return checksums.Has(e.Checksum) })
-	for _, e := range table.Entries() {
-		if marked.IsGenerated(e) {
-			t.Remarks = append(t.Remarks, "added a checksum to "+e.Name+", which is what init would write")
-		}
-	}
-	return marked
 }
 
 // newDenials returns the text of the generated cases whose denials are not known, each with the most
