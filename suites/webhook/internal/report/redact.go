@@ -44,7 +44,9 @@ func redactResult(result *reports.Result, redactor secrets.Redactor) {
 		gap := &result.Gaps[i]
 		gap.Reason, gap.Detail = redactor.Sentence(gap.Reason), redactor.Sentence(gap.Detail)
 	}
-	subject, command := result.Subject, result.Command // they name files and webhooks, as keys do
+	// A chart must not hide our words with a Secret that has them. The first two name files and webhooks,
+	// and package footprint has redacted what the section quotes.
+	subject, command, section := result.Subject, result.Command, result.Section
 	redactor.All(result)
-	result.Subject, result.Command = subject, command
+	result.Subject, result.Command, result.Section = subject, command, section
 }
