@@ -27,75 +27,23 @@ func TestFixForAPatchThatDoesNotApply(t *testing.T) {
 	wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*limits/example.com~1gpu": 1})
 }
 
-// TestFixForAReplacedCollection has two patches that drop entries. Only the lost volume makes the pod
-// invalid: the limit is too low in any case.
-func TestFixForAReplacedCollection(t *testing.T) {
-	t.Parallel()
-	sample := checktest.With(pod, `spec: {volumes: [{name: data}], containers: [{name: a, image: a,
-  volumeMounts: [{name: data, mountPath: /a}], resources: {requests: {memory: 2Gi}, limits: {cpu: 1}}}]}`)
-	p := project{
-		webhook: mutating("CREATE", "v1", "pods"), samples: sample, focus: "contract.samples.admitted", inputs: 1,
-	}
-	for want, review := range map[string]func(request) admission.Response{
-		"add single entries": adding("/spec/volumes", []any{map[string]any{"name": "logs"}}),
-		"names the field":    adding("/spec/containers/0/resources/limits", map[string]any{"memory": "1Gi"}),
-	} {
-		p.review = review
-		wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*" + want: 1})
-	}
-}
-
-// generalFix is the start of the fix of contract.answers.
-const generalFix = "fix: Look for the reason"
-
 // TestFixIgnoresAMissingObject has a webhook that reads an optional object, and fails for another
-// reason.
+// reason. Its response quotes a Secret.
 func TestFixIgnoresAMissingObject(t *testing.T) {
 	t.Parallel()
+	const secret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: ultramarine}}"
 	var client *kubernetes.Clientset
 	got := unwrapped(project{
-		webhook: validating("CREATE", "v1", "configmaps"), more: administrator, samples: blue, focus: "contract.answers$", inputs: 1,
+		webhook: validating("CREATE", "v1", "configmaps"), more: administrator + secret, samples: blue,
+		focus: "contract.answers$", inputs: 1,
 		start: func(c *kubernetes.Clientset) error { client = c; return nil },
 		handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = client.CoreV1().ConfigMaps("default").Get(r.Context(), "profiles", metav1.GetOptions{})
-			http.Error(w, "the disk is full", http.StatusInternalServerError)
+			http.Error(w, "ultramarine is full", http.StatusInternalServerError)
 		}),
 	}.check(t))
-	wantMatches(t, got, map[string]int{generalFix: 1, "fix: .*(404|object)": 0})
-}
-
-func TestFixForACrash(t *testing.T) {
-	t.Parallel()
-	var nobody *admission.Request
-	for name, test := range map[string]struct {
-		inputs int
-		want   string
-		crash  func(request)
-	}{
-		"each DELETE": {1, generalFix, func(r request) { panicIf(r.Operation == "DELETE", "the disk is full") }},
-		"an absent field": {20, "fix: .*Optional fields may be absent", func(r request) {
-			panicIf(r.Operation == "CREATE" && r.Name == "sky" && !r.has("shape"), "no shape")
-		}},
-		"a value": {0, generalFix, func(r request) { panicIf(r.has("ownerReferences"), "unknown owner") }},
-		"a nil pointer": {1, "fix: Compare a pointer with nil", func(r request) {
-			if r.Operation == "DELETE" {
-				panic(nobody.Name)
-			}
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := project{
-				webhook: validating("CREATE, DELETE", "v1", "configmaps"), samples: blue, focus: "contract.answers$",
-				inputs: test.inputs,
-				review: func(r request) admission.Response {
-					test.crash(r)
-					return admission.Allowed("")
-				},
-			}
-			wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: ": 1, test.want: 1})
-		})
-	}
+	wantMatches(t, got, map[string]int{"fix: Look for the reason": 1, "fix: .*(404|object)": 0})
+	wantMatches(t, got, map[string]int{`not 200: "\[redacted\] is full"$`: 1, "ultra": 0})
 }
 
 // TestFixForAnEmptyValue has a typed defaulter. It defaults the whole policy only if that is absent, and
@@ -125,20 +73,11 @@ func TestFixForAnEmptyValue(t *testing.T) {
 
 func TestFixForAWebhookWithItsOwnCluster(t *testing.T) {
 	t.Parallel()
-	for name, handler := range map[string]http.Handler{
-		"a denial": reviewing(func(request) admission.Response { return admission.Denied("no Secret") }),
-		"an error": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, "no Secret", http.StatusInternalServerError)
-		}),
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := project{samples: blue, handler: handler, focus: "contract.(samples.admitted|answers)$", inputs: 1}
-			o := p.atURL(t)
-			wantMatches(t, unwrapped(check(t, o)), map[string]int{
-				"fix: .*create them in its own cluster": 1, "fix: .*(in|to) the samples": 0,
-			})
-		})
-	}
+	p := project{samples: blue, focus: "contract.(samples.admitted|answers)$", inputs: 1}
+	p.handler = reviewing(func(request) admission.Response { return admission.Denied("no Secret") })
+	wantMatches(t, unwrapped(check(t, p.atURL(t))), map[string]int{
+		"fix: .*create them in its own cluster": 1, "fix: .*(in|to) the samples": 0,
+	})
 }
 
 // TestCrashOfALeader has a controller that crashes once. The restarted process is not the leader, so

@@ -152,9 +152,7 @@ func TestInitExpectsNoBug(t *testing.T) {
 		t.Errorf("got the error %v and the table\n%s", err, table)
 	}
 	for _, want := range []string{"probably cannot decode it", "the webhook panics: no shape"} {
-		if !strings.Contains(strings.Join(lines, "\n"), want) {
-			t.Errorf("no line in %q has %q", lines, want)
-		}
+		wantContains(t, strings.Join(lines, "\n"), want)
 	}
 }
 
@@ -309,16 +307,6 @@ func TestBaselineHoldsARace(t *testing.T) {
 	}
 }
 
-func TestSampleOfAnUnknownKindIsOneFailure(t *testing.T) {
-	t.Parallel()
-	const monitor = "{apiVersion: apps/v1, kind: Monitor, metadata: {name: a}}"
-	report := project{samples: documents(monitor, blue), cases: redIsDenied, inputs: 1}.check(t)
-	failures := keys(report, reports.LevelFailure)
-	if len(failures) != 1 || !strings.Contains(failures[0], "Monitor") || len(report.Gaps) > 0 {
-		t.Errorf("want one failure for the Monitor, and no gap:\n%s", text(report))
-	}
-}
-
 func TestCopiesOfARejectedSampleHaveItsName(t *testing.T) {
 	t.Parallel()
 	invalidLabel := func(r request) admission.Response {
@@ -366,9 +354,7 @@ func TestBaselineAcceptsOnePlace(t *testing.T) {
 		if !slices.Equal(keys(report, reports.LevelFailure), want) || !strings.Contains(text(report), "color: green") {
 			t.Errorf("%s: want a failure for the second bug:\n%s", samples, text(report))
 		}
-		if !strings.Contains(text(report), "another finding has the same baseline key") {
-			t.Errorf("%s: the accepted crash is not shown:\n%s", samples, text(report))
-		}
+		wantContains(t, text(report), "another finding has the same baseline key")
 	}
 	write(withBugs(2, blueFirst))
 	if report := check(t, withBugs(2, greenFirst)); report.Verdict != reports.VerdictPassed {

@@ -234,9 +234,7 @@ func TestLateDenialFails(t *testing.T) {
 		inputs: webhook.NoInputs,
 		bug:    func(corev1.ConfigMap) { time.Sleep(1100 * time.Millisecond) },
 	}
-	if report := p.check(t); !strings.Contains(report.Cases[0].Finding().Message, "within its timeout of 1s") {
-		t.Errorf("want a case that fails for the timeout:\n%s", text(report))
-	}
+	wantContains(t, p.check(t).Cases[0].Finding().Message, "within its timeout of 1s")
 }
 
 // TestCaseRunsOnce expects opposite results of one request, which the webhook denies until its cache has the setup.
@@ -274,9 +272,7 @@ func TestSampleIsTriedWithEarlierOnes(t *testing.T) {
 	t.Parallel()
 	samples := documents(configMap("tracer", ""), configMap("web, labels: {agent: tracer}", "mine: a"))
 	p := shop(0, project{samples: samples, focus: "contract.preserves$", inputs: 1})
-	if got := keys(p.check(t), reports.LevelFailure); !strings.Contains(fmt.Sprint(got), "ConfigMap data.mine") {
-		t.Errorf("got the failures %q, want one for the lost data", got)
-	}
+	wantContains(t, fmt.Sprint(keys(p.check(t), reports.LevelFailure)), "ConfigMap data.mine")
 }
 
 func TestValidatorGetsEarlierSamples(t *testing.T) {
@@ -288,9 +284,7 @@ func TestValidatorGetsEarlierSamples(t *testing.T) {
 		samples: documents(configMap("first", ""), configMap("second", "rival: first")), focus: "contract.answers$",
 		inputs: 1,
 	})
-	if got := text(p.check(t)); !strings.Contains(got, "not unique") {
-		t.Errorf("want a failure for the panic:\n%s", got)
-	}
+	wantContains(t, text(p.check(t)), "not unique")
 }
 
 func TestDirectReviewsHaveTheirSetup(t *testing.T) {

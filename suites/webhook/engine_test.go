@@ -140,9 +140,7 @@ func TestWebhookComesWithASetup(t *testing.T) {
 				t.Fatalf("got the failures %q, want %q and no gap:\n%s", got, want, text(report))
 			}
 			section := fmt.Sprint(report.Section)
-			if !strings.Contains(section, "setup objects existed, CREATE of limitranges") {
-				t.Errorf("the section lacks the rule of the setup: %s", section)
-			}
+			wantContains(t, section, "setup objects existed, CREATE of limitranges")
 			p.focus = report.Findings[slices.IndexFunc(report.Findings, report.Fails)].Focus
 			alone := checkEngine(t, reconcile, p)
 			if !slices.Equal(keys(alone, reports.LevelFailure), want) {
@@ -156,9 +154,7 @@ func TestWebhookComesWithASample(t *testing.T) {
 	t.Parallel()
 	samples := documents(policyNamed("a"), colored("ServiceAccount", "blue"))
 	report := checkEngine(t, addsWebhook, project{samples: samples, focus: "contract.samples.admitted"})
-	if !strings.Contains(allText(report), "accounts.example.com (validating): allowed 1") {
-		t.Errorf("the second sample does not reach the webhook of the first:\n%s", text(report))
-	}
+	wantContains(t, allText(report), "accounts.example.com (validating): allowed 1")
 }
 
 func TestRuleOfEachSetupIsLinted(t *testing.T) {
@@ -173,9 +169,7 @@ func TestRuleOfEachSetupIsLinted(t *testing.T) {
 	}
 	p := project{cases: caseWith("exec") + ", " + caseWith("resize"), focus: "connect-operation|with-"}
 	report := checkEngine(t, addsSubresource, p)
-	if !strings.Contains(text(report), "the only operation of pods/exec is CONNECT") {
-		t.Errorf("want a warning for the rule of the first setup:\n%s", text(report))
-	}
+	wantContains(t, text(report), "the only operation of pods/exec is CONNECT")
 }
 
 func TestShortLivedWebhook(t *testing.T) {
@@ -228,9 +222,7 @@ func TestShortLivedWebhook(t *testing.T) {
 			report := checkEngine(t, test.reconcile, project{
 				more: forPolicies.String(), cases: redIsDenied + ", " + test.cases,
 			})
-			if section := fmt.Sprint(report.Section); !strings.Contains(section, ", CREATE of limitranges") {
-				t.Errorf("the section lacks the short-lived rule: %s", section)
-			}
+			wantContains(t, fmt.Sprint(report.Section), ", CREATE of limitranges")
 			if want := reports.Count(report.Tallies()[0].All, "webhook"); !strings.HasPrefix(report.Subject, want) {
 				t.Errorf("got the title %q, but the verdict counts %s", report.Subject, want)
 			}
@@ -274,9 +266,7 @@ func TestSetupWaitsForAKind(t *testing.T) {
 			webhook: validating("CREATE", "v1", "configmaps"),
 			cases:   blueAndRed("ConfigMap", policyNamed("a")+", "+limit), focus: focus,
 		})
-		if !strings.Contains(allText(report), want) {
-			t.Errorf("--focus %s: want %q, got:\n%s", focus, want, text(report))
-		}
+		wantContains(t, allText(report), want)
 	}
 }
 

@@ -33,3 +33,10 @@ func StartPatiently(ctx context.Context, o Options) (*Instance, error) {
 	}
 	return &Instance{stop: j.stop}, nil
 }
+
+// SelectionOf reads the files of a check, and returns what it leaves out and what its summary counts.
+func SelectionOf(o Options) (reports.Selection, reports.ItemKind, error) {
+	j := newJob(o)
+	err := j.load()
+	return j.selection(), j.unit(), err
+}

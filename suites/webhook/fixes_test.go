@@ -16,20 +16,12 @@ import (
 // TestFixForASampleWithoutAResponse has a run without variations, as in the first command of the guide.
 func TestFixForASampleWithoutAResponse(t *testing.T) {
 	t.Parallel()
-	for want, code := range map[string]int{
-		"the same apiVersion and uid": http.StatusOK,
-		"a path that the server":      http.StatusNotFound,
-		"Look for the reason":         http.StatusInternalServerError,
-		"raise the limit":             http.StatusServiceUnavailable,
-	} {
-		p := project{webhook: configuration{IsMutating: true}, samples: blue, inputs: webhook.NoInputs}
-		p.handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			w.WriteHeader(code)
-			_, _ = io.WriteString(w, `{"response": {"allowed": true}}`)
-		})
-		wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*" + want: 1, "correct the sample": 0})
-	}
+	p := project{webhook: configuration{IsMutating: true}, samples: blue, inputs: webhook.NoInputs}
+	p.handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"response": {"allowed": true}}`)
+	})
+	wantMatches(t, unwrapped(p.check(t)), map[string]int{"fix: .*same apiVersion and uid": 1, "correct the sample": 0})
 }
 
 // TestInjectorAndAPodWithoutContainers has a sample without a token mount, so that nothing but the

@@ -52,9 +52,7 @@ func TestWhatNoRequestCanMatchIsNotAGap(t *testing.T) {
 		t.Errorf("got the gaps %q, want %q", gapKeys(report), want)
 	}
 	got := fmt.Sprint(keys(report, reports.LevelWarning, reports.LevelNote))
-	if !strings.Contains(got, "connect-operation") || !strings.Contains(got, "pods/log") {
-		t.Errorf("got %s, want the warning, and a note for pods/log", got)
-	}
+	wantContains(t, got, "connect-operation", "pods/log")
 	if section := fmt.Sprint(report.Section); strings.Contains(section, "pods/") {
 		t.Errorf("the section lists what the webhook never sees: %s", section)
 	}
@@ -99,9 +97,7 @@ func TestRepeatedDenialGetsNoUpdate(t *testing.T) {
 		panicIf(r.Operation == "UPDATE" && !r.has(`"data"`), "no data")
 		return admission.Denied("never")
 	}}
-	if got := text(p.check(t)); !strings.Contains(got, "FAIL contract.answers") {
-		t.Errorf("want the crash for the update without data:\n%s", got)
-	}
+	wantContains(t, text(p.check(t)), "FAIL contract.answers")
 }
 
 func TestApplyIsLikeCreate(t *testing.T) {

@@ -325,6 +325,16 @@ func wantMatches(t *testing.T, got string, counts map[string]int) {
 	}
 }
 
+// wantContains checks that a text contains each of some parts.
+func wantContains(t *testing.T, got string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(got, part) {
+			t.Errorf("want %q in:\n%s", part, got)
+		}
+	}
+}
+
 func skipIfShort(t *testing.T, reason string) {
 	t.Helper()
 	checktest.SkipIfShort(t, reason)

@@ -72,7 +72,9 @@ func TestInjectedTemplateGetsNoNote(t *testing.T) {
 		}
 		return added("/spec/template/spec/subdomain", "agent")
 	}
-	wantMatches(t, text(p.check(t)), map[string]int{"^Deployment v1 +1 +1 +1": 1, "^NOTE": 0})
+	wantMatches(t, text(p.check(t)), map[string]int{
+		"^Deployment v1 +1 +1 +1 +0$": 1, "^Pod v1 +0 +1 +0 +0$": 1, "^NOTE": 0,
+	})
 }
 
 func TestDenialOfUnnamedPods(t *testing.T) {

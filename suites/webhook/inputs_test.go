@@ -18,31 +18,10 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // These tests have bugs that only certain generated inputs show.
-
-// TestFewerInputsAreASelection checks that a run which can miss such bugs does not look like a whole one.
-func TestFewerInputsAreASelection(t *testing.T) {
-	t.Parallel()
-	for inputs, want := range map[int]string{
-		webhook.NoInputs:          "passed: checked 1 of 1 case (a selection: --inputs 0)",
-		3:                         "passed: checked 1 of 1 webhook (a selection: --inputs 3)",
-		0:                         "passed: checked 1 of 1 webhook",
-		webhook.DefaultInputs:     "passed: checked 1 of 1 webhook",
-		webhook.DefaultInputs + 1: "passed: checked 1 of 1 webhook",
-	} {
-		t.Run(fmt.Sprint(inputs), func(t *testing.T) {
-			t.Parallel()
-			p := project{samples: blue, cases: redIsDenied, only: "samples.admitted", inputs: inputs}
-			if got := p.check(t).Summary; got != want {
-				t.Errorf("got %q, want %q", got, want)
-			}
-		})
-	}
-}
 
 // agentCRD returns the CRD of agents, with the properties of its schema and its subresources.
 func agentCRD(properties, subresources string) string {
@@ -270,9 +249,7 @@ func TestUnvariedObjectInTheManifestsIsNamed(t *testing.T) {
 		manifests: documents(agents("{type: object}", "configmaps"), installed), focus: "contract.answers", inputs: 1,
 	}
 	const want = "Gatehouse sent no sample with variations of example.com/v1 Agent default of the manifests"
-	if got := p.check(t).Statistics; !strings.Contains(fmt.Sprint(got), want) {
-		t.Errorf("got the statistics %q, want %q", got, want)
-	}
+	wantContains(t, fmt.Sprint(p.check(t).Statistics), want)
 }
 
 func TestObjectThatTheWebhookReads(t *testing.T) {

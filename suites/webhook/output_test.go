@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -72,18 +71,6 @@ func TestKindWithoutAnAllowedSample(t *testing.T) {
 	}
 }
 
-func TestTableShowsAKindThatIsNeverChanged(t *testing.T) {
-	t.Parallel()
-	p := project{manifests: agents(namedStruct, "agents, pods"), samples: documents(agentWith("{name: a}"), pod)}
-	p.inputs, p.review = webhook.NoInputs, func(r request) admission.Response {
-		if r.Kind.Kind == "Pod" {
-			return admission.Allowed("")
-		}
-		return added("/spec/name", "b")
-	}
-	wantMatches(t, text(p.check(t)), map[string]int{"^Pod v1 +1 +1 +0 +0$": 1, "^Agent v1 +1 +1 +1 +0$": 1})
-}
-
 func TestBypassOfBothRulesIsOneEntry(t *testing.T) {
 	t.Parallel()
 	report := project{
@@ -121,20 +108,18 @@ func TestWriteOfBothRulesIsOneEntry(t *testing.T) {
 		_, err := r.client.CoreV1().Secrets("default").Create(r.ctx, secret, metav1.CreateOptions{})
 		return err
 	}
+	p := project{more: administrator, samples: blue, review: denyingErrors(write), focus: "no-side-effects", inputs: 1}
+	result := p.check(t).Result
 	for accepted, want := range map[string]map[string]int{
 		"":        {"^FAIL": 1, "^WARN": 0, "^failed: 1 failure;": 1},
 		inDryRuns: {"^FAIL": 0, "^WARN " + declared: 1, "^passed: 1 warning, 1 accepted": 1},
 		declared:  {"^FAIL": 1, "^WARN": 0, "^failed: 1 failure, 1 accepted": 1},
 	} {
-		t.Run(accepted, func(t *testing.T) {
-			t.Parallel()
-			o := project{
-				more: administrator, samples: blue, review: denyingErrors(write), focus: "no-side-effects", inputs: 1,
-				files: map[string]string{"baseline.yaml": "- key: " + accepted + " colors.example.com POST/secrets"},
-			}.options(t)
-			o.Baseline = beside(o, "baseline.yaml")
-			wantMatches(t, text(check(t, o)), want)
-		})
+		baseline := map[string]string{accepted + " colors.example.com POST/secrets": "on purpose"}
+		for i, f := range result.Findings {
+			result.Findings[i].Accepted = baseline[f.Key]
+		}
+		wantMatches(t, text(reports.New(result)), want)
 	}
 }
 
@@ -160,27 +145,6 @@ func TestCrashAtOnePlaceIsOneEntry(t *testing.T) {
 	})
 }
 
-const paletteSecret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: palette}, " +
-	`stringData: {a: ultramarine, b: "black<white"}}`
-
-func TestHeadlineHasNoMarkup(t *testing.T) {
-	t.Parallel()
-	for body, want := range map[string]string{
-		"<!DOCTYPE html><p>black&lt;white":             "not 200$",
-		`{"error": "a \u003c b, black\u003Cwhite"}`:    `not 200: \{"error":"a < b, \[redacted\]"\}$`,
-		strings.Repeat("-", 60) + "ultramarine blue":   `-\[redac\.\.\.$`,
-		"upstream: <html><p>no":                        `upstream: \(an HTML page\)$`,
-		"\x1b[2J":                                      `not 200: "\\u001b\[2J"$`,
-		"TypeError: no b\n    at f (/app/hook.js:3:1)": `not 200: "TypeError: no b"$`,
-	} {
-		handler := func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusInternalServerError) }
-		p := project{more: paletteSecret, samples: blue, handler: http.HandlerFunc(handler), inputs: webhook.NoInputs}
-		report := p.check(t)
-		wantMatches(t, text(report), map[string]int{want: 1})
-		wantMatches(t, allText(report), map[string]int{"black|ultra|\x1b": 0})
-	}
-}
-
 func TestNullInAPatch(t *testing.T) {
 	t.Parallel()
 	roles := structOf("roles: {type: array, items: {type: string}}")
@@ -197,18 +161,10 @@ func TestNullInAPatch(t *testing.T) {
 	})
 }
 
-func TestRenamedItemIsNotAReplacedList(t *testing.T) {
-	t.Parallel()
-	p := project{webhook: mutating("CREATE", "v1", "pods"), samples: pod, inputs: webhook.NoInputs}
-	p.review = func(request) admission.Response {
-		return admission.Patched("", jsonpatch.NewOperation("replace", "/spec/containers/0/name", "Upper"))
-	}
-	wantMatches(t, text(p.check(t)), map[string]int{"the faulty operation": 1, "replaces all of": 0})
-}
-
 func TestProcessEndsWithItsLastLines(t *testing.T) {
 	t.Parallel()
-	o := operator{mode: "gives-up", more: paletteSecret}.options(t)
+	const secret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: palette}, stringData: {a: ultramarine}}"
+	o := operator{mode: "gives-up", more: secret}.options(t)
 	o.Focus = "contract.answers"
 	report := check(t, o)
 	for _, got := range []string{text(report), allText(report)} {

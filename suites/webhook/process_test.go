@@ -305,9 +305,7 @@ func TestProcessRunsAsItsPod(t *testing.T) {
 		t.Errorf("want no gap and no failure:\n%s", got)
 	}
 	for _, want := range []string{"/operator/certs/key.pem", "--mode=usual", "Issuer", " requests; "} {
-		if !strings.Contains(got, want) {
-			t.Errorf("the output lacks %q:\n%s", want, got)
-		}
+		wantContains(t, got, want)
 	}
 }
 
@@ -390,9 +388,7 @@ func TestProcessThatAlwaysCrashes(t *testing.T) {
 func TestFailedRestartShowsItsOutput(t *testing.T) {
 	t.Parallel()
 	got := text(check(t, operator{mode: "starts-once"}.options(t)))
-	if !strings.Contains(got, "does not start again") || !strings.Contains(got, "the lock is taken") {
-		t.Errorf("got\n%s", got)
-	}
+	wantContains(t, got, "does not start again", "the lock is taken")
 }
 
 func TestCertificateFillsAnOptionalVolume(t *testing.T) {
@@ -497,9 +493,7 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 		})
 		return register(client, configuration{Name: "first"})
 	}
-	if got := text(p.check(t)); !strings.Contains(got, "2 of 2 webhooks") {
-		t.Errorf("got\n%s", got)
-	}
+	wantContains(t, text(p.check(t)), "2 of 2 webhooks")
 }
 
 // notesCRD has a conversion webhook.
@@ -614,8 +608,6 @@ func TestShutdownWithoutAHandler(t *testing.T) {
 		o := operator{}.options(t)
 		o.Program, o.Focus, o.Inputs = append(prefix, o.Program...), "graceful-shutdown", 1
 		report := check(t, o)
-		if !strings.Contains(fmt.Sprint(keys(report, level)), "graceful-shutdown") {
-			t.Errorf("want a %s:\n%s", level, text(report))
-		}
+		wantContains(t, fmt.Sprint(keys(report, level)), "graceful-shutdown")
 	}
 }

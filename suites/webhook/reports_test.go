@@ -64,13 +64,16 @@ func TestFailedStartKeepsTheNames(t *testing.T) {
 }
 
 // denyWithCauses denies each object as prometheus-operator does. One cause repeats the message, and
-// one quotes the password of the project.
-func denyWithCauses(request) admission.Response {
+// one quotes the password of the project. The object sea gets a server error.
+func denyWithCauses(r request) admission.Response {
 	response := admission.Denied("Rules are not valid")
 	response.Result.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{
 		{Field: "data.weight", Message: "correct-horse is not a number"}, {Message: "are not valid"}, {Message: "a is empty"},
 		{Field: "data.size", Message: "not valid"},
 	}}
+	if r.Name == "sea" {
+		response.Result.Code = http.StatusInternalServerError
+	}
 	return response
 }
 
@@ -81,26 +84,17 @@ func TestCausesOfADenial(t *testing.T) {
 - {name: cause, create: red.yaml, expect: {denied: "data.weight: correct-horse is not"}}
 - {name: message, create: red.yaml, expect: {denied: Rules are}}
 - {name: other, create: red.yaml, expect: {denied: b is empty}}
+- {name: error, create: red.yaml, merge: {metadata: {name: sea}}, expect: {denied: a is empty}}
 - {name: allowed, create: red.yaml, expect: allowed}`, focus: "^test/|contract.samples.admitted"}.check(t)
 	wantMatches(t, fmt.Sprint(keys(report, reports.LevelFailure)), map[string]int{
-		"test/(cause|message)": 0, "test/other": 1, "test/allowed": 1, "contract.samples.admitted": 1,
+		"test/(cause|message)": 0, "test/other": 1, "test/error": 1, "test/allowed": 1,
+		"contract.samples.admitted": 1,
 	})
 	shown := oneLine(text(report))
 	reason := regexp.MustCompile(`Rules are not valid: a is empty; data.size: not valid; data.weight: \S+ is not a number`)
-	if strings.Contains(shown, "horse") || len(reason.FindAllString(shown, -1)) < 4 {
-		t.Errorf("want the redacted causes in each of the three failures, and as the actual text, got:\n%s", text(report))
+	if strings.Contains(shown, "horse") || len(reason.FindAllString(shown, -1)) < 5 {
+		t.Errorf("want the redacted causes in the four failures, and as the actual text, got:\n%s", text(report))
 	}
-}
-
-func TestCausesOfAServerErrorDoNotMatch(t *testing.T) {
-	t.Parallel()
-	p := project{cases: "{create: red.yaml, expect: {denied: a is empty}}", inputs: webhook.NoInputs}
-	p.review = func(r request) admission.Response {
-		response := denyWithCauses(r)
-		response.Result.Code = http.StatusInternalServerError
-		return response
-	}
-	wantMatches(t, text(p.check(t)), map[string]int{"^FAIL.* test/red": 1})
 }
 
 func TestWebhooksWithOneHandlerShareAnEntry(t *testing.T) {

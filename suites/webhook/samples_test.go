@@ -67,7 +67,7 @@ func TestSamplesOfOtherProjectsAreOneGap(t *testing.T) {
 	}
 	p := project{
 		webhook: validating("CREATE, UPDATE", "v1, named.example.org/v1", "configmaps"),
-		samples: documents(samples...), cases: redIsDenied, inputs: webhook.NoInputs,
+		samples: documents(samples...), cases: redIsDenied, inputs: 1,
 	}
 	wantMatches(t, text(p.check(t)), map[string]int{
 		"^FAIL input.valid .* (Typo|Deployment|Named) a$": 4, "^failed: 4 failures, 1 gap;": 1,

@@ -12,31 +12,37 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// TestReplacedPathsAreASelection checks that a flag cannot drop a sample of gatehouse.yaml silently.
-func TestReplacedPathsAreASelection(t *testing.T) {
+// TestSmallerRunIsASelection checks that a run with fewer inputs, or without a sample of gatehouse.yaml,
+// does not look like a whole one.
+func TestSmallerRunIsASelection(t *testing.T) {
 	o := project{samples: blue, cases: redIsDenied, files: map[string]string{
 		"more/sea.yaml": configMap("sea", ""), "more/all.yaml": "{cases: [{create: sea.yaml}]}",
 	}}.options(t)
 	t.Chdir(filepath.Dir(o.ConfigFile))
-	absolute, err := filepath.Abs("blue.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	absolute := beside(o, "blue.yaml")
 	for _, test := range []struct {
+		inputs         int
 		samples, tests []string
 		want           string
 	}{
-		{want: "(a selection: --inputs 0)"},
-		{samples: []string{absolute, "more/sea.yaml"}, tests: []string{"."}, want: "(a selection: --inputs 0)"},
-		{samples: []string{"more/sea.yaml"}, want: "(a selection: --inputs 0 without blue.yaml)"},
-		{tests: []string{"more"}, want: "(a selection: --inputs 0 without test.yaml)"},
+		{0, nil, nil, "webhook"},
+		{webhook.DefaultInputs, nil, nil, "webhook"},
+		{webhook.DefaultInputs + 1, nil, nil, "webhook"},
+		{3, nil, nil, "webhook (a selection: --inputs 3)"},
+		{webhook.NoInputs, nil, nil, "case (a selection: --inputs 0)"},
+		{webhook.NoInputs, []string{absolute, "more/sea.yaml"}, []string{"."}, "case (a selection: --inputs 0)"},
+		{webhook.NoInputs, []string{"more/sea.yaml"}, nil, "case (a selection: --inputs 0 without blue.yaml)"},
+		{webhook.NoInputs, nil, []string{"more"}, "case (a selection: --inputs 0 without test.yaml)"},
 	} {
-		o.ConfigFile, o.Samples, o.Tests, o.Inputs = "gatehouse.yaml", test.samples, test.tests, webhook.NoInputs
-		if got := check(t, o).Summary; !strings.HasSuffix(got, test.want) {
-			t.Errorf("samples %q and tests %q: got %q, want %q at its end", test.samples, test.tests, got, test.want)
+		o.ConfigFile, o.Samples, o.Tests, o.Inputs = "gatehouse.yaml", test.samples, test.tests, test.inputs
+		selection, unit, err := webhook.SelectionOf(o)
+		got := reports.New(reports.Result{Selection: selection, Unit: unit, Checked: []reports.Item{{Kind: unit}}})
+		if err != nil || got.Summary != "passed: checked 1 of 1 "+test.want {
+			t.Errorf("%+v: got %q and the error %v", test, got.Summary, err)
 		}
 	}
 }

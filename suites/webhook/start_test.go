@@ -54,13 +54,6 @@ func TestTypedProgramWinsOverTheFile(t *testing.T) {
 	wantMatches(t, fmt.Sprint(err), map[string]int{"exit status 7": 1, `--a=typed --port=\d+$`: 1})
 }
 
-func TestNoInputsIsTheOnlyNegativeNumber(t *testing.T) {
-	_, err := webhook.Check(t.Context(), webhook.Options{Inputs: -2})
-	if err == nil || !strings.Contains(err.Error(), "inputs: got -2") {
-		t.Errorf("got the error %v, want one about the inputs", err)
-	}
-}
-
 func TestServersAndHandlerOutliveTheContextOfStart(t *testing.T) {
 	t.Parallel()
 	var ofHandler context.Context
@@ -100,6 +93,7 @@ func TestNoOptionIsIgnored(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*webhook.Options){
 		"an existing cluster":  func(o *webhook.Options) { o.Target.Config = &rest.Config{} },
+		"inputs: got -2":       func(o *webhook.Options) { o.Inputs = -2 },
 		"or Program":           func(o *webhook.Options) { o.Program = []string{"true"} },
 		"--container-paths":    func(o *webhook.Options) { o.ContainerPaths = true },
 		"without SaveFindings": func(o *webhook.Options) { o.SaveFindings = false },

@@ -253,9 +253,7 @@ func TestWebhooksWithOneName(t *testing.T) {
 			}.check(t)
 			got := strings.Join(append(keys(report, reports.LevelFailure, reports.LevelWarning), gapKeys(report)...), "\n")
 			for _, want := range test.want {
-				if !strings.Contains(got, want) {
-					t.Errorf("no key has %q:\n%s", want, got)
-				}
+				wantContains(t, got, want)
 			}
 		})
 	}
@@ -285,9 +283,7 @@ func TestRunPassesACaseThatTheLastConfigurationCures(t *testing.T) {
 	o.Progress = &progress
 	webhook.Run(t, o)
 	got := progress.String()
-	if !strings.Contains(got, "found a failure: case") || !strings.Contains(got, "withdrawn: case") {
-		t.Errorf("got the progress %q, want that it withdraws the failure of the case", got)
-	}
+	wantContains(t, got, "found a failure: case", "withdrawn: case")
 }
 
 func TestSecondPassIsAnnounced(t *testing.T) {

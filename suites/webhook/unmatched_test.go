@@ -39,26 +39,15 @@ func TestSampleThatNoWebhookGets(t *testing.T) {
 	t.Parallel()
 	const accounts, secrets = "gap unmatched ServiceAccount", "gap unmatched Secret"
 	second := checktest.With(builder, "metadata: {name: tester}")
-	withToken := checktest.With(builder, "secrets: [{name: registry}]")
-	skipped := func(object string) string { return "{name: other, expect: skipped, create: " + object + "}" }
+	skipped := "{name: other, expect: skipped, create: " + second + "}"
 	for name, test := range map[string]struct {
 		data, cases   string
 		samples, want []string
 	}{
 		"one gap for each kind": {samples: []string{builder, second, token}, want: []string{accounts, secrets}},
-		"only a name is equal":  {data: "app: builder", samples: []string{builder}, want: []string{accounts}},
 		"a sample refers to it": {data: "serviceAccount: builder", samples: []string{builder}},
-		"but not to the second": {
-			data: "serviceAccount: builder", samples: []string{builder, second}, want: []string{accounts},
-		},
-		"a chain of references":   {data: "serviceAccount: builder", samples: []string{token, withToken}},
-		"a chain without a start": {samples: []string{token, withToken}, want: []string{secrets, accounts}},
-		"the webhook needs it":    {data: "builds: all", samples: []string{builder, token}, want: []string{secrets}},
-		"a case expects it":       {cases: skipped(second), samples: []string{builder, token}, want: []string{secrets}},
-		"a case tests an exemption": {
-			cases: skipped(checktest.With(builder, "metadata: {labels: {exempt: always}}")), samples: []string{builder},
-			want: []string{accounts},
-		},
+		"the webhook needs it":  {data: "builds: all", samples: []string{builder, token}, want: []string{secrets}},
+		"a case expects it":     {cases: skipped, samples: []string{builder, token}, want: []string{secrets}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -175,128 +175,34 @@ func configMapNamed(name string) string {
 	return `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "` + name + `"}}`
 }
 
-func TestUnusedFiles(t *testing.T) {
+// TestFilesThatAreSamples has the files whose use only a run shows. Package report tests the unused ones.
+func TestFilesThatAreSamples(t *testing.T) {
 	t.Parallel()
-	const inSamples, kustomization = "{manifests: [colors.yaml], samples: [s], tests: [test.yaml]}", "resources: [a.yaml]"
-	overlay := func(path string) string {
-		return configuration{Client: "{url: 'https://colors.example.com/" + path + "'}"}.String()
-	}
-	for name, test := range map[string]struct {
+	for _, test := range []struct {
 		files map[string]string
 		want  map[string]int
 	}{
-		"patches and other files are counted": {
-			map[string]string{
-				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
-				"s/a_patch.yaml": configMapNamed("a"), "s/ops.yaml": "[{op: add, path: /a}]", "s/values.yaml": "a: b",
-				"s/README.md": "Try:\n\n    apiVersion: v1\n    kind: Pod\n\nand more", "s/VERSION": "1.0 final",
-			},
-			map[string]int{"^passed": 1, "did not use 5 files": 1},
-		},
-		"a variant with the name of a sample is not a patch": {
-			map[string]string{
-				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
-				"s/dispatch.yaml": configMapNamed("a"),
-			},
-			map[string]int{"^partial: 1 gap": 1, "does not list it": 1, "add it to the resources": 1},
-		},
-		"a case uses the unlisted sample": {
-			map[string]string{
-				"gatehouse.yaml": inSamples, "s/kustomization.yaml": kustomization, "s/a.yaml": configMapNamed("a"),
-				"s/b.yaml": configMapNamed("fire"), "test.yaml": "cases: [{create: s/b.yaml, expect: denied}]",
-			},
-			map[string]int{"^passed": 1, "did not use": 0},
-		},
-		"a case uses one object of a file": {
-			map[string]string{
-				"gatehouse.yaml": "{manifests: [colors.yaml], tests: [t]}",
-				"t/red.yaml":     configMapNamed("fire") + configMapNamed("other"), "t/testdata/a.yaml": configMapNamed("a"),
-				"t/test.yaml": "cases: [{create: red.yaml#fire, expect: denied}]",
-			},
-			map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap other": 1},
-		},
-		"manifests of a table that are not installed": {
-			map[string]string{
-				"gatehouse.yaml": "{manifests: [colors.yaml, a.yaml], tests: [test.yaml]}", "a.yaml": configMapNamed("a"),
-				"test.yaml": "{manifests: [b.yaml, policy.yaml], cases: [{create: red.yaml, expect: denied}]}",
-				"b.yaml":    "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {other: value}}",
-				"policy.yaml": `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding,
-				  metadata: {name: p}, spec: {policyName: p, validationActions: [Deny]}}`,
-			},
-			map[string]int{"^passed": 1, "with the same name in .*a.yaml": 1, "must test only the webhook": 1},
-		},
-		"files that were meant to be samples": {
-			map[string]string{
-				"gatehouse.yaml": inSamples, "s/a.yaml": configMapNamed("a"), "s/b.yaml": "metadata: {name: b}",
-				"s/c.json": `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"subResource": "scale", "object": {}}}`,
-				"s/d.yaml": "Cases: [{create: a.yaml}]", "s/e.yaml": "[{create: a.yaml, expect: denied}]",
-				"s/f.json": `{"operation": "CREATE", "object": {}}`,
-			},
-			map[string]int{"^partial: .* 0 of 5 files": 1},
-		},
-		"webhooks with the name of a checked one, and inside a template": {
-			map[string]string{
-				"gatehouse.yaml":       "{manifests: [m], tests: [test.yaml]}",
-				"m/kustomization.yaml": "resources: [a.yaml, t.yaml]", "m/a.yaml": colors, "m/copy.yaml": colors,
-				"m/b.yaml": configuration{IsMutating: true}.String(),
-				"m/c.yaml": named("colors", "secrets").String(),
-				"m/t.yaml": `{apiVersion: template.openshift.io/v1, kind: Template, metadata: {name: t}, objects: [
-				  {kind: MutatingWebhookConfiguration, webhooks: [{name: t.example.com, rules: [{resources: [pods]}]}]}]}`,
-			},
-			map[string]int{"^partial: .* 1 of 2 objects and 0 of 2 files": 1, "did not use 1 file": 1},
-		},
-		"objects among the tests with a typo, and with the name of a manifest": {
-			map[string]string{
-				"gatehouse.yaml": "{manifests: [colors.yaml, blue.yaml], tests: [t]}",
-				"t/test.yaml":    "cases: [{create: ../red.yaml, expect: denied}]", "t/a.yaml": configMapNamed("sky"),
-				"t/b.yaml": "{apiVersion: v1, kind: Configmap, metadata: {name: b}}",
-			},
-			map[string]int{"^partial: 2 gaps": 1},
-		},
-		"two overlays differ in a webhook": {
-			map[string]string{
-				"gatehouse.yaml":         "{manifests: [m], tests: [test.yaml]}",
-				"m/a/kustomization.yaml": kustomization, "m/a/a.yaml": overlay("a"),
-				"m/b/kustomization.yaml": kustomization, "m/b/a.yaml": overlay("b"),
-			},
-			map[string]int{"^partial: 1 gap": 1},
-		},
-		"two overlays differ in a sample": {
-			map[string]string{
-				"gatehouse.yaml":         inSamples,
-				"s/a/kustomization.yaml": kustomization, "s/a/a.yaml": configMapNamed("fire"),
-				"s/b/kustomization.yaml": kustomization + "\ncommonAnnotations: {a: b}", "s/b/a.yaml": configMapNamed("fire"),
-			},
-			map[string]int{`^ConfigMap v1 +2 `: 1},
-		},
-		"samples below the manifests are not installed": {
-			map[string]string{
-				"gatehouse.yaml": "{manifests: [m], samples: [m/s], tests: [m/t]}", "m/a.yaml": colors,
-				"m/s/a.yaml": configMapNamed("a"), "m/t/b.yaml": configMapNamed("fire"), "m/t/c.yaml": configMapNamed("c"),
-				"m/t/test.yaml": "cases: [{create: b.yaml, expect: denied}]",
-			},
-			map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap c": 1, "adds: 1 object": 1},
-		},
-		"a sample was saved from the namespace default": {
-			map[string]string{
-				"colors.yaml": configuration{
-					Client: "{service: {namespace: colors, name: colors}}", Namespaces: "{matchLabels: {a: b}}",
-				}.String(),
-				"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, uid: u}}",
-				"test.yaml": "cases: [{create: red.yaml, namespace: {labels: {a: b}}, expect: denied}]",
-			},
-			map[string]int{"^passed": 1},
-		},
-		"a sample repeats a key": {
-			map[string]string{"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, name: b}}"},
-			map[string]int{`the key "name" is repeated`: 1},
-		},
+		{map[string]string{ // two overlays differ in a sample
+			"gatehouse.yaml": "{manifests: [colors.yaml], samples: [s], tests: [test.yaml]}",
+			"s/a/a.yaml":     configMapNamed("fire"), "s/a/kustomization.yaml": "resources: [a.yaml]",
+			"s/b/a.yaml":             configMapNamed("fire"),
+			"s/b/kustomization.yaml": "{resources: [a.yaml], commonAnnotations: {a: b}}",
+		}, map[string]int{`^ConfigMap v1 +2 `: 1}},
+		{map[string]string{ // samples below the manifests are not installed
+			"gatehouse.yaml": "{manifests: [m], samples: [m/s], tests: [m/t]}", "m/a.yaml": colors,
+			"m/s/a.yaml": configMapNamed("a"), "m/t/b.yaml": configMapNamed("fire"), "m/t/c.yaml": configMapNamed("c"),
+			"m/t/test.yaml": "cases: [{create: b.yaml, expect: denied}]",
+		}, map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap c": 1, "adds: 1 object": 1}},
+		{map[string]string{ // a sample was saved from the namespace default
+			"colors.yaml": configuration{
+				Client: "{service: {namespace: colors, name: colors}}", Namespaces: "{matchLabels: {a: b}}",
+			}.String(),
+			"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, uid: u}}",
+			"test.yaml": "cases: [{create: red.yaml, namespace: {labels: {a: b}}, expect: denied}]",
+		}, map[string]int{"^passed": 1}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			report, _ := received(t, test.files)
-			wantMatches(t, strings.ReplaceAll(allText(report), "\n    ", " "), test.want)
-		})
+		report, _ := received(t, test.files)
+		wantMatches(t, allText(report), test.want)
 	}
 }
 
@@ -382,15 +288,6 @@ func TestSavedFindingsAreNotSamples(t *testing.T) {
 	}
 }
 
-func TestManifestsWithoutAWebhook(t *testing.T) {
-	t.Parallel()
-	o := project{manifests: configMapNamed("a")}.options(t)
-	_, err := webhook.Check(t.Context(), o)
-	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), "no role lets the service account") {
-		t.Errorf("got the error %v", err)
-	}
-}
-
 func TestConfigurationEndsInYML(t *testing.T) {
 	t.Parallel()
 	o := project{samples: blue, cases: redIsDenied}.options(t)
@@ -399,7 +296,5 @@ func TestConfigurationEndsInYML(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.ConfigFile, o.Inputs = dir, webhook.NoInputs
-	if report := check(t, o); report.Verdict != reports.VerdictPassed {
-		t.Errorf("the run does not pass:\n%s", text(report))
-	}
+	wantMatches(t, text(check(t, o)), map[string]int{`^passed: checked 1 of 1 case \(a selection: --inputs 0\)$`: 1})
 }

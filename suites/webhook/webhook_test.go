@@ -108,6 +108,7 @@ func TestUselessInputIsAnError(t *testing.T) {
 	t.Parallel()
 	for want, files := range map[string]map[string]string{
 		"blue.yaml has no objects": {"blue.yaml": "# nothing"},
+		"no role lets the service": {"colors.yaml": configMap("a", "")},
 		"standard input is empty":  {"gatehouse.yaml": `manifests: ["-"]`},
 		"on which port":            {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep]}}`},
 		"dir: stat":                {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
@@ -132,9 +133,7 @@ func TestRejectedConfiguration(t *testing.T) {
 		"matchConditions":       configuration{Fields: "matchConditions: [{name: a, expression: a ==}]"}.String(),
 	} {
 		got := oneLine(text(project{manifests: manifests, focus: "contract.registration.accepted"}.check(t)))
-		if !strings.Contains(got, want) || !strings.Contains(got, "failed: 1 failure") {
-			t.Errorf("want a failure with %q, got %s", want, got)
-		}
+		wantContains(t, got, want, "failed: 1 failure")
 	}
 }
 
@@ -170,9 +169,7 @@ func TestBaseline(t *testing.T) {
 	if got := keys(both, reports.LevelFailure); len(got) != 1 || !strings.HasSuffix(got[0], " -metadata.labels") {
 		t.Errorf("want only the new bug as a failure:\n%s", text(both))
 	}
-	if fixed := text(run(nil, 0, false)); !strings.Contains(fixed, "no longer occurs: contract.answers") {
-		t.Errorf("no note names the entry that no longer occurs:\n%s", fixed)
-	}
+	wantContains(t, text(run(nil, 0, false)), "no longer occurs: contract.answers")
 	if short := text(run(nil, 1, false)); strings.Contains(short, "baseline.unused") {
 		t.Errorf("a note names an entry that was not tried:\n%s", short)
 	}

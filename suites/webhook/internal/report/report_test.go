@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
@@ -25,19 +26,35 @@ func decode[T any](t *testing.T, text string) (decoded T) {
 	return decoded
 }
 
+// textOf returns what a terminal shows for a run.
+func textOf(t *testing.T, run Run, o reports.TextOptions) string {
+	t.Helper()
+	if run.Project == nil {
+		run.Project = project.New()
+		run.Project.Config, run.Project.Manifests = &config.File{}, &installation.Installation{}
+	}
+	result := reports.Result{Unit: reports.KindWebhook}
+	Build(&result, run, &Announcer{})
+	var out strings.Builder
+	if err := output.WriteText(&out, reports.New(result), o); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
+
 // wantText checks that a regular expression matches what a terminal shows for a run, in one line.
 func wantText(t *testing.T, run Run, want string) {
 	t.Helper()
-	run.Project = project.New()
-	run.Project.Config, run.Project.Manifests = &config.File{}, &installation.Installation{}
-	var result reports.Result
-	Build(&result, run, &Announcer{})
-	var out strings.Builder
-	if err := output.WriteText(&out, reports.New(result), reports.TextOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if got := strings.Join(strings.Fields(out.String()), " "); !regexp.MustCompile(want).MatchString(got) {
-		t.Errorf("got\n%swant a match of %s", &out, want)
+	wantMatches(t, reports.OneLine(textOf(t, run, reports.TextOptions{})), map[string]int{want: 1})
+}
+
+// wantMatches checks how often each regular expression matches a text. ^ and $ match at each line.
+func wantMatches(t *testing.T, got string, counts map[string]int) {
+	t.Helper()
+	for pattern, want := range counts {
+		if n := len(regexp.MustCompile("(?m)"+pattern).FindAllString(got, -1)); n != want {
+			t.Errorf("got %d matches of %s, want %d:\n%s", n, pattern, want, got)
+		}
 	}
 }
 
@@ -88,4 +105,25 @@ func TestLongObjectIsCutAroundItsEdit(t *testing.T) {
 
 func TestRuleAloneSaysThatItReadsTheManifests(t *testing.T) {
 	wantText(t, Run{Summaries: []check.Summary{{Check: &check.Check{}}}}, "checked only the manifests")
+}
+
+func TestHeadlineHasNoMarkup(t *testing.T) {
+	secret := decode[check.Object](t, `{kind: Secret, stringData: {a: ultramarine, b: "black<white"}}`)
+	for body, want := range map[string]string{
+		"<!DOCTYPE html><p>black&lt;white":             "not 200$",
+		`{"error": "a \u003c b, black\u003Cwhite"}`:    `not 200: \{"error":"a < b, \[redacted\]"\}$`,
+		strings.Repeat("-", 60) + "ultramarine blue":   `-\[redac\.\.\.$`,
+		"upstream: <html><p>no":                        `upstream: \(an HTML page\)$`,
+		"\x1b[2J":                                      `not 200: "\\u001b\[2J"$`,
+		"TypeError: no b\n    at f (/app/hook.js:3:1)": `not 200: "TypeError: no b"$`,
+	} {
+		call := &check.Call{Webhook: &installation.Webhook{}}
+		call.Code, call.Body = 500, []byte(body+"\n")
+		run := failing(check.Input{Sample: &check.Sample{Object: check.Object{"kind": "Pod"}}}, nil)
+		f := &run.Summaries[0].Findings[0]
+		f.Result.Request, f.Result.Calls, f.Result.Broken = "POST /api/v1/pods", []*check.Call{call}, call
+		f.Webhook, f.Message, run.Redactor = call.Webhook, call.Problem(), secrets.NewRedactor(secret)
+		wantMatches(t, textOf(t, run, reports.TextOptions{}), map[string]int{want: 1})
+		wantMatches(t, textOf(t, run, reports.TextOptions{All: true}), map[string]int{"black|ultra|\x1b": 0})
+	}
 }

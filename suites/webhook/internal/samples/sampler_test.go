@@ -162,3 +162,15 @@ func TestDeniedObjectStaysInReach(t *testing.T) {
 		}
 	}
 }
+
+func TestCaseForAnExemptionExpectsNoOtherSkip(t *testing.T) {
+	const account = "{apiVersion: v1, kind: ServiceAccount, metadata: %s}"
+	sample := &check.Sample{Object: checktest.Object(t, fmt.Sprintf(account, "{name: builder}"))}
+	set := samples.Set{Written: []samples.Written{{Sample: sample}}}
+	for metadata, want := range map[string]bool{"{name: tester}": true, "{name: a, labels: {exempt: a}}": false} {
+		cases := checktest.Tables(t, "{name: a, expect: skipped, create: "+fmt.Sprintf(account, metadata)+"}").Cases
+		if got := set.IsExpectedToSkip(sample.Object, cases); got != want {
+			t.Errorf("%s: got %t, want %t", metadata, got, want)
+		}
+	}
+}
