@@ -16,6 +16,8 @@ jobs:
         stage: [lint, race, test, fakeapi, envtest] # test includes build
     steps:
     - uses: actions/checkout@v7
+      with:
+        fetch-depth: 0 # some linters see only the lines that are newer than a commit
     - id: go
       uses: actions/setup-go@v7
       with:

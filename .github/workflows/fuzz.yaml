@@ -1,4 +1,4 @@
-# Runs each fuzz target for a minute.
+# Runs each fuzz target for a minute, and looks for flaky tests.
 name: fuzz
 on:
   schedule:
@@ -19,3 +19,11 @@ jobs:
       uses: actions/upload-artifact@v7
       if: failure()
       with: {name: inputs, path: "**/testdata/fuzz"}
+  shuffled:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
+      with: {go-version-file: go.mod}
+    - run: make test-shuffled
