@@ -6,6 +6,8 @@ linters:
   settings:
     gocognit:
       min-complexity: 30
+    staticcheck: # the defaults of staticcheck itself
+      checks: [all, -QF*, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -ST1023]
   exclusions:
     presets: [std-error-handling] # such as the error of Close or of Fprintln
 issues:

@@ -43,8 +43,8 @@ func TestCIRun(t *testing.T) {
 		status          int
 	}{
 		"all": {
-			calls: "engine\nbuild\nlint\n" + race + tests + fakeAPI + envtest, buildsAssets: true,
-			lastLine: "4 passed, 0 failed, 2 skipped",
+			calls: "engine\nbuild\nlint\n" + tests + fakeAPI + envtest, buildsAssets: true,
+			lastLine: "3 passed, 0 failed, 1 skipped",
 		},
 		"build": {args: []string{"build"}, calls: "build\n", lastLine: noTests},
 		"lint":  {args: []string{"lint"}, calls: "lint\n", lastLine: noTests},

@@ -189,11 +189,11 @@ func serviceObjects(address string, ranges []net.IPNet, now metav1.Time) ([]runt
 					TargetPort: intstr.FromInt32(int32(port))}},
 			},
 		},
-		//lint:ignore SA1019 a kube-apiserver still has it
+		//nolint:staticcheck // a kube-apiserver still has it
 		&corev1.Endpoints{
 			ObjectMeta: metav1.ObjectMeta{Namespace: metadata.Namespace, Name: name,
 				Labels: map[string]string{discoveryv1.LabelSkipMirror: "true"}},
-			//lint:ignore SA1019 a kube-apiserver still has it
+			//nolint:staticcheck // a kube-apiserver still has it
 			Subsets: []corev1.EndpointSubset{{
 				Addresses: []corev1.EndpointAddress{{IP: host}},
 				Ports:     []corev1.EndpointPort{{Name: portName, Port: int32(port), Protocol: corev1.ProtocolTCP}},

@@ -99,7 +99,7 @@ func (c *Conditions) Match(ctx context.Context, in *Input) (matched bool, failed
 // lists, maps and structs a patch cannot always use. That is the known fault value-after-condition.
 func (c *Conditions) MatchBeforePatch(ctx context.Context, in *Input) (matched bool, failed string, err error) {
 	if len(c.names) > 0 && hasValueAfterCondition() {
-		//lint:ignore SA1019 The fault is that the API server sets these fields.
+		//nolint:staticcheck // The fault is that the API server sets these fields.
 		in.Attributes.VersionedObject.UseSchemalessTypeRef, in.Attributes.VersionedOldObject.UseSchemalessTypeRef =
 			true, true
 	}
