@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// These tests open files that v0.1.0 has written. Never write them again with a later version.
+// These tests open files that v0.1.0 and v0.2.0 have written. Never write them again with a later version.
 
 const exitPartial = 4
 
@@ -21,8 +21,15 @@ func oldFile(t *testing.T, name string) string {
 
 func TestOldReportsOpenWhole(t *testing.T) {
 	t.Parallel()
-	for verdict, status := range map[string]int{"passed": 0, "partial": exitPartial, "failed": exitNotConformant} {
-		old := oldFile(t, verdict+".json")
+	for file, ending := range map[string]struct {
+		verdict string
+		status  int
+	}{
+		"v0.1.0/passed.json": {"passed", 0}, "v0.1.0/partial.json": {"partial", exitPartial},
+		"v0.1.0/failed.json": {"failed", exitNotConformant},
+		"v0.2.0/passed.json": {"passed", 0}, "v0.2.0/failed.json": {"failed", exitNotConformant},
+	} {
+		old, verdict, status := readFile(t, path.Join("testdata", file)), ending.verdict, ending.status
 		c := newCheckout(t, map[string]string{"old.json": old})
 		c.expect(t, "report --from old.json --json new.json --junit junit.xml --html report.html", status, verdict+": ")
 		var want, got map[string]any
@@ -30,7 +37,7 @@ func TestOldReportsOpenWhole(t *testing.T) {
 		check(t, json.Unmarshal([]byte(readFile(t, path.Join(c.dir, "new.json"))), &got))
 		want["exitStatus"] = float64(status)
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%s (-old +new):\n%s", verdict, diff)
+			t.Errorf("%s (-old +new):\n%s", file, diff)
 		}
 	}
 }
@@ -80,4 +87,27 @@ func TestOldBaselineOfAWebhook(t *testing.T) {
 	if got := readFile(t, path.Join(c.dir, "baseline.yaml")); got != old {
 		t.Errorf("the baseline has changed:\n%s", got)
 	}
+}
+
+// TestOldProjectOfAWebhook has what v0.2.0 has written for the example: the gatehouse.yaml and the table of
+// init, the saved case of the crash, and a baseline.
+func TestOldProjectOfAWebhook(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
+	}
+	t.Setenv("SHOP_TOKEN", "madeUp7RtQw2")
+	const stored = "testdata/v0.2.0/project"
+	c := newCheckout(t, nil)
+	check(t, os.CopyFS(c.dir, os.DirFS(stored)))
+	for _, name := range []string{"webhook.py", "manifests.yaml", "large.yaml", "too-many.yaml"} {
+		c.write(t, map[string]string{name: readFile(t, "../../suites/webhook/example/"+name)})
+	}
+	c.expect(t, "webhook --focus ^test/|contract.answers$ --baseline baseline.yaml --write-baseline", 0, "passed: ")
+	if got := readFile(t, path.Join(c.dir, "baseline.yaml")); got != readFile(t, stored+"/baseline.yaml") {
+		t.Errorf("the baseline has changed:\n%s", got)
+	}
+	c.write(t, map[string]string{"webhook.py": strings.Replace(readFile(t, path.Join(c.dir, "webhook.py")),
+		"need the label", "require the label", 1)})
+	c.expect(t, "webhook init --update --inputs 1", exitNotConformant, "updated deployment-size-empty")
 }

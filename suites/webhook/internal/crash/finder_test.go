@@ -151,7 +151,7 @@ func TestWaitForAStackTrace(t *testing.T) {
 		}
 		start := time.Now()
 		if c := p.confirm(failing); len(c.StackTraces) == 0 || time.Since(start) > 2*time.Second {
-			t.Errorf("a certain crash got %q after %s, want its stack trace without a pause", c.StackTraces, time.Since(start))
+			t.Errorf("a crash got %q after %s, want a stack trace at once", c.StackTraces, time.Since(start))
 		}
 	})
 }
