@@ -178,11 +178,12 @@ func whyKept(c cases.Result, file string, table casetext.Document) string {
 	name := path.Base(c.ID)
 	head := fmt.Sprintf("FAIL %s (%s:%d)", name, file, c.Line)
 	isGenerated := func(e casetext.Entry) bool { return e.Name == name && table.IsGenerated(e) }
+	said := c.Redacted().Last().Reason()
 	switch {
 	case !c.HasOtherMessage():
 		return head + " has another outcome than it expects: " + cmp.Or(c.Finding().Message, c.Reason)
 	case slices.ContainsFunc(table.Entries(), isGenerated):
-		return head + " keeps its message, because the new one varies or has a secret value: " + c.Last().Reason()
+		return head + " keeps its message, because the new one varies or has a secret value: " + said
 	}
-	return head + " keeps its message, because it is not as init wrote it; the webhook now says: " + c.Last().Reason()
+	return head + " keeps its message, because it is not as init wrote it; the webhook now says: " + said
 }

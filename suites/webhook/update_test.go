@@ -74,14 +74,15 @@ func TestUpdateTable(t *testing.T) {
 	messages["d"] = "no fig" // a person has corrected the case, and then the webhook
 	update(messages, 0, map[string]int{"checksum": 0, "^did not change ": 1})
 
-	messages["b"], messages["c"] = "add a fruit", ""
+	messages["b"], messages["c"] = "add a fruit to https://shop:madeUp8Qw2@example.com", ""
 	own := "cases: [{name: own, create: ../blue.yaml, expect: denied}]"
 	if err := os.WriteFile(filepath.Join(o.Tests[0], "own.yaml"), []byte(own), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	update(messages, 3, map[string]int{
-		"^FAIL .* not as init wrote it; .*add a fruit$": 1, "^FAIL .*webhook.yaml:.* another outcome": 1,
-		"^FAIL own .*own.yaml:1": 1, "^found no new denial": 1, "^did not change ": 1,
+		"^FAIL .* not as init wrote it; .*add a fruit to .*redacted": 1, "madeUp": 0,
+		"^FAIL .*webhook.yaml:.* another outcome": 1,
+		"^FAIL own .*own.yaml:1":                  1, "^found no new denial": 1, "^did not change ": 1,
 	})
 
 	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return nil, errors.New("no start") }

@@ -13,8 +13,9 @@ func ForCommand(words []string, others ...string) Redactor {
 	return Redactor{}.WithCredentials(credentials...).OnlyWhole()
 }
 
-// All applies [Redactor.OwnText] to each string that a pointer leads to, such as those of a
-// *reports.Result. So a new field is redacted unless it has one of these tags:
+// All is like [Redactor.OwnText] for each string that a pointer leads to, such as those of a
+// *reports.Result, but keeps the names of objects. A new field is redacted unless it has one of
+// these tags:
 //
 //	redact:"-"          it stays, because baselines or dashboards know something by it, or it has only our words
 //	redact:"arguments"  it is a command line; see [Redactor.Arguments]
@@ -26,7 +27,9 @@ func (r Redactor) All(pointer any) { r.replaceValue(reflect.ValueOf(pointer).Ele
 func (r Redactor) redacted(value reflect.Value) (_ reflect.Value, isChanged bool) {
 	switch value.Kind() {
 	case reflect.String:
-		text := r.OwnText(value.String())
+		text := r.replace(value.String(), func(text string, start, end int) bool {
+			return isPlainName(text, start, end) || r.names.Has(text[start:end]) // as in Redactor.Object
+		})
 		return reflect.ValueOf(text).Convert(value.Type()), text != value.String()
 	case reflect.Pointer:
 		return r.redactedPointer(value)

@@ -29,7 +29,7 @@ type Redactor struct {
 	values []string // normalized and sorted
 	// plainCredentials are the values that look like a word or a name, and are not those of a Secret.
 	plainCredentials sets.Set[string]
-	// heard are the values that look like a word or a name, and that a webhook has said; see Hearing.
+	// heard are the phrases in which a webhook has said a value that OwnText keeps; see Hearing.
 	heard sets.Set[string]
 	// findsCredentials means that unknown values are redacted too, by their name or their look.
 	findsCredentials bool
@@ -130,26 +130,6 @@ func (r Redactor) ServerText(text string) string { return r.replace(text, isWord
 // table. It keeps each value that is a short lowercase name or number, such as "my-app" or "5432",
 // because such a text is likely to have it for its own reasons.
 func (r Redactor) OwnText(text string) string { return r.replace(text, isPlainName) }
-
-// Sentence is like OwnText for a sentence of Gatehouse that may quote a webhook. It also redacts the
-// short names and numbers that the webhook has said; see Hearing.
-func (r Redactor) Sentence(text string) string {
-	return r.replace(text, func(text string, start, end int) bool {
-		return isPlainName(text, start, end) && !r.heard.Has(text[start:end])
-	})
-}
-
-// Hearing returns a Redactor that knows which values a webhook has said in some texts.
-func (r Redactor) Hearing(texts ...string) Redactor {
-	for _, text := range texts {
-		for _, s := range r.find(text, isNever) {
-			if value := text[s.start:s.end]; plainName.MatchString(value) && !r.heard.Has(value) {
-				r.heard = r.heard.Union(sets.New(value))
-			}
-		}
-	}
-	return r
-}
 
 // Key is like ServerText for a part of a baseline key. It keeps the credentials that look like a
 // word or a name, because a key must not depend on the variables of a job.

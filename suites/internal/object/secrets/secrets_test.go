@@ -286,13 +286,37 @@ func TestAllCoversNewFieldsAndChangesNothingShared(t *testing.T) {
 	}
 }
 
-func TestSentenceRedactsAWordThatTheWebhookHasSaid(t *testing.T) {
-	r := NewRedactor(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "swordfish", "b": "object"}})
-	const sentence = "the webhook denies the object: swordfish is wrong"
-	if got := r.Hearing("swordfish is wrong").Sentence(sentence); got != "the webhook denies the object: [redacted] is wrong" {
-		t.Errorf("got %q", got)
+func TestSentenceRedactsOnlyWhatTheWebhookHasSaid(t *testing.T) {
+	r := NewRedactor(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "swordfish", "b": "webhook"}})
+	const own = "the webhook denies the object: "
+	for said, want := range map[string]string{
+		"swordfish is wrong":          "[redacted] is wrong",
+		"swordfish":                   "[redacted]",
+		`the webhook has "swordfish"`: `the [redacted] has "[redacted]"`,
+		"login c2hvcDpzd29yZGZpc2g=":  "login [redacted]", // shop:swordfish
+	} {
+		if got := r.Hearing(said).Sentence(own + said + "; more"); got != own+want+"; more" {
+			t.Errorf("got %q, want %q", got, own+want)
+		}
+		if got := r.Sentence(own + said); got != own+said {
+			t.Errorf("the first redactor has changed: got %q", got)
+		}
 	}
-	if got := r.Sentence(sentence); got != sentence {
-		t.Errorf("the first redactor has changed: got %q", got)
+	for i := range 1100 {
+		r = r.Hearing(fmt.Sprint("swordfish ", i))
+	}
+	if got := r.Sentence("swordfish 1099"); got != "[redacted] 1099" || r.heard.Len() > 1001 {
+		t.Errorf("got %q, and %d phrases", got, r.heard.Len())
+	}
+}
+
+func TestAllKeepsTheNamesOfObjects(t *testing.T) {
+	r := NewRedactor(
+		map[string]any{"kind": "Secret", "stringData": map[string]any{"host": "shop-db-1", "key": "madeUp8Qw2"}},
+		map[string]any{"kind": "Service", "metadata": map[string]any{"name": "shop-db-1"}})
+	text := "name: shop-db-1, key: madeUp8Qw2"
+	r.All(&text)
+	if text != "name: shop-db-1, key: [redacted]" {
+		t.Errorf("got %q", text)
 	}
 }

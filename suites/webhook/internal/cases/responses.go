@@ -28,7 +28,7 @@ func (r *Runner) responsesTo(raw *check.Result, auditID string) runner.Responses
 		for _, c := range result.Calls {
 			if c.Webhook == h {
 				changes := redaction.Changes(result.Subject(), c.Changes())
-				texts = append(texts, reports.OneLine(redactor.Sentence(describeCall(result, c, changes))))
+				texts = append(texts, describeCall(result, c, changes))
 			}
 		}
 		if !h.IsConversion {
@@ -39,8 +39,8 @@ func (r *Runner) responsesTo(raw *check.Result, auditID string) runner.Responses
 		lines = append(lines, titleOf(h)+": "+text)
 	}
 	responses.Explanation = strings.Join(lines, "\n")
-	for _, c := range result.Calls {
-		if result.Denied() && c.Denies() {
+	for _, c := range raw.Calls {
+		if raw.Denied() && c.Denies() {
 			denial := metav1.Status{Code: c.Status().Code, Message: c.TextForCases()}
 			responses.Denials = append(responses.Denials, denial)
 		}
@@ -66,7 +66,7 @@ func titleOf(h *installation.Webhook) string {
 	return fmt.Sprintf("webhook %s (configuration %s)", h.Name, h.Configuration)
 }
 
-// describeCall describes the response to a call, with its changes and its warnings.
+// describeCall returns one line about the response to a call, with its changes and its warnings.
 func describeCall(r *check.Result, c *check.Call, changes []edit.Change) string {
 	var descriptions []string
 	for _, change := range changes {
@@ -90,5 +90,5 @@ func describeCall(r *check.Result, c *check.Call, changes []edit.Change) string 
 	for _, warning := range c.Response.Warnings {
 		text += "; warning: " + warning
 	}
-	return text
+	return reports.OneLine(text)
 }

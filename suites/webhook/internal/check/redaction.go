@@ -122,8 +122,8 @@ func (x Redaction) Result(r *Result) *Result {
 	return &shown
 }
 
-// call returns a call whose bodies, error and stack traces are redacted. The decoded Request and
-// Response stay raw. c may be nil.
+// call returns a call whose bodies, messages and stack traces are redacted. The decoded Request
+// and the patch stay raw. c may be nil.
 func (x Redaction) call(c *Call) *Call {
 	if c == nil || x.calls[c] != nil {
 		return x.calls[c]
@@ -133,6 +133,11 @@ func (x Redaction) call(c *Call) *Call {
 	isSecret := c.Request != nil && c.Request.Kind.Kind == "Secret"
 	shown.Review = []byte(x.redactor.Body(string(c.Review), isSecret))
 	shown.Body = []byte(x.redactor.Body(string(c.Body), isSecret))
+	shown.Response = *c.Response.DeepCopy()
+	shown.Response.Warnings = x.redactor.Texts(c.Response.Warnings)
+	if status := shown.Response.Result; status != nil { // Reason has the causes too
+		status.Message, status.Details = x.redactor.Text(c.Reason()), nil
+	}
 	shown.Err = secrets.RedactError(c.Err, x.redactor.ServerText) // it quotes a malformed response
 	shown.Crash, shown.StackTraces = x.redactor.Text(c.Crash), c.StackTraces.Redacted(x.redactor.Text)
 	return &shown

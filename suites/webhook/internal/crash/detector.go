@@ -12,8 +12,8 @@
 // background stack trace is one that the program also prints while it receives no review, as when a
 // controller panics.
 //
-// A step takes the stack traces that are there when it ends, and a bisection finds the calls behind
-// later ones. Either way, the review is sent again to confirm that it causes them.
+// A step waits for a stack trace only after a suspicious response, and a bisection finds the calls
+// behind later ones. Either way, the review is sent again to confirm that it causes them.
 //
 // Start reading at [Detector.InspectStep], and then denial.crash.
 package crash
@@ -59,12 +59,13 @@ func NewDetector(p *project.Project, f Functions) *Detector {
 	}
 }
 
-// Await gives the program time to print a stack trace, if a response of a request suggests a crash.
-// Call it before the inspection of a request whose result cannot wait for FindLate.
+// Await gives the program time to print a stack trace, if a response of a request suggests a crash,
+// even if such a response has had none before. Call it before the inspection of a request whose result
+// cannot wait for FindLate.
 func (d *Detector) Await(ctx context.Context, r *check.Result, output func() string) {
 	suggestsCrash := func(c *check.Call) bool { return isSuspicious(r, c) }
-	if d.isProcess && slices.ContainsFunc(d.expected.needingStackTraces(r), suggestsCrash) {
-		d.stackFinder.read(ctx, output, d.stackFinder.waits.StackTrace)
+	if calls := d.expected.needingStackTraces(r); d.isProcess && slices.ContainsFunc(calls, suggestsCrash) {
+		d.stackFinder.await(ctx, calls, output)
 	}
 }
 
@@ -79,7 +80,7 @@ func (d *Detector) InspectStep(ctx context.Context, r *check.Result, output func
 	}
 	if d.isProcess {
 		calls := d.expected.needingStackTraces(r)
-		d.stackFinder.explain(ctx, r, calls, d.stackFinder.printedFor(ctx, calls, output))
+		d.stackFinder.explain(ctx, r, calls, d.stackFinder.printedFor(ctx, r, calls, output))
 	}
 	for _, c := range r.Calls {
 		d.expected.setCrash(c)
@@ -96,7 +97,7 @@ func (d *Detector) InspectCall(ctx context.Context, r *check.Result, output func
 	d.expected.setCrash(c)
 	d.findPanicOfHandler(c, output)
 	if d.isProcess && r.Circumstance == check.FromProgram && isSuspicious(r, c) && d.expected.needsStackTrace(c) {
-		seen := d.stackFinder.printedFor(ctx, r.Calls, output)
+		seen := d.stackFinder.printedFor(ctx, r, r.Calls, output)
 		d.stackFinder.keep(c, d.stackFinder.attribute(ctx, c, seen))
 		d.expected.setCrash(c)
 	}

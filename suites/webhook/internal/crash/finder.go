@@ -42,16 +42,32 @@ func isSuspicious(r *check.Result, c *check.Call) bool {
 func isCertainCrash(c *check.Call) bool { return c.Crash != "" || c.Problem() != "" }
 
 // printedFor returns the stack traces in the output since a request began. They need not belong to its
-// calls. It waits only if such a response has had a stack trace before, which a later call would get.
-func (t *stackFinder) printedFor(ctx context.Context, calls []*check.Call, output func() string) stacktrace.List {
-	expectsOne := func(c *check.Call) bool { return !isAllowed(c) && len(t.known.of(c)) > 0 }
+// calls. It waits for one if a response is likely to have one, which a later call would get otherwise.
+func (t *stackFinder) printedFor(
+	ctx context.Context, r *check.Result, calls []*check.Call, output func() string,
+) stacktrace.List {
+	expectsOne := func(c *check.Call) bool {
+		if isSuspicious(r, c) {
+			return !t.known.isSilent(c)
+		}
+		return c.Denies() && len(t.known.of(c)) > 0
+	}
 	if slices.ContainsFunc(calls, expectsOne) {
-		return t.read(ctx, output, t.waits.StackTrace)
+		return t.await(ctx, calls, output)
 	}
 	return t.read(ctx, output, 0)
 }
 
-func isAllowed(c *check.Call) bool { return c.Response.Allowed && !isCertainCrash(c) }
+// await waits for a stack trace. If none comes, it remembers the responses of the calls as silent.
+func (t *stackFinder) await(ctx context.Context, calls []*check.Call, output func() string) stacktrace.List {
+	seen := t.read(ctx, output, t.waits.StackTrace)
+	if len(seen) == 0 {
+		for _, c := range calls {
+			t.known.add(c, nil, 0)
+		}
+	}
+	return seen
+}
 
 // explain gives the stack traces in seen to those calls of a request that cause them, and finds out
 // whether the others are background. No step may be in progress.
@@ -74,16 +90,19 @@ func (t *stackFinder) explain(ctx context.Context, r *check.Result, calls []*che
 		}
 	}
 	t.listen(ctx, rest.Except(t.known.background()), 1)
+	if len(t.known.unexplained(rest)) > 0 { // an earlier response may have caused them
+		t.known.forgetSilence()
+	}
 }
 
 // blame sets the stack traces that a call causes. seen are the candidates. No step may be in progress.
 //
-// It listens before a new stack trace alone makes a call a crash, even if it has listened for that one
-// before: a controller that fails for one object is silent once the object is gone.
+// A certain crash with one stack trace needs no pause. Otherwise blame listens for each new one, even
+// again: a controller that fails for one object is silent once the object is gone.
 func (t *stackFinder) blame(ctx context.Context, c *check.Call, seen stacktrace.List) {
 	found := t.attribute(ctx, c, seen)
 	t.listen(ctx, found.unprompted, 1)
-	if !isCertainCrash(c) {
+	if !isCertainCrash(c) || len(found.own) > 1 {
 		t.listen(ctx, t.known.unexplained(found.own), maxPauses)
 		t.listen(ctx, found.own, 1) // a certain crash may have got them without a pause
 	}
@@ -137,7 +156,8 @@ func (t *stackFinder) attribute(ctx context.Context, c *check.Call, seen stacktr
 // isUsual reports whether some stack traces need no proof, because they have come with the response of a
 // call before. That is not enough for the responses that often come without one.
 func (t *stackFinder) isUsual(c *check.Call, seen stacktrace.List) bool {
-	return !c.HasServerError() && !isAllowed(c) && len(seen.Except(t.known.of(c))) == 0
+	needsProof := c.HasServerError() || (c.Response.Allowed && !isCertainCrash(c))
+	return !needsProof && len(seen.Except(t.known.of(c))) == 0
 }
 
 // printsSoon is a cheap test for whether the program prints a stack trace for the review of a call.

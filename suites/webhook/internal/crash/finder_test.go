@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
 
 // The tests in this file use the fake clock of package synctest.
@@ -139,18 +140,21 @@ func TestWaitForAStackTrace(t *testing.T) {
 			send(review)
 			return time.Since(start) >= project.DefaultWaits().StackTrace
 		}
-		if isLong(p.confirm, allowed) || isLong(p.send, deliberate) {
-			t.Error("a step waits, although no such response has had a stack trace")
+		if isLong(p.confirm, allowed) || !isLong(p.send, deliberate) || isLong(p.send, deliberate) {
+			t.Error("want a long wait only for the first denial")
 		}
 		if !isLong(p.confirm, deliberate) {
 			t.Error("a confirmation does not wait fully")
 		}
-		p.confirm(crashing)
+		p.send(crashing)
+		time.Sleep(79 * time.Millisecond) // so that its stack trace comes during the next step
+		p.send(allowed)
 		if !isLong(p.send, deliberate) {
-			t.Error("a step does not wait, although such a response has had a stack trace")
+			t.Error("a late stack trace does not restore the long wait")
 		}
+		p.confirm(crashing)
 		start := time.Now()
-		if c := p.confirm(failing); len(c.StackTraces) == 0 || time.Since(start) > 2*time.Second {
+		if c := p.send(failing); len(c.StackTraces) == 0 || time.Since(start) > 2*time.Second {
 			t.Errorf("a crash got %q after %s, want a stack trace at once", c.StackTraces, time.Since(start))
 		}
 	})
@@ -174,6 +178,20 @@ func TestControllerStartsToPanicDuringACrash(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestGoodConversionDoesNotWait covers responses that look alike: a conversion has no field allowed.
+func TestGoodConversionDoesNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSlowLogger(t, 0)
+		c := &check.Call{Webhook: &installation.Webhook{IsConversion: true}, Request: &admissionv1.AdmissionRequest{}}
+		p.detector.stackFinder.known.add(c, stacktrace.Find(stackTrace("conversion")), 0)
+		start := time.Now()
+		p.inspect(&check.Result{Code: http.StatusOK, Calls: []*check.Call{c}}, p.output.Follow())
+		if took := time.Since(start); took > 0 {
+			t.Errorf("the step took %s", took)
+		}
+	})
 }
 
 func TestStackTraceInALongLog(t *testing.T) {

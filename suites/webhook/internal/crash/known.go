@@ -2,6 +2,7 @@ package crash
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -31,7 +32,8 @@ func responseOf(c *check.Call) response {
 // concurrent use. The zero value knows nothing.
 type knownStackTraces struct {
 	mu sync.Mutex
-	// byResponse holds the stack traces that came with each kind of response.
+	// byResponse holds the stack traces that came with each kind of response. An empty list means
+	// that none came in time.
 	byResponse map[response]stacktrace.List
 	// unprompted are the background stack traces: those printed while the program received no
 	// review.
@@ -61,6 +63,20 @@ func (k *knownStackTraces) attributed() (all stacktrace.List) {
 		all = all.With(own...)
 	}
 	return all
+}
+
+// isSilent reports whether no stack trace has come for the response of a call, although a step has waited.
+func (k *knownStackTraces) isSilent(c *check.Call) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	own, isKnown := k.byResponse[responseOf(c)]
+	return isKnown && len(own) == 0
+}
+
+func (k *knownStackTraces) forgetSilence() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	maps.DeleteFunc(k.byResponse, func(_ response, own stacktrace.List) bool { return len(own) == 0 })
 }
 
 // add records the stack traces of a call, and how long after its response they came.

@@ -209,8 +209,7 @@ func (s *searcher) findVariance(r *request) {
 
 // failureOf returns why a request has failed, for a remark.
 func (s *searcher) failureOf(r *check.Result) string {
-	redactor := s.webhook.Redactor()
-	return redactor.Sentence(check.NewRedaction(redactor).Result(r).Failure())
+	return check.NewRedaction(s.webhook.Redactor()).Result(r).Failure()
 }
 
 // maxCases is the largest number of cases for a kind. People must read each of them.

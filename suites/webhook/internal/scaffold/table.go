@@ -211,11 +211,11 @@ func (t *Table) finish(ctx context.Context, server *undertest.Webhook, first, se
 		case cmp.Or(a.problem, b.problem, r.problem) != "":
 			c.remark = "is left out: " + cmp.Or(a.problem, b.problem, r.problem)
 		case r.Verb == check.Delete && a.Denied() && a.Denial.IsBadRequest():
-			c.remark = "is left out, because the webhook probably cannot decode it (code 400): " + a.redactedReason
+			c.remark = "is left out, because the webhook probably cannot decode it (code 400): " + a.shownReason
 		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
 			c.remark = "is left out, because its outcome differed between two runs"
 		case a.Denied() && r.isForSample:
-			c.remark = "is a sample, but it is denied: " + cmp.Or(a.reason, a.redactedReason)
+			c.remark = "is a sample, but it is denied: " + cmp.Or(a.reason, a.shownReason)
 			c.expect = expectation(ctx, server, r, a, b)
 		default:
 			c.expect = expectation(ctx, server, r, a, b)
@@ -232,14 +232,15 @@ type response struct {
 	// reason is the message of a webhook's denial, and warning is one of its warnings. Each is
 	// empty if it contains the value of a Secret.
 	reason, warning string
-	// redactedReason is the message of a denial, for remarks.
-	redactedReason string
+	// shownReason is the redacted message of a denial, for remarks.
+	shownReason string
 	// problem says why no case should expect the result, or is "".
 	problem string
 }
 
 func responseOf(c cases.Result) response {
-	a := response{Result: *c.Redacted().Last(), redactedReason: c.Redactor.Text(c.Last().Reason())}
+	shown := c.Redacted().Last()
+	a := response{Result: *c.Last(), shownReason: shown.Reason()}
 	if (!a.Denied() && a.Code/100 != 2) || c.Outcome == reports.Error {
 		a.problem = cmp.Or(c.Finding().Message, c.Reason)
 		return a
@@ -251,11 +252,11 @@ func responseOf(c cases.Result) response {
 		_ = utiljson.Unmarshal([]byte(names.Replace(string(data))), o)
 	}
 	for _, call := range a.Calls {
-		if call == a.Denial && c.Redactor.Text(call.Reason()) == call.Reason() {
+		if call == a.Denial && call.Reason() == a.shownReason {
 			a.reason = names.Replace(call.TextForCases())
 		}
 		for _, warning := range call.Response.Warnings {
-			if slices.Contains(a.Warnings, warning) {
+			if slices.Contains(shown.Warnings, warning) {
 				a.warning = max(a.warning, names.Replace(warning)) // the calls are in any order
 			}
 		}

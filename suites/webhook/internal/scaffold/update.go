@@ -96,7 +96,7 @@ func (t *Table) newDenials(table casetext.Document, generated []finishedCase, kn
 		case c.expect == nil:
 			t.Remarks = append(t.Remarks, c.name+" "+c.remark)
 		case c.response.Denied():
-			add(c, ", which is denied: "+c.response.redactedReason)
+			add(c, ", which is denied: "+c.response.shownReason)
 			if next := i + 1; next < len(generated) && generated[next].isNeighbor && generated[next].expect != nil {
 				add(generated[next], ", the most similar request that is allowed")
 			}

@@ -25,8 +25,9 @@ func (s *Sender) fill(r *check.Result, request string, response *client.Response
 	if status.Details != nil {
 		r.Causes = status.Details.Causes
 	}
-	for _, cause := range r.Causes { // they quote what a webhook may have written
-		s.project.Hear(cause.Message)
+	isValidation := slices.ContainsFunc(r.Causes, func(c metav1.StatusCause) bool { return c.Type != "" })
+	if r.IsChanged() || (r.HasReached() && !isValidation) { // the API server may quote a webhook or its patch
+		s.project.Hear(r.Message)
 	}
 }
 

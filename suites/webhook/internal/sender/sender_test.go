@@ -32,7 +32,7 @@ func TestSend(t *testing.T) {
 			t.Errorf("the checks do not see the raw reason: %s", r.Reason())
 		}
 		r = check.NewRedaction(w.Redactor()).Result(r)
-		texts := fmt.Sprintf("%s %s %s %s %s", r.Message, w.Redactor().Sentence(r.Reason()), r.Output, r.Calls[0].Review,
+		texts := fmt.Sprintf("%s %s %s %s %s", r.Message, r.Reason(), r.Output, r.Calls[0].Review,
 			r.Calls[0].Body)
 		if strings.Contains(texts, checktest.Password) {
 			t.Errorf("%s: the password is in %s", name, texts)
