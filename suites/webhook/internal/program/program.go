@@ -33,8 +33,7 @@ import (
 type Object = edit.Object
 
 // Program is the server of the webhooks under test, together with the proxy through which it
-// reaches the API server. The zero value is a
-// program that has not started.
+// reaches the API server. The zero value is a program that has not started.
 type Program struct {
 	project   *project.Project
 	api       *apiclient.Client

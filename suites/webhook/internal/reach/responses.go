@@ -28,8 +28,8 @@ const (
 	Generated
 )
 
-// Responses collects what each webhook denied and changed during a run. The number
-// of entries is limited.
+// Responses collects what each webhook denied and changed during a run. The number of entries is
+// limited.
 type Responses map[*installation.Webhook]*responses
 
 type responses struct {
