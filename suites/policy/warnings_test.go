@@ -169,7 +169,7 @@ func TestBaseline(t *testing.T) {
 	dir := writeFiles(t, map[string]string{
 		"manifest.yaml": version(bug.manifest, false),
 		"test.yaml":     "cases: [{name: a, create: " + bug.good + "}]",
-		"baseline":      "- key: policy.types p gone\n",
+		"baseline":      "- key: policy.types p gone\n  origin: [gatehouse policy test, policy p]\n",
 	})
 	options := policy.Options{Paths: []string{dir}, Bind: true,
 		Reporting: reports.Reporting{Strict: true, Baseline: filepath.Join(dir, "baseline")}}

@@ -17,9 +17,9 @@ import (
 
 func TestOutputIsRedacted(t *testing.T) {
 	w := start(t, checktest.ConfigMaps)
-	output := w.Program.Follow()
-	w.Send(t.Context(), check.Creation(checktest.ConfigMap("crash")))
-	if got := output(); !strings.Contains(got, "panic") || strings.Contains(got, checktest.Password) {
+	r := w.Send(t.Context(), check.Creation(checktest.ConfigMap("crash")))
+	got := check.NewRedaction(w.Redactor()).Result(r).Output
+	if !strings.Contains(got, "panic") || strings.Contains(got, checktest.Password) {
 		t.Errorf("got the output %q, want a panic without the password", got)
 	}
 }
