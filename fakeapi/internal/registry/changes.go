@@ -37,10 +37,12 @@ func (r *Registry) Changed(ctx context.Context, change store.Change) {
 	switch object := change.Object.(type) {
 	case *apiextensions.CustomResourceDefinition:
 		r.serveCRD(object.Name)
+		r.announceKinds()
 	case *apiregistration.APIService:
 		r.custom.mu.Lock()
 		r.custom.changes, r.custom.served = r.custom.changes+1, nil // discovery has changed
 		r.custom.mu.Unlock()
+		r.announceKinds()
 	}
 	if change.Type == watch.Deleted {
 		r.mu.Lock()
@@ -48,6 +50,17 @@ func (r *Registry) Changed(ctx context.Context, change store.Change) {
 		r.mu.Unlock()
 	}
 	r.hooks.Changed(ctx, change)
+}
+
+// KindsChanged returns a channel for one receiver, which gets a value after discovery has changed. A watch
+// of CRDs is too early for that: discovery lists a new group only when it also has its APIService.
+func (r *Registry) KindsChanged() <-chan struct{} { return r.kindsChanged }
+
+func (r *Registry) announceKinds() {
+	select {
+	case r.kindsChanged <- struct{}{}:
+	default: // the receiver has not handled the last change yet
+	}
 }
 
 // Controlled returns the stored objects that built-in controllers work on, in their internal

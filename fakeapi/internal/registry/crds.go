@@ -101,12 +101,4 @@ func (r *Registry) serveCRD(name string) {
 		served, _ = r.newServedCRD(stored) // fails only if it was stored without validation
 	}
 	r.custom.set(r, name, served)
-	select {
-	case r.kindsChanged <- struct{}{}:
-	default: // the receiver has not handled the last change yet
-	}
 }
-
-// KindsChanged returns a channel for one receiver, which gets a value after discovery shows the
-// change of a CRD. A watch is too early for that: its event comes before the kind is served.
-func (r *Registry) KindsChanged() <-chan struct{} { return r.kindsChanged }
