@@ -12,8 +12,8 @@
 // background stack trace is one that the program also prints while it receives no review, as when a
 // controller panics.
 //
-// A step waits for a stack trace only after a suspicious response, and a bisection finds the calls
-// behind later ones. Either way, the review is sent again to confirm that it causes them.
+// A step waits for a stack trace only if its response is likely to have one, and a bisection finds the
+// calls behind later ones. Either way, the review is sent again to confirm that it causes them.
 //
 // Start reading at [Detector.InspectStep], and then denial.crash.
 package crash
