@@ -75,6 +75,7 @@ func (v Verdict) ExitStatus() int {
 // New computes the verdict of a result and returns the report. It sorts the findings and the rules.
 func New(r Result) Report {
 	r.Start, r.End = r.Start.UTC().Round(0), r.End.UTC().Round(0)
+	r.Duration = max(r.End.Sub(r.Start), 0)
 	r.Findings = worstFirst(r.Findings)
 	r.Rules = slices.SortedFunc(slices.Values(r.Rules), func(a, b Rule) int { return cmp.Compare(a.ID, b.ID) })
 	verdict := verdictOf(r)

@@ -253,6 +253,36 @@ func TestCaseRunsOnce(t *testing.T) {
 	}
 }
 
+// TestChangedAnswerIsInTheOutput has a program that lists ConfigMaps, and whose first answer for red.yaml is wrong.
+func TestChangedAnswerIsInTheOutput(t *testing.T) {
+	t.Parallel()
+	for expect, want := range map[string]string{
+		"allowed":           "the case test/second passed only after a wait for caches",
+		"{denied: not red}": "set cacheWait: 1s",
+	} {
+		var hasAnswered atomic.Bool
+		isAllowed := expect == "allowed"
+		report := project{
+			cases:  "{name: first, create: blue.yaml}, {name: second, create: red.yaml, expect: " + expect + "}",
+			inputs: webhook.NoInputs, focus: "test/",
+			start: func(client *kubernetes.Clientset) error {
+				_, err := client.CoreV1().ConfigMaps("").List(t.Context(), metav1.ListOptions{})
+				return err
+			},
+			review: func(r request) admission.Response {
+				return admission.ValidationResponse(!r.has(`"red"`) || hasAnswered.Swap(true) == isAllowed, "not red")
+			},
+		}.check(t)
+		wantContains(t, oneLine(text(report)), want)
+		if (report.Verdict == reports.Passed) != isAllowed {
+			t.Errorf("%s: got the verdict %s", expect, report.Verdict)
+		}
+		if report.Duration <= 0 || report.Waited["caches"] <= 0 {
+			t.Errorf("got the duration %s and the waits %v", report.Duration, report.Waited)
+		}
+	}
+}
+
 // TestSetupReplacesLeftovers has a program that brings back the setup of the first case, as a late controller does.
 func TestSetupReplacesLeftovers(t *testing.T) {
 	t.Parallel()

@@ -78,7 +78,7 @@ func (j *job) describeSession(s *Session, dir string) error {
 // awaitControllers lets the controllers start before a review can reach a breakpoint. A manager of
 // controller-runtime exits if that takes two minutes.
 func (j *job) awaitControllers(ctx context.Context) {
-	j.webhook.Waits.For(project.ForStart).Sleep(ctx, j.webhook.Waits.Caches)
+	j.webhook.Waits.For(project.ForStart).Sleep(ctx, j.webhook.Waits.Work())
 }
 
 // suitsDebugging reports whether a check neither stops the program nor measures its time.

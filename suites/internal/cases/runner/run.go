@@ -45,6 +45,9 @@ func recoverAs(err *error) {
 
 // run is the state of one running case. It is not safe for concurrent use.
 type run struct {
+	// hasNamespace means that the namespace was created before the run.
+	hasNamespace bool
+
 	runner   *Runner
 	dialect  dialect
 	c        *format.LoadedCase
@@ -112,8 +115,10 @@ type lastRequest struct {
 }
 
 // newRun returns the state for one run of a case. The caller must set the field dialect.
-func newRun(s *Runner, c *format.LoadedCase) *run {
-	name := uniqueName(c.ID)
+func newRun(s *Runner, c *format.LoadedCase) *run { return newNamedRun(s, c, uniqueName(c.ID)) }
+
+// newNamedRun is like newRun, with a value for ${case}.
+func newNamedRun(s *Runner, c *format.LoadedCase, name string) *run {
 	left := &leftovers{namespace: name + "-ns", caseName: name, onChange: func(all []string) {
 		if s.OnLeftovers != nil {
 			s.OnLeftovers(c.ID, all)
@@ -148,8 +153,10 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 	r.left.set(nil)
-	if err := r.runner.createNamespace(ctx, r.vars.Namespace, namespace); err != nil {
-		return err
+	if !r.hasNamespace {
+		if err := r.runner.createNamespace(ctx, r.vars.Namespace, namespace); err != nil {
+			return err
+		}
 	}
 	if err := r.openWebhookServers(ctx); err != nil {
 		return err

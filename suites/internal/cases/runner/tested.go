@@ -28,6 +28,11 @@ type Tested interface {
 	// before each step that sends a request. changed is the API path of the existing object that the
 	// step is about, or "".
 	WaitForCaches(_ context.Context, changed string, _ format.Expect)
+	// NoteNamespaceWrite is called after the case has created its namespace, or has labeled another.
+	NoteNamespaceWrite()
+	// HoldWrites keeps the webhook's controllers from writing the object at a path until the next Send has
+	// returned. An update without a resourceVersion reads one first, and must not conflict.
+	HoldWrites(path string)
 	// StoreRaw calls store, which writes an object directly to the store of the API server. caseName
 	// is as in [Request.Case].
 	StoreRaw(_ context.Context, caseName string, _ client.Resource, _ format.Object, store func() error) error

@@ -28,6 +28,26 @@ type UserTables struct {
 	// Tested is set if the cases test a user's webhooks. Their requests then go through it, and the
 	// cases must run one at a time.
 	Tested Tested
+
+	// prepared has the names for the next runs of some cases, by their ids. Their namespaces exist.
+	prepared map[string]string
+}
+
+// Prepare creates the namespaces for the next runs of some cases, so that a webhook's cache gets them all
+// at once. It leaves out those with labels or annotations, which could change the result of another case.
+func (t *UserTables) Prepare(ctx context.Context, all []*format.LoadedCase) {
+	if t.prepared == nil {
+		t.prepared = map[string]string{}
+	}
+	for _, c := range all {
+		vars := newRun(t.Runner, c).vars
+		settings, err := c.ResolveNamespace(vars)
+		isPlain := err == nil && len(settings.Labels)+len(settings.Annotations) == 0
+		// After an error, the case tries again, and reports it.
+		if isPlain && t.prepared[c.ID] == "" && t.createNamespace(ctx, vars.Namespace, settings) == nil {
+			t.prepared[c.ID] = vars.Case
+		}
+	}
 }
 
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
@@ -87,8 +107,12 @@ type userCase struct {
 }
 
 func (t *UserTables) newCase(c *format.LoadedCase) *userCase {
-	u := &userCase{tables: t, run: newRun(t.Runner, c), undoLabels: map[string]*client.Request{}}
-	u.run.dialect = u
+	name, isPrepared := t.prepared[c.ID]
+	delete(t.prepared, c.ID)
+	u := &userCase{
+		tables: t, run: newNamedRun(t.Runner, c, cmp.Or(name, uniqueName(c.ID))), undoLabels: map[string]*client.Request{},
+	}
+	u.run.dialect, u.run.hasNamespace = u, isPrepared
 	if t.Tested != nil {
 		u.run.journal.redactor = t.Tested.Redactor
 	}
@@ -97,6 +121,9 @@ func (t *UserTables) newCase(c *format.LoadedCase) *userCase {
 
 func (u *userCase) beforeSetup(ctx context.Context, namespace format.Namespace) error {
 	u.namespace = namespace
+	if !u.run.hasNamespace {
+		u.noteNamespaceWrite()
+	}
 	return cmp.Or(u.addDefaultObjects(ctx, usedNamespaces(u.run.c, u.run.vars)...), u.labelNamespaces(ctx))
 }
 
@@ -142,7 +169,11 @@ func (u *userCase) prepare(ctx context.Context, step format.Step) (*action, erro
 		if step.Create != nil && step.Subresource == "" {
 			u.tables.Tested.AwaitKind(ctx, step.Create)
 		}
-		u.tables.Tested.WaitForCaches(ctx, u.changedBy(ctx, step), step.Expect)
+		changed := u.changedBy(ctx, step)
+		u.tables.Tested.WaitForCaches(ctx, changed, step.Expect)
+		if step.Update != nil && step.Update.Unstructured().GetResourceVersion() == "" {
+			u.tables.Tested.HoldWrites(changed)
+		}
 	}
 	if err := adaptLikeKubectl(ctx, u.tables.client, &step, u.run.vars.Namespace); err != nil {
 		return nil, err

@@ -123,8 +123,15 @@ func (u *userCase) labelNamespaces(ctx context.Context) error {
 			u.undoLabels[path] = cluster.MergePatch(path, undoPatch(u.namespace, before))
 		}
 		r.effects.pending.Insert(corev1.Resource("namespaces"))
+		u.noteNamespaceWrite()
 	}
 	return nil
+}
+
+func (u *userCase) noteNamespaceWrite() {
+	if u.tables.Tested != nil {
+		u.tables.Tested.NoteNamespaceWrite()
+	}
 }
 
 // hasNamespaceSettings reports whether a user's case has labels or annotations for its namespace.

@@ -2,12 +2,14 @@ package cases
 
 import (
 	"context"
+	"maps"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
 )
@@ -39,6 +41,8 @@ func idOf(path string) objectID {
 // ownWrites is what a run of a case knows about its writes.
 type ownWrites struct {
 	last map[objectID]lastWrite
+	// namespaces is empty unless the case has created or labeled one. Usually, Prepare has created its own.
+	namespaces program.Writes
 	// history describes all of them.
 	history history
 	// isEntangled means that a step has followed the write of another object, or that the case has
@@ -85,8 +89,7 @@ func (c *caseRun) waitForOthers(ctx context.Context, changed objectID) {
 		r.program.WaitForCaches(ctx)
 		return
 	}
-	namespaces := corev1.Resource("namespaces") // each case has a new one
-	others[namespaces] = r.api.LastWrite(func(resource schema.GroupResource) bool { return resource == namespaces })
+	maps.Copy(others, c.own.namespaces)
 	for resource, at := range r.undone {
 		if at.After(others[resource]) {
 			others[resource] = at
@@ -96,8 +99,16 @@ func (c *caseRun) waitForOthers(ctx context.Context, changed objectID) {
 	c.result.isHurried = c.result.isHurried || r.program.MayLag()
 }
 
+// NoteNamespaceWrite implements runner.Tested.
+func (c *caseRun) NoteNamespaceWrite() {
+	c.own.namespaces = program.Writes{corev1.Resource("namespaces"): c.runner.project.Waits.Clock.Now()}
+}
+
 // noteCleanup makes later cases wait for the cleanup of this one, if they could depend on it.
 func (c *caseRun) noteCleanup() {
+	for resource := range c.own.namespaces {
+		c.runner.undone[resource] = c.runner.project.Waits.Clock.Now()
+	}
 	if !c.own.isEntangled && len(c.originals) == 0 {
 		return
 	}
@@ -106,26 +117,45 @@ func (c *caseRun) noteCleanup() {
 	}
 }
 
-// runCase runs a case. If it fails without the full wait, it must pass many times with that wait. A check
-// spends that time only once, because all later waits are full ones.
+// runCase runs a case, and runs it again with the full wait if it has failed without. A pass then counts
+// only if the failure was a denial that a stale cache explains.
 func (r *Runner) runCase(ctx context.Context, c *format.LoadedCase) Result {
-	const passes = 20 // so that a flaky failure rarely looks like a slow cache
-	result := r.runCaseOnce(ctx, c, quick)
-	if result.Outcome != reports.Fail || !result.isHurried || result.Last().HasLastingFailure() {
-		return result
+	first := r.runCaseOnce(ctx, c, quick)
+	if first.Outcome != reports.Fail || !first.isHurried || first.Last().HasLastingFailure() {
+		return first
 	}
-	first := result
-	for range passes {
-		result = r.runCaseOnce(ctx, c, patient)
-		switch {
-		case result.Outcome == reports.Fail:
-			return result
-		case result.Outcome != reports.Pass:
-			return first
+	later := r.runCaseOnce(ctx, c, patient)
+	denial := liftedDenial(first, later)
+	for passes := 1; denial != nil && later.Outcome == reports.Pass && passes < check.Proofs; passes++ {
+		later = r.runCaseOnce(ctx, c, patient)
+	}
+	switch {
+	case later.Outcome == reports.Fail:
+		return later
+	case later.Outcome != reports.Pass:
+		return first
+	case denial != nil:
+		later.StaleDenial = denial.Reason()
+	default:
+		later.Gap = reports.Gap{
+			Reason: "the case failed, and passed when it ran again after a wait: " + first.Finding().Message,
+			Fix: "If the webhook reads a cache, set cacheWait: 1s in gatehouse.yaml, so that each request waits for " +
+				"it. Otherwise, the first answer shows a bug.",
+			IsSporadic: true,
 		}
 	}
 	r.program.NoteSlowness("the case " + c.ID)
-	return result
+	return later
+}
+
+// liftedDenial returns the request at which a run has failed, if a webhook denied it on purpose, and
+// allowed it in a later run. Otherwise, it returns nil.
+func liftedDenial(failed, later Result) *check.Result {
+	last := len(failed.sent) - 1
+	if last < 0 || last >= len(later.sent) || !failed.sent[last].IsDeliberate() || !later.sent[last].Allowed() {
+		return nil
+	}
+	return failed.sent[last]
 }
 
 // RerunHurried repeats the cases that passed without the full wait, if the program has turned out to be

@@ -3,6 +3,7 @@ package cases_test
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // TestStepWaitsForASilentController has a controller that labels a ConfigMap after it has worked on it
@@ -69,5 +71,33 @@ func TestStepWaitsForASilentController(t *testing.T) {
 		if got := w.Cases.Run(t.Context(), loaded); got.Outcome != want {
 			t.Errorf("%s: got the outcome %s, want %s", loaded.ID, got.Outcome, want)
 		}
+	}
+}
+
+// TestUpdateDoesNotConflict has a controller that writes the object of each UPDATE while the webhook reviews it,
+// unless its writes are held.
+func TestUpdateDoesNotConflict(t *testing.T) {
+	t.Parallel()
+	manifests := checktest.Configuration{Rules: checktest.Rule("UPDATE", "v1", "configmaps")}.String()
+	p := checktest.NewProject(t, manifests+checktest.Administrator)
+	object := configMap("a")
+	p.Tables = checktest.Tables(t, "{name: a, setup: ["+object+"], update: "+checktest.With(object, "{data: {a: b}}")+"}")
+	var w *undertest.Webhook
+	var hasWritten atomic.Bool
+	p.Handler = checktest.Caching(func(ctx context.Context, _ admission.Request) admission.Response {
+		if proxy := w.Program.Proxy(); !proxy.IsHoldingWrites("configmaps") && !hasWritten.Swap(true) {
+			patch, controller := []byte(`{"data": {"by": "controller"}}`), checktest.Client(proxy.RESTConfig())
+			if _, err := controller.Patch(ctx, "a", types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+				t.Error(err)
+			}
+		}
+		return admission.Allowed("")
+	})
+	w = checktest.Start(t, p)
+	if got := w.Cases.Run(t.Context(), w.Tables.Cases[0]); summaryOf(got) != string(reports.Pass) {
+		t.Errorf("got a %s: %v", summaryOf(got), got.Failures)
+	}
+	if w.Program.Proxy().IsHoldingWrites("configmaps") {
+		t.Error("the writes are still held")
 	}
 }

@@ -40,6 +40,8 @@ type caseRun struct {
 	otherWebhook *installation.Webhook
 	// resume turns the webhooks on again after Undo.
 	resume func()
+	// release ends the hold of HoldWrites.
+	release func()
 }
 
 func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
@@ -49,6 +51,7 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 	namespace, _ := loaded.ResolveNamespace(format.Vars{}) // Run reports the error
 	c.own.history = history(fmt.Sprintln(namespace))
 	c.result.Case = c.runner.tables.Run(ctx, loaded)
+	c.release()
 	c.resume()
 	c.noteCleanup()
 	for i := range c.result.Failures {
@@ -77,6 +80,14 @@ func (c *caseRun) StoreRaw(
 	c.noteWrite(path, write)
 	c.created = append(c.created, object)
 	return nil
+}
+
+// HoldWrites implements runner.Tested.
+func (c *caseRun) HoldWrites(path string) {
+	c.release()
+	var limit func()
+	limit, c.release = c.runner.program.HoldWrites(idOf(path).resource.Resource)
+	limit()
 }
 
 func (c *caseRun) AwaitKind(ctx context.Context, object format.Object) {
@@ -123,7 +134,9 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			got = c.runner.sender.SendForCase(ctx, r, &request.Request)
 		}
 	}
+	c.release()
 	cleanUp(got)
+	c.result.sent = append(c.result.sent, r)
 	if request.Stores && got.Succeeded() {
 		c.noteWrite(cmp.Or(request.Object, request.Path), write)
 	}
@@ -171,6 +184,7 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 // Undo removes the objects that the case created, and restores those that it changed. Until resume is
 // called, no webhook can block the deletion of the case's namespace.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
+	c.release()
 	isUnknown := func(object Object) bool { return c.runner.api.ResourceOf(object) == nil } // deleted with its CRD
 	hasSideEffects := slices.ContainsFunc(c.runner.project.Manifests.Webhooks, (*installation.Webhook).HasSideEffects)
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {

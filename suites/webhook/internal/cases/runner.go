@@ -98,9 +98,15 @@ func (l caseLog) writes() (all []expectedWrite) {
 	return all
 }
 
-// Run runs a case, or returns its result if it already ran. A case gets no second attempt under the
-// same conditions: if the response depends on timing, two cases with opposite expectations could then
-// both pass. Only RerunOutdated and RerunHurried replace a result.
+// Prepare creates the namespaces of the cases that are about to run, so that one wait serves them all.
+func (r *Runner) Prepare(ctx context.Context, all []*format.LoadedCase) {
+	if len(all) > 1 && len(r.log) == 0 && r.program.LacksServer().Reason == "" {
+		r.tables.Prepare(ctx, all)
+	}
+}
+
+// Run runs a case, or returns its result if it already ran. Only RerunOutdated and RerunHurried replace
+// a result.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
 		generation := r.registration.AwaitLasting(ctx)
@@ -197,7 +203,9 @@ func afterRerun(first, second Result) Result {
 	}
 	switch {
 	case failed.Outcome != reports.Fail:
-		second.Gap = first.Gap
+		if first.Gap.Reason != "" {
+			second.Gap = first.Gap
+		}
 		return second
 	case failed.Last().HasLastingFailure(), !passed.Outcome.IsExecuted():
 		return failed
@@ -231,6 +239,8 @@ type Result struct {
 
 	// isHurried means that a step was sent before the full wait for the caches had passed.
 	isHurried bool
+	// sent are the requests of the setup and of the steps.
+	sent []*check.Result
 	// writes are the allowed create and update requests of the case. They are set only if it
 	// passed.
 	writes []expectedWrite
@@ -249,7 +259,8 @@ func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) 
 	if r.program.LastCachedWrite().After(r.endedAt) { // the installation or the checks have written objects
 		r.program.WaitForCaches(ctx)
 	}
-	run := &caseRun{runner: r, pace: p, own: ownWrites{last: map[objectID]lastWrite{}}, resume: func() {}}
+	own := ownWrites{last: map[objectID]lastWrite{}}
+	run := &caseRun{runner: r, pace: p, own: own, resume: func() {}, release: func() {}}
 	result := run.run(ctx, c)
 	r.endedAt = r.project.Waits.Clock.Now()
 	for _, lost := range []error{container.ErrLost, deploy.ErrKilled} {

@@ -21,7 +21,9 @@ type CaseResult struct {
 	Gap reports.Gap
 	// IsSporadic means that the case has failed, but passed when it ran again.
 	IsSporadic bool
-	// Redactor knows the values of the run in which the case was sent. Requests and Gap are raw.
+	// StaleDenial is the reason of a denial that a stale cache explains, or "". The case has passed since.
+	StaleDenial string
+	// Redactor knows the values of the run in which the case was sent. The texts above are raw.
 	Redactor secrets.Redactor
 }
 

@@ -343,15 +343,17 @@ func TestBatchIsDivided(t *testing.T) {
 }
 
 func TestEachSampleGetsAbsentFields(t *testing.T) {
-	withField := map[*check.Sample]bool{}
-	c := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
-		if has(p.Object(), "f99") {
-			withField[p.Sample] = true
+	withField, tested := sets.New[string](), wide()
+	tested.denies = func(object check.Object) bool {
+		if has(object, "f99") {
+			withField.Insert(edit.NameOf(object))
 		}
-		return check.Passed()
-	}}
-	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{sample(), sample()}, Inputs: 30}
-	if _, _, err := check.Run(t.Context(), wide(), o); err != nil || len(withField) != 2 {
+		return false
+	}
+	second := sample()
+	second.Object = edit.With(second.Object, "b", "metadata", "name")
+	o := check.Options{Checks: []*check.Check{allows()}, Samples: []*check.Sample{sample(), second}, Inputs: 30}
+	if _, _, err := check.Run(t.Context(), tested, o); err != nil || len(withField) != 2 {
 		t.Errorf("got the error %v, and the field in %d samples, want 2", err, len(withField))
 	}
 }

@@ -121,6 +121,11 @@ func (r *Result) SortedMutated() Object { return edit.SortAdded(r.Sent, r.Mutate
 // Denied reports whether a webhook has denied the request on purpose.
 func (r *Result) Denied() bool { return r.Denial != nil }
 
+// IsDeliberate is like Denied, but is false for a status of 500 or more, which a stack trace may follow.
+func (r *Result) IsDeliberate() bool {
+	return r.Denied() && r.Denial.Status().Code < http.StatusInternalServerError
+}
+
 // Rejected reports whether the API server itself has rejected the request.
 func (r *Result) Rejected() bool {
 	return r.Code != 0 && !r.Allowed() && !r.Denied() && r.Broken == nil

@@ -10,9 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
 // Options say what a run does.
@@ -122,6 +120,13 @@ func (r *run) newAttempt() *attempt {
 	}
 }
 
+// newVariation returns an attempt that builds on the one for the unedited sample.
+func (r *run) newVariation(ofSample *attempt) *attempt {
+	a := r.newAttempt()
+	a.ofSample, a.brokenForSample, a.hanging = ofSample.results, ofSample.broken, ofSample.hanging.Clone()
+	return a
+}
+
 func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 	return &Pass{UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a}
 }
@@ -137,7 +142,8 @@ func (r *run) runnable(scopes ...Scope) []*Check {
 func (r *run) runInputs() {
 	checks := r.runnable(Samples, Inputs)
 	ofSample := map[*Sample]*attempt{}
-	for i, s := range r.Samples {
+	samples := slices.Concat(GroupBySetup(r.Samples, func(*Sample) bool { return true })...) // a new setup costs a wait
+	for i, s := range samples {
 		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
 		ofSample[s] = r.newAttempt()
 		for _, c := range checks {
@@ -151,7 +157,7 @@ func (r *run) runInputs() {
 	}
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
 	inputs := slices.Clone(r.ExtraInputs)
-	for i, s := range r.Samples {
+	for i, s := range samples {
 		r.progress(fmt.Sprintf("planning variations: %d of %d samples", i, len(r.Samples)))
 		limit := r.Inputs
 		if s.IsGenerated() && generated > 1 {
@@ -160,13 +166,20 @@ func (r *run) runInputs() {
 		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
 		r.readRecordedCalls()
 	}
-	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
+	tried, known := coverage{fields: map[*Resource]sets.Set[string]{}}, effects{}
 	for i, in := range inputs {
 		if r.err() != nil {
 			return
 		}
 		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
-		if last := r.runVariation(checks, in, ofSample[in.Sample]); !r.OmitsStatistics {
+		last := r.newPass(checks[0], in, r.newVariation(ofSample[in.Sample]))
+		if i >= len(r.ExtraInputs) && r.repeatsEffect(last, known) {
+			tried.repeated++
+		} else {
+			last = r.runVariation(checks, in, ofSample[in.Sample])
+			known.add(in, last)
+		}
+		if !r.OmitsStatistics {
 			tried.add(last)
 		}
 	}
@@ -182,8 +195,7 @@ const maxFindingsInBatch = 5
 // show. So after a finding, the batch runs again without the edits that triggered it.
 func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
 	for bugs := 0; ; bugs++ {
-		a, rest := r.newAttempt(), slices.Clone(in.Edits)
-		a.ofSample, a.brokenForSample, a.hanging = ofSample.results, ofSample.broken, ofSample.hanging.Clone()
+		a, rest := r.newVariation(ofSample), slices.Clone(in.Edits)
 		for _, c := range checks {
 			if c.Scope != Samples && len(a.broken) == 0 { // a crash is reported once
 				r.evaluate(c, in, a)
@@ -237,47 +249,4 @@ func (r *run) needsCurrentCaches(a *attempt) bool {
 	isUnchecked := func(outcome part) bool { return outcome.state == notChecked }
 	return slices.ContainsFunc(a.findings, isNew) ||
 		slices.ContainsFunc(slices.Collect(maps.Values(a.states)), isUnchecked)
-}
-
-// coverage counts what the variations have tried.
-type coverage struct {
-	valid, crashed int
-	// onlyCreated counts the valid variations that were not updated or deleted; see
-	// [Pass.RepeatsDenial].
-	onlyCreated int
-	fields      map[*Resource]sets.Set[string]
-}
-
-func (c *coverage) add(p *Pass) {
-	switch created := p.Created(); {
-	case created.Code == 0 || len(p.broken) > 0:
-		c.crashed++
-	case !created.Rejected() && !created.IsWaived():
-		c.valid++
-		if p.RepeatsDenial() {
-			c.onlyCreated++
-		}
-		r := p.ResourceOf(created.Body)
-		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))
-	}
-}
-
-func (c *coverage) statistics(tested UnderTest) []string {
-	tried, all := 0, 0
-	for r, fields := range c.fields {
-		tried += len(fields)
-		all += len(generate.Fields(tested.SchemaOf(r.Empty()), nil))
-	}
-	statistics := []string{
-		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
-	}
-	if c.onlyCreated > 0 {
-		statistics = append(statistics, "Gatehouse sent no updates or deletions for "+
-			reports.Count(c.onlyCreated, "variation")+
-			" with the same denial as the generated object")
-	}
-	if c.crashed > 0 {
-		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid response")
-	}
-	return statistics
 }

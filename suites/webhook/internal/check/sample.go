@@ -102,6 +102,7 @@ func (s *Sample) Complete(step Step) Step {
 	if step.Namespaces == nil {
 		step.Namespaces = s.Namespaces
 	}
+	step.NeedsSetup = s.Source == Denied && len(step.Setup)+len(step.Namespaces) > 0
 	return step
 }
 

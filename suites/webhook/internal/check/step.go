@@ -56,6 +56,9 @@ type Step struct {
 	// AwaitsInformers adds waits, so that the webhook's informers see the stored objects before the
 	// request, and its log output arrives before the result is returned.
 	AwaitsInformers bool `json:"-"`
+	// NeedsSetup means that the request may have to be denied because of its setup. A cache that lacks
+	// the setup would allow it, so it gets the full wait.
+	NeedsSetup bool `json:"-"`
 }
 
 // Verb is the type of a request.
@@ -98,6 +101,10 @@ const (
 	// setup.
 	AfterCaches
 )
+
+// Proofs is how often a denied request must be allowed with current caches, before the denial is put
+// down to a stale cache.
+const Proofs = 6
 
 // Webhooks is a selection of the webhooks under test.
 type Webhooks int
@@ -172,8 +179,8 @@ func AsWritten(object Object) Object {
 	return edits.Apply(object)
 }
 
-// MadeUpFinalizer is a finalizer that no controller removes.
-const MadeUpFinalizer = "example.com/first"
+// MadeUpFinalizer and SecondFinalizer are finalizers that no controller removes.
+const MadeUpFinalizer, SecondFinalizer = "example.com/first", "example.com/second"
 
 // FinalizersOf returns metadata.finalizers.
 func FinalizersOf(object Object) []string {

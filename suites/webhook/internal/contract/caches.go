@@ -91,7 +91,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 		return check.NotApplicable("no allowed sample needs a new object")
 	}
 	waits, release := p.webhook.Waits.For(project.ForCaches), p.webhook.Program.Proxy().HoldEvents()
-	defer waits.Clock.AfterFunc(waits.Caches, release).Stop() // some webhooks wait for their informers
+	defer waits.Clock.AfterFunc(waits.Work(), release).Stop() // some webhooks wait for their informers
 	var early []*check.Result
 	for _, step := range steps {
 		step.Timing = check.Early
@@ -132,7 +132,7 @@ func lastingChanges(p *pass, early, later *check.Result) []edit.Change {
 	if len(changes) == 0 {
 		return nil
 	}
-	p.webhook.Waits.For(project.ForCaches).Sleep(p.Context(), p.webhook.Waits.Caches)
+	p.webhook.Waits.For(project.ForCaches).Sleep(p.Context(), p.webhook.Waits.Work())
 	varying, _ := properties.Varying(changes, func() ([]edit.Change, bool) {
 		repeated := p.DoUnobserved(later.Step)
 		return p.Diff(later.SortedMutated(), repeated.SortedMutated()), repeated.Allowed()

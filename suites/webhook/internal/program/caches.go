@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -120,4 +121,16 @@ func (p *Program) Slowness() string {
 		return "cacheWait is set"
 	}
 	return p.pace.slowness
+}
+
+// HoldWrites keeps the program from writing a resource until release is called. Call limit before a
+// request: the hold then also ends after a while, because a webhook may wait for such a write.
+func (p *Program) HoldWrites(resource string) (limit, release func()) {
+	resume := sync.OnceFunc(p.proxy.HoldWrites(resource))
+	stopTimer := func() bool { return false }
+	limit = func() { stopTimer = p.project.Waits.Clock.AfterFunc(p.project.Waits.HeldWrite, resume).Stop }
+	return limit, func() {
+		stopTimer()
+		resume()
+	}
 }

@@ -23,6 +23,15 @@ const (
 	ForReactions   Purpose = "the program to react"
 )
 
+// ID returns the key of a purpose in report.json.
+func (p Purpose) ID() string {
+	return map[Purpose]string{
+		ForStart: "start", ForShutdown: "shutdown", ForCaches: "caches", ForControllers: "controllers",
+		ForStackTraces: "stackTraces", ForSideEffects: "sideEffects", ForWebhooks: "webhooks",
+		ForCertificate: "certificate", ForResponses: "responses", ForReactions: "reactions",
+	}[p]
+}
+
 // Spent is the time that a run has spent waiting. While waits overlap, only the first counts. It is
 // safe for concurrent use.
 type Spent struct {

@@ -39,8 +39,7 @@ type Waits struct {
 	Issuer time.Duration
 	// Rotation is the time that the process gets to serve a renewed certificate.
 	Rotation time.Duration
-	// Caches is the time that the informers of the process get to see a write. Checks for stale
-	// caches delay watch events by the same time.
+	// Caches is the time that the informers of the process get to see a write.
 	Caches time.Duration
 	// HeldWrite is the time that the process gets to answer a review while one of its writes is held
 	// back. After that, the response counts as waiting for the write.
@@ -71,7 +70,7 @@ func DefaultWaits() Waits {
 		Rules:      10 * time.Second,
 		Issuer:     5 * time.Second,
 		Rotation:   DefaultRotation,
-		Caches:     config.MinCacheWait,
+		Caches:     config.DefaultCacheWait,
 		HeldWrite:  2 * time.Second,
 		HeldReview: 8 * time.Second,
 		Shutdown:   time.Second,
@@ -81,6 +80,10 @@ func DefaultWaits() Waits {
 
 // DefaultRotation is the default of Waits.Rotation.
 const DefaultRotation = 15 * time.Second
+
+// Work is like Caches, for a wait that covers more than the delay of a cache. A short cacheWait does not
+// shorten it.
+func (w Waits) Work() time.Duration { return max(w.Caches, config.DefaultCacheWait) }
 
 // Sleep waits for some time, or until ctx is done.
 func (w Waits) Sleep(ctx context.Context, d time.Duration) {

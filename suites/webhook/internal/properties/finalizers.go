@@ -21,7 +21,7 @@ func finalizing(p *check.Pass, old object) check.Step {
 		finalizers := edit.Path{"metadata", "finalizers"}
 		step.Old = edit.Edits{
 			{Op: edit.Append, Path: finalizers, Value: check.MadeUpFinalizer},
-			{Op: edit.Append, Path: finalizers, Value: "example.com/second"},
+			{Op: edit.Append, Path: finalizers, Value: check.SecondFinalizer},
 		}.Apply(old)
 	}
 	return step

@@ -1,10 +1,10 @@
 package properties
 
 import (
-	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -46,7 +46,7 @@ func withoutReferences(p *check.Pass) check.Outcome {
 		if len(samples[0].Setup) == 0 {
 			return check.NotApplicable("the sample has no setup")
 		}
-		outcome := check.Each(samples, func(s *check.Sample) check.Outcome { return removeLast(p, s) })
+		outcome := removeLast(p, samples)
 		varySetup(p, samples)
 		return outcome
 	})
@@ -96,65 +96,89 @@ func asAdmitted(p *check.Pass, creation check.Step) object {
 	return r.Stored()
 }
 
-// removeLast checks that a stored sample can still be finalized and deleted after its setup objects
-// are gone. A setup object stays if the webhook protects it from deletion while the sample exists.
-func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
-	setup, old := s.Setup, p.Do(s.Creation()).Stored()
-	deletion := s.Complete(Deleting(old))
-	if afterCaches(p, deletion).Denied() {
-		return check.NotApplicable("the object cannot be deleted")
-	}
-	var removals []check.Step // the steps that are allowed while the setup exists
-	for _, step := range []check.Step{s.Complete(finalizing(p, old)), deletion} {
-		if r := afterCaches(p, step); r.Allowed() && len(r.Calls) > 0 {
-			removals = append(removals, r.Step)
-		}
-	}
-	if removals == nil {
-		return check.Join()
-	}
-	var deletable []object
-	for i, other := range setup {
-		step := Deleting(other)
-		step.Setup, step.Namespaces = append(slices.Delete(slices.Clone(setup), i, i+1), old), s.Namespaces
-		if !p.Matches(p.ResourceOf(other), "", "DELETE") || !p.DoUnobserved(step).Denied() {
-			deletable = append(deletable, other)
-		}
-	}
-	if deletable == nil {
-		return check.Passed()
-	}
-	return check.Each(removals, func(removal check.Step) check.Outcome {
-		return removeWithoutEachKind(p, s, removal, deletable)
-	})
+// removal is a step that removes a sample, and is allowed while its setup exists.
+type removal struct {
+	sample *check.Sample
+	step   check.Step
+	// deletable are the objects of the setup that users can delete first, by their kinds.
+	deletable map[string][]object
+	// harmless are the deletable objects of the kinds without which the step is still allowed.
+	harmless [][]object
 }
 
-// removeWithoutEachKind sends a step that removes the sample s, while the deletable objects of one
-// kind are gone from its setup. So one missing object hides no other. The kinds that are harmless
-// alone are then left out together, because a webhook may need only one of them.
-func removeWithoutEachKind(p *check.Pass, s *check.Sample, removal check.Step, deletable []object) check.Outcome {
-	byKind := map[string][]object{}
-	for _, other := range deletable {
-		r := p.ResourceOf(other)
-		kind := schema.GroupKind{Group: r.Group, Kind: r.Kind}.String()
-		byKind[kind] = append(byKind[kind], other)
-	}
-	var outcome check.Outcome
-	var harmless [][]object
-	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
-		step := removal.Named(removal.ID+"-without-"+kind, removal.Title+", after each "+kind+" was deleted")
-		alone := removeWithout(p, s, step, byKind[kind], "if each "+kind+" in its setup is deleted first")
-		if !alone.HasFailed() {
-			harmless = append(harmless, byKind[kind])
+// removeLast checks that stored samples can still be finalized and deleted after their common setup is
+// gone. Each of its loops has the setups outside and the samples inside, because a new setup costs a wait.
+func removeLast(p *check.Pass, samples []*check.Sample) check.Outcome {
+	var removals []*removal
+	outcome := check.Each(samples, func(s *check.Sample) check.Outcome {
+		old := p.Do(s.Creation()).Stored()
+		deletion := s.Complete(Deleting(old))
+		if afterCaches(p, deletion).Denied() {
+			return check.NotApplicable("the object cannot be deleted")
 		}
-		outcome = check.Join(outcome, alone)
+		for _, step := range []check.Step{s.Complete(finalizing(p, old)), deletion} {
+			if r := afterCaches(p, step); r.Allowed() && len(r.Calls) > 0 {
+				removals = append(removals, &removal{sample: s, step: r.Step})
+			}
+		}
+		return check.Join()
+	})
+	deletable := map[*check.Sample]map[string][]object{}
+	for _, r := range removals {
+		if deletable[r.sample] == nil {
+			deletable[r.sample] = deletableBefore(p, r.sample)
+		}
+		if r.deletable = deletable[r.sample]; len(r.deletable) == 0 {
+			outcome = check.Join(outcome, check.Passed())
+		}
 	}
-	if len(harmless) < 2 {
-		return outcome
+	return check.Join(outcome, removeWithoutEachKind(p, removals))
+}
+
+// deletableBefore returns the objects in the setup of a sample, by their kinds, without those that the
+// webhook protects from deletion while the sample exists.
+func deletableBefore(p *check.Pass, s *check.Sample) map[string][]object {
+	byKind, old := map[string][]object{}, p.Do(s.Creation()).Stored()
+	for i, other := range s.Setup {
+		step, r := Deleting(other), p.ResourceOf(other)
+		step.Setup, step.Namespaces = append(slices.Delete(slices.Clone(s.Setup), i, i+1), old), s.Namespaces
+		if !p.Matches(r, "", "DELETE") || !p.DoUnobserved(step).Denied() {
+			kind := schema.GroupKind{Group: r.Group, Kind: r.Kind}.String()
+			byKind[kind] = append(byKind[kind], other)
+		}
 	}
-	step := removal.Named(removal.ID+"-without-setup", removal.Title+", after the setup was deleted")
-	together := removeWithout(p, s, step, slices.Concat(harmless...), "if the objects of its setup are deleted first")
-	return check.Join(outcome, together)
+	return byKind
+}
+
+// removeWithoutEachKind sends removals while the deletable objects of one kind are gone from the setup. So
+// one missing object hides no other. The kinds that are harmless alone are then left out together, because
+// a webhook may need only one of them.
+func removeWithoutEachKind(p *check.Pass, removals []*removal) (outcome check.Outcome) {
+	kinds := sets.New[string]()
+	for _, r := range removals {
+		kinds = kinds.Union(sets.KeySet(r.deletable))
+	}
+	for _, kind := range sets.List(kinds) {
+		for _, r := range removals {
+			gone := r.deletable[kind]
+			if gone == nil {
+				continue
+			}
+			step := r.step.Named(r.step.ID+"-without-"+kind, r.step.Title+", after each "+kind+" was deleted")
+			alone := removeWithout(p, r.sample, step, gone, "if each "+kind+" in its setup is deleted first")
+			if !alone.HasFailed() {
+				r.harmless = append(r.harmless, gone)
+			}
+			outcome = check.Join(outcome, alone)
+		}
+	}
+	return check.Join(outcome, check.Each(removals, func(r *removal) check.Outcome {
+		if len(r.harmless) < 2 {
+			return check.Join()
+		}
+		step := r.step.Named(r.step.ID+"-without-setup", r.step.Title+", after the setup was deleted")
+		return removeWithout(p, r.sample, step, slices.Concat(r.harmless...), "if the objects of its setup are deleted first")
+	}))
 }
 
 // removeWithout sends a step that removes the sample s, while some objects of its setup are gone.

@@ -49,7 +49,12 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 	b.noteSideEffects(result)
 	b.noteDebugging(result)
 	b.describe(result)
-	result.Waits = waitsLine(b.Project.Waits.Spent.ByPurpose(), time.Since(result.Start), b.Program.Slowness)
+	spent := b.Project.Waits.Spent.ByPurpose()
+	result.Waited = map[string]time.Duration{}
+	for purpose, d := range spent {
+		result.Waited[purpose.ID()] = d
+	}
+	result.Waits = waitsLine(spent, time.Since(result.Start), b.Program.Slowness)
 	if b.Program.HasStarted { // otherwise, the notes can say why the program did not start
 		markNotesAboutRun(result.Findings)
 	}

@@ -8,8 +8,8 @@ import (
 // Rules returns the rules that belong to no check.
 func Rules() []reports.Rule {
 	return []reports.Rule{
-		podRule(), raceRule(), storedRule(), orderRule(), stackTracesRule(), remoteRule(), check.InputsRule(),
-		check.CallsRule(),
+		podRule(), raceRule(), storedRule(), orderRule(), stackTracesRule(), remoteRule(), cacheRule(),
+		check.InputsRule(), check.CallsRule(),
 	}
 }
 
@@ -45,6 +45,16 @@ func raceRule() reports.Rule {
 		Statement: "Gatehouse can reproduce each finding.",
 		Effect: "A wrong response that does not occur again is a gap, unless the webhook's process has changed " +
 			"the object in the meantime. This note shows the request.",
+	}
+}
+
+func cacheRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.slow-cache", Level: reports.LevelNote, Source: "suites/webhook/RUNNING.md#waits",
+		Statement: "A case gets the same answer right after a write as it does later.",
+		Effect:    "A request that follows a change at once can be denied, and succeed when it is sent again.",
+		Fix: "Nothing, if the webhook reads a cache: cacheWait: 1s in gatehouse.yaml then spares the repetitions. " +
+			"Otherwise, the first answer shows a bug.",
 	}
 }
 

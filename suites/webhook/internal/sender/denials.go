@@ -3,7 +3,6 @@ package sender
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"reflect"
 	"slices"
 	"time"
@@ -42,8 +41,8 @@ func reasonOf(denied *check.Result) string {
 // seen the step's setup objects.
 func (s *Sender) repeatWhileCachesFill(ctx context.Context, first *check.Result) *check.Result {
 	r := s.repeatWhileDenied(ctx, first, func() bool { return s.mayLackSetup(first.Step) })
-	if first.Denied() && r.Allowed() {
-		s.program.NoteSlowness("a request")
+	if first.Denied() && r.Allowed() && !s.provesStale(ctx, first) {
+		return first
 	}
 	if r.Allowed() && r.HasReached() && r.Without == 0 {
 		s.storage.setUpAt = time.Time{} // the webhook has what it needs
@@ -97,8 +96,7 @@ func controlFor(r *check.Result) *check.Step {
 
 // mayBeStale reports whether a slow cache could explain a result.
 func (s *Sender) mayBeStale(r *check.Result) bool {
-	isDeliberate := r.Denied() && r.Denial.Status().Code < http.StatusInternalServerError // or a stack trace may follow
-	return r.IsEarly && isDeliberate && !s.denials.genuine.Has(reasonOf(r))
+	return r.IsEarly && r.IsDeliberate() && !s.denials.genuine.Has(reasonOf(r))
 }
 
 // isInDoubt tests a denial without a wait. There is no doubt if the webhook still allows what it has
@@ -140,13 +138,9 @@ func (s *Sender) Recheck(ctx context.Context, first *check.Result) *check.Result
 		}
 		first.IsEarly = false
 		return first
-	case !r.Allowed(), s.denials.stale.Has(reason):
-	case s.isDeniedAgain(ctx, first.Step):
+	case r.Allowed() && !s.provesStale(ctx, first):
 		s.denials.genuine.Insert(reason)
 		return first
-	default:
-		s.denials.stale.Insert(reason)
-		s.program.NoteSlowness("a request")
 	}
 	return r
 }
@@ -159,14 +153,18 @@ func (s *Sender) sendAfterCaches(ctx context.Context, step check.Step) *check.Re
 	return r
 }
 
-// isDeniedAgain reports whether a step is denied in one of some more requests, each with current
-// caches. A stale cache then does not explain the first denial.
-func (s *Sender) isDeniedAgain(ctx context.Context, step check.Step) bool {
-	const requests = 5
-	for range requests {
-		if s.sendAfterCaches(ctx, step).Denied() {
-			return true
+// provesStale reports whether a stale cache explains a denial whose request has since been allowed once.
+// The first time for each reason, the request must be allowed check.Proofs times in all.
+func (s *Sender) provesStale(ctx context.Context, denied *check.Result) bool {
+	if s.denials.stale.Has(reasonOf(denied)) {
+		return true
+	}
+	for range check.Proofs - 1 {
+		if !s.sendAfterCaches(ctx, denied.Step).Allowed() {
+			return false
 		}
 	}
-	return false
+	s.denials.stale.Insert(reasonOf(denied))
+	s.program.NoteSlowness("a request")
+	return true
 }

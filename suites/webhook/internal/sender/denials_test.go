@@ -132,3 +132,31 @@ func TestManyDenialsNeedFewWaits(t *testing.T) {
 		t.Errorf("the first duplicate after many other denials is not repeated: %s", r.Reason())
 	}
 }
+
+// TestDenialThatNeedsItsSetupGetsTheFullWait has a webhook that allows a duplicate until its cache has the original.
+func TestDenialThatNeedsItsSetupGetsTheFullWait(t *testing.T) {
+	t.Parallel()
+	p := checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
+	var start time.Time
+	p.Handler = checktest.Caching(func(context.Context, admission.Request) admission.Response {
+		return admission.ValidationResponse(p.Waits.Clock.Since(start) < p.Waits.Caches, "it is taken")
+	})
+	w := checktest.Start(t, p)
+	sample := &check.Sample{
+		Source: check.Denied, Object: checktest.ConfigMap("second"), Setup: []edit.Object{checktest.ConfigMap("first")},
+	}
+	start = p.Waits.Clock.Now()
+	if r := w.Sender.Send(t.Context(), sample.Creation()); !r.Denied() {
+		t.Errorf("got the code %d, want a denial", r.Code)
+	}
+}
+
+func TestFlakyDenialAfterASetupCounts(t *testing.T) {
+	c := startSlowCache(t)
+	c.staleUntil.Store(new(time.Time))
+	step := check.Creation(checktest.ConfigMap("flaky"))
+	step.Setup = []edit.Object{checktest.ConfigMap("new")}
+	if r := c.Sender.Send(t.Context(), step); !r.Denied() {
+		t.Error("a denial that comes back with current caches does not count")
+	}
+}

@@ -57,7 +57,7 @@ func (s *Sender) exitFor(ctx context.Context, stored check.Step) (seen exit) {
 	dropped := s.forwarder.DroppedCalls()
 	s.Store(ctx, stored)
 	// The controllers of a restarted process first have to fill their caches.
-	s.project.Waits.Until(ctx, 2*s.project.Waits.Caches, func() bool { return !s.program.Endpoint().IsListening(ctx) })
+	s.project.Waits.Until(ctx, 2*s.project.Waits.Work(), func() bool { return !s.program.Endpoint().IsListening(ctx) })
 	s.storage.discardObject(ctx)
 	seen.ending, seen.output = s.registration.Ending(ctx)
 	if seen.ending != "" {

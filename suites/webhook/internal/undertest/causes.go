@@ -64,7 +64,7 @@ func (s *causeSearch) generatedCause(ctx context.Context, a registration.Appeara
 func (s *causeSearch) comesWith(ctx context.Context, a registration.Appearance, step check.Step) bool {
 	w, waits := s.webhook, s.webhook.Waits.For(project.ForWebhooks)
 	w.Sender.Store(ctx, step)
-	return waits.Until(ctx, waits.Caches, func() bool { return w.Registration.Stored(ctx).Has(a) })
+	return waits.Until(ctx, waits.Work(), func() bool { return w.Registration.Stored(ctx).Has(a) })
 }
 
 // goesWithout stores only the setup of a step, and reports whether the webhook or resource a then

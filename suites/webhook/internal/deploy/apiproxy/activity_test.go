@@ -3,10 +3,14 @@ package apiproxy_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
+	"time"
 
+	"golang.org/x/net/websocket"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
@@ -56,4 +60,44 @@ func TestWatchIsBehindUntilItsNextEvent(t *testing.T) {
 	deliver()
 	hasSucceeded()
 	wantBehind("an event that is faster than the response", false)
+}
+
+func TestWatchOverAWebSocketIsFollowedAndHeld(t *testing.T) {
+	events := make(chan string)
+	defer close(events)
+	proxy := startProxy(t, websocket.Handler(func(c *websocket.Conn) {
+		for event := range events {
+			_ = websocket.Message.Send(c, event) // the test notices a missing event
+		}
+	}).ServeHTTP)
+	host := strings.TrimPrefix(proxy.RESTConfig().Host, "https://")
+	config, err := websocket.NewConfig("wss://"+host+"/api/v1/configmaps?watch=true", "https://"+host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.Header.Set("Authorization", "Bearer "+token)
+	if config.TlsConfig, err = rest.TLSConfigFor(proxy.RESTConfig()); err != nil {
+		t.Fatal(err)
+	}
+	config.TlsConfig.NextProtos = nil // HTTP/2 has no upgrade
+	watch, err := config.DialContext(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = watch.Close() }()
+	receive := func(limit time.Duration) (event string) {
+		_ = watch.SetReadDeadline(time.Now().Add(limit))
+		_ = websocket.Message.Receive(watch, &event) // "" after the limit
+		return event
+	}
+	proxy.Announce(apiproxy.Request{Method: http.MethodPost, Path: "/api/v1/namespaces/shop/configmaps"})()
+	release := proxy.HoldEvents()
+	events <- "added"
+	if got := receive(50 * time.Millisecond); got != "" {
+		t.Fatalf("got the event %q, which should be held", got)
+	}
+	release()
+	if got := receive(time.Minute); got != "added" || proxy.Activity().IsBehind {
+		t.Errorf("got the event %q and %+v", got, proxy.Activity())
+	}
 }

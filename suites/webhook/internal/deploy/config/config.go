@@ -33,7 +33,7 @@ type File struct {
 	User *User `json:"user,omitempty"`
 	// CacheWait is the time that the webhook's caches get to catch up, such as 3s. If it is set, each
 	// request of a case waits that long after a write of a kind that the webhook watches or lists.
-	// The default and the minimum is 1s.
+	// The default is 1s.
 	CacheWait string `json:"cacheWait,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target TargetName `json:"target,omitempty"`

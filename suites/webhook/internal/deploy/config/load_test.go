@@ -40,6 +40,7 @@ run:
 samples: [good.yaml]
 tests: [bad.yaml]
 target: envtest
+cacheWait: 100ms
 `))
 	if err != nil {
 		t.Fatal(err)
@@ -52,10 +53,13 @@ target: envtest
 			Ready:   config.Ready{Path: "/healthz", Timeout: "5s"},
 		},
 		Samples: []string{filepath.Join(dir, "good.yaml")}, Tests: []string{filepath.Join(dir, "bad.yaml")},
-		Target: "envtest", Path: path, Dir: dir, ManifestsFrom: path,
+		Target: "envtest", CacheWait: "100ms", Path: path, Dir: dir, ManifestsFrom: path,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if d := got.CacheDuration(); d != 100*time.Millisecond {
+		t.Errorf("the wait for caches is %s", d)
 	}
 	if d := got.Run.ReadyTimeout(); d != 5*time.Second {
 		t.Errorf("ready timeout is %s", d)
@@ -82,6 +86,7 @@ func TestParseErrors(t *testing.T) {
 			`2:44: path: got "healthz", want an absolute path`},
 		{"an invalid duration", "manifests: [webhook.yaml]\nrun: {command: [x], port: 1, ready: {timeout: soon}}\n",
 			`2:47: timeout: got "soon", want a duration`},
+		{"no wait for caches", server + "cacheWait: 0s\n", `3:12: cacheWait: got "0s", want a positive duration`},
 		{"an existing cluster", server + "target: kubeconfig\n", `3:9: target: "kubeconfig" is not supported`},
 		{"an unknown target", server + "target: kind\n", `3:9: target: unknown value "kind"`},
 	} {
