@@ -75,14 +75,14 @@ func (c *caseRun) WaitForCaches(ctx context.Context, changed string, expect form
 	if acceptsAnyDenial {
 		c.runner.program.WaitForCaches(ctx)
 	}
-	c.waitForOthers(ctx, idOf(changed))
+	c.waitForOthers(ctx, idOf(changed), c.runner.undone)
 	c.awaitControllers(ctx, idOf(changed))
 	c.runner.api.Fail(c.runner.registration.Refresh(ctx))
 }
 
 // waitForOthers waits until the program has seen the objects that a request may depend on: all but
-// the one that it changes.
-func (c *caseRun) waitForOthers(ctx context.Context, changed objectID) {
+// the one that it changes. It also waits for the writes in undone.
+func (c *caseRun) waitForOthers(ctx context.Context, changed objectID, undone program.Writes) {
 	r, others := c.runner, c.own.except(changed)
 	c.own.isEntangled = c.own.isEntangled || len(others) > 0
 	if c.pace != quick {
@@ -90,7 +90,7 @@ func (c *caseRun) waitForOthers(ctx context.Context, changed objectID) {
 		return
 	}
 	maps.Copy(others, c.own.namespaces)
-	for resource, at := range r.undone {
+	for resource, at := range undone {
 		if at.After(others[resource]) {
 			others[resource] = at
 		}

@@ -104,7 +104,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks
 		if c.runner.project.Mutates(&check.Resource{Served: request.Resource}) {
-			c.waitForOthers(ctx, objectID{})
+			c.waitForOthers(ctx, objectID{}, nil) // the first step waits for the cleanup of earlier cases
 		}
 	}
 	cleanUp := func(*client.Response) {}

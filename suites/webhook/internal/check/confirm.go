@@ -156,7 +156,7 @@ type rerunOptions struct {
 // rerun runs the check whose request led to f again, on the given input.
 func (r *run) rerun(f Finding, in Input, o rerunOptions) *attempt {
 	a := r.newAttempt()
-	a.awaitsInformers = o.awaitsInformers
+	a.awaitsInformers, a.isUnobserved = o.awaitsInformers, f.Check.Observe == nil
 	if o.isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
 		a.onlyStep = f.Result.ID
 	}

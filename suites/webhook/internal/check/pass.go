@@ -49,7 +49,12 @@ type attempt struct {
 	// steps are skipped.
 	onlyStep        string
 	awaitsInformers bool
+	// isUnobserved means that the attempt repeats a finding that no observer has made.
+	isUnobserved bool
 }
+
+// IsObserved reports whether requests that only other checks judge are worth sending.
+func (a *attempt) IsObserved() bool { return !a.isUnobserved }
 
 // omits reports whether a step should be skipped: it already crashes the webhook for the unedited
 // sample, it would probably time out, or onlyStep excludes it.

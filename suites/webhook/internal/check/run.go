@@ -54,6 +54,7 @@ type run struct {
 // Run runs checks. It returns their summaries in the same order, followed by one for CallsRule, and statistics on
 // what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
+	o.Samples = BySetup(o.Samples, (*Sample).Creation)
 	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: map[findingID][]Finding{}}
 	r.ofSamples, r.kinds = map[findingID]tries{}, map[*Resource]*UnusableKind{}
 	for _, c := range o.Checks {
@@ -142,8 +143,7 @@ func (r *run) runnable(scopes ...Scope) []*Check {
 func (r *run) runInputs() {
 	checks := r.runnable(Samples, Inputs)
 	ofSample := map[*Sample]*attempt{}
-	samples := slices.Concat(GroupBySetup(r.Samples, func(*Sample) bool { return true })...) // a new setup costs a wait
-	for i, s := range samples {
+	for i, s := range r.Samples {
 		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
 		ofSample[s] = r.newAttempt()
 		for _, c := range checks {
@@ -157,7 +157,7 @@ func (r *run) runInputs() {
 	}
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
 	inputs := slices.Clone(r.ExtraInputs)
-	for i, s := range samples {
+	for i, s := range r.Samples {
 		r.progress(fmt.Sprintf("planning variations: %d of %d samples", i, len(r.Samples)))
 		limit := r.Inputs
 		if s.IsGenerated() && generated > 1 {

@@ -122,18 +122,27 @@ func (s *Sample) mayBeInvalid() bool {
 }
 
 // GroupBySetup returns the selected samples, in groups with equal setups and namespaces.
-func GroupBySetup(samples []*Sample, isSelected func(*Sample) bool) (groups [][]*Sample) {
-	for _, s := range samples {
-		if !isSelected(s) {
-			continue
-		}
-		hasSameSetup := func(group []*Sample) bool {
-			return reflect.DeepEqual(group[0].Setup, s.Setup) && reflect.DeepEqual(group[0].Namespaces, s.Namespaces)
+func GroupBySetup(samples []*Sample, isSelected func(*Sample) bool) [][]*Sample {
+	selected := slices.DeleteFunc(slices.Clone(samples), func(s *Sample) bool { return !isSelected(s) })
+	return groupBySetup(selected, (*Sample).Creation)
+}
+
+// BySetup returns values in an order in which each setup is stored, and waited for, only once.
+func BySetup[T any](values []T, stepOf func(T) Step) []T {
+	return slices.Concat(groupBySetup(values, stepOf)...)
+}
+
+func groupBySetup[T any](values []T, stepOf func(T) Step) (groups [][]T) {
+	for _, value := range values {
+		step := stepOf(value)
+		hasSameSetup := func(group []T) bool {
+			first := stepOf(group[0])
+			return reflect.DeepEqual(first.Setup, step.Setup) && reflect.DeepEqual(first.Namespaces, step.Namespaces)
 		}
 		if i := slices.IndexFunc(groups, hasSameSetup); i >= 0 {
-			groups[i] = append(groups[i], s)
+			groups[i] = append(groups[i], value)
 		} else {
-			groups = append(groups, []*Sample{s})
+			groups = append(groups, []T{value})
 		}
 	}
 	return groups

@@ -43,20 +43,26 @@ func (w *Webhook) Reconcile(ctx context.Context, sample *check.Sample, create fu
 }
 
 // awaitControllers gives the controllers time to work on the stored object of a sample. The objects of
-// cases are many. They need no full wait once one has shown that the controllers of their kind write an
-// object at once or never.
+// cases are many. Once an object of their kind has had the full wait, they get only a multiple of the time
+// that the controllers have needed so far.
 func (w *Webhook) awaitControllers(ctx context.Context, sample *check.Sample, object Object) {
+	const margin = 4
 	w.Program.CatchUp(ctx)
-	resource := w.API.ResourceOf(object).GroupResource()
-	isPrompt, isKnown := w.hasPromptControllers[resource]
-	if sample.IsFromCase && isPrompt && w.Program.Slowness() == "" {
-		return
+	resource, limit := w.API.ResourceOf(object).GroupResource(), w.Waits.Caches
+	delay, isKnown := w.controllerDelays[resource]
+	if sample.IsFromCase && isKnown && w.Program.Slowness() == "" {
+		limit = min(margin*delay, limit)
 	}
-	requests := w.Program.Proxy().Follow()
-	w.Waits.For(project.ForControllers).Sleep(ctx, w.Waits.Caches)
-	w.Program.CatchUp(ctx)
-	isLate := slices.ContainsFunc(requests(), func(r apiproxy.Request) bool {
-		return r.IsWrite() && r.GroupResource() == resource
+	requests, start, seen := w.Program.Proxy().Follow(), w.Waits.Clock.Now(), 0
+	isWrite := func(r apiproxy.Request) bool { return r.IsWrite() && r.GroupResource() == resource }
+	w.Waits.For(project.ForControllers).Until(ctx, limit, func() bool {
+		all := requests()
+		if slices.ContainsFunc(all[seen:], isWrite) {
+			delay = max(delay, w.Waits.Clock.Since(start), w.Waits.Interval)
+		}
+		seen = len(all)
+		return false
 	})
-	w.hasPromptControllers[resource] = !isLate && (isPrompt || !isKnown)
+	w.Program.CatchUp(ctx)
+	w.controllerDelays[resource] = delay
 }
