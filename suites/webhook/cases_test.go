@@ -257,7 +257,7 @@ func TestCaseRunsOnce(t *testing.T) {
 func TestChangedAnswerIsInTheOutput(t *testing.T) {
 	t.Parallel()
 	for expect, want := range map[string]string{
-		"allowed":           "the case test/second passed only after a wait for caches",
+		"allowed":           "test/second: the case passed only after a wait",
 		"{denied: not red}": "set cacheWait: 1s",
 	} {
 		var hasAnswered atomic.Bool
@@ -274,7 +274,7 @@ func TestChangedAnswerIsInTheOutput(t *testing.T) {
 			},
 		}.check(t)
 		wantContains(t, oneLine(text(report)), want)
-		if (report.Verdict == reports.Passed) != isAllowed {
+		if (report.Verdict == reports.VerdictPassed) != isAllowed {
 			t.Errorf("%s: got the verdict %s", expect, report.Verdict)
 		}
 		if report.Duration <= 0 || report.Waited["caches"] <= 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -74,8 +75,8 @@ func TestStepWaitsForASilentController(t *testing.T) {
 	}
 }
 
-// TestUpdateDoesNotConflict has a controller that writes the object of each UPDATE while the webhook reviews it,
-// unless its writes are held.
+// TestUpdateDoesNotConflict has a controller that writes the object of an UPDATE while the webhook reviews it,
+// unless these writes are held. The webhook itself waits for a write of another object.
 func TestUpdateDoesNotConflict(t *testing.T) {
 	t.Parallel()
 	manifests := checktest.Configuration{Rules: checktest.Rule("UPDATE", "v1", "configmaps")}.String()
@@ -84,8 +85,13 @@ func TestUpdateDoesNotConflict(t *testing.T) {
 	p.Tables = checktest.Tables(t, "{name: a, setup: ["+object+"], update: "+checktest.With(object, "{data: {a: b}}")+"}")
 	var w *undertest.Webhook
 	var hasWritten atomic.Bool
+	held := apiproxy.Request{Path: "/api/v1/namespaces/default/configmaps/a"}.Object()
 	p.Handler = checktest.Caching(func(ctx context.Context, _ admission.Request) admission.Response {
-		if proxy := w.Program.Proxy(); !proxy.IsHoldingWrites("configmaps") && !hasWritten.Swap(true) {
+		proxy := w.Program.Proxy()
+		if proxy.IsHoldingWrites("configmaps") {
+			return admission.Denied("the webhook cannot write another object")
+		}
+		if !proxy.IsHoldingWrites(held) && !hasWritten.Swap(true) {
 			patch, controller := []byte(`{"data": {"by": "controller"}}`), checktest.Client(proxy.RESTConfig())
 			if _, err := controller.Patch(ctx, "a", types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
 				t.Error(err)
@@ -97,7 +103,7 @@ func TestUpdateDoesNotConflict(t *testing.T) {
 	if got := w.Cases.Run(t.Context(), w.Tables.Cases[0]); summaryOf(got) != string(reports.Pass) {
 		t.Errorf("got a %s: %v", summaryOf(got), got.Failures)
 	}
-	if w.Program.Proxy().IsHoldingWrites("configmaps") {
+	if w.Program.Proxy().IsHoldingWrites(held) {
 		t.Error("the writes are still held")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // TestCasesShareOneWaitForNamespaces has a program that lists Namespaces, and denies an object until its
@@ -32,18 +34,17 @@ func TestCasesShareOneWaitForNamespaces(t *testing.T) {
 	}
 	c, seenAt := checktest.ClockOf(p), map[string]time.Time{}
 	p.Tables = checktest.Tables(t, strings.Join(all, ", "))
+	var review admission.HandlerFunc = func(_ context.Context, r admission.Request) admission.Response {
+		at, isKnown := seenAt[r.Namespace]
+		return admission.ValidationResponse(isKnown && c.Since(at) >= time.Second, "unknown namespace")
+	}
 	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		_, err := kubernetes.NewForConfigOrDie(config).CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
-		return &admission.Webhook{Handler: admission.HandlerFunc(func(_ context.Context, r admission.Request) admission.Response {
-			at, isKnown := seenAt[r.Namespace]
-			return admission.ValidationResponse(isKnown && c.Since(at) >= time.Second, "unknown namespace")
-		})}, err
+		listNamespaces(ctx, config)
+		return &admission.Webhook{Handler: review}, nil
 	}
 	w := checktest.Start(t, p)
-	namespaces := kubernetes.NewForConfigOrDie(w.API.FastConfig()).CoreV1().Namespaces()
 	c.OnWait(func(time.Duration) {
-		list, _ := namespaces.List(t.Context(), metav1.ListOptions{}) // empty after the end of the test
-		for _, item := range list.Items {
+		for _, item := range listNamespaces(t.Context(), w.API.FastConfig()) {
 			if seenAt[item.Name].IsZero() {
 				seenAt[item.Name] = c.Now()
 			}
@@ -59,4 +60,53 @@ func TestCasesShareOneWaitForNamespaces(t *testing.T) {
 	if took, want := c.Since(start).Round(time.Second), (1+labeled)*time.Second; took != want {
 		t.Errorf("the cases took %s, want %s", took, want)
 	}
+}
+
+// TestCasesWaitForAControllerOfNamespaces has a controller that writes something for one namespace in each wait.
+func TestCasesWaitForAControllerOfNamespaces(t *testing.T) {
+	t.Parallel()
+	const namespaces = 3
+	w := startListingNamespaces(t, checktest.ConfigMaps, namespaces)
+	controller, done := checktest.Client(w.Program.Proxy().RESTConfig()), 0
+	checktest.ClockOf(w.Project).OnWait(func(time.Duration) {
+		if done < namespaces {
+			done++
+			quota := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("quota", done)}}
+			_, err := controller.Create(t.Context(), quota, metav1.CreateOptions{})
+			checktest.NoError(t, err)
+		}
+	})
+	if w.Cases.Prepare(t.Context(), w.Tables.Cases); done < namespaces {
+		t.Errorf("the cases begin after %d of %d namespaces", done, namespaces)
+	}
+}
+
+func TestWebhookForNamespacesSeesOnlyThatOfItsCase(t *testing.T) {
+	t.Parallel()
+	configuration := checktest.Configuration{Rules: checktest.Rule("CREATE", "v1", "namespaces")}
+	w := startListingNamespaces(t, configuration.String(), 2)
+	count := func() int { return len(listNamespaces(t.Context(), w.API.FastConfig())) }
+	before := count()
+	if w.Cases.Prepare(t.Context(), w.Tables.Cases); count() != before {
+		t.Errorf("got %d namespaces, want %d", count(), before)
+	}
+}
+
+func startListingNamespaces(t *testing.T, configuration string, cases int) *undertest.Webhook {
+	p := checktest.NewProject(t, configuration+checktest.Administrator)
+	var all []string
+	for i := range cases {
+		all = append(all, fmt.Sprintf("{name: case%d, create: %s}", i, configMap("a")))
+	}
+	p.Tables = checktest.Tables(t, strings.Join(all, ", "))
+	w := checktest.Start(t, p)
+	listNamespaces(t.Context(), w.Program.Proxy().RESTConfig())
+	return w
+}
+
+func listNamespaces(ctx context.Context, config *rest.Config) []corev1.Namespace {
+	config = rest.CopyConfig(config)
+	config.QPS = -1
+	list, _ := kubernetes.NewForConfigOrDie(config).CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
+	return list.Items // empty after the end of the test
 }

@@ -86,7 +86,7 @@ func (c *caseRun) StoreRaw(
 func (c *caseRun) HoldWrites(path string) {
 	c.release()
 	var limit func()
-	limit, c.release = c.runner.program.HoldWrites(idOf(path).resource.Resource)
+	limit, c.release = c.runner.program.HoldWrites(apiproxy.Request{Path: path}.Object())
 	limit()
 }
 

@@ -98,13 +98,6 @@ func (l caseLog) writes() (all []expectedWrite) {
 	return all
 }
 
-// Prepare creates the namespaces of the cases that are about to run, so that one wait serves them all.
-func (r *Runner) Prepare(ctx context.Context, all []*format.LoadedCase) {
-	if len(all) > 1 && len(r.log) == 0 && r.program.LacksServer().Reason == "" {
-		r.tables.Prepare(ctx, all)
-	}
-}
-
 // Run runs a case, or returns its result if it already ran. Only RerunOutdated and RerunHurried replace
 // a result.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {

@@ -39,19 +39,20 @@ func (p *Pass) mayShareEffect() bool {
 	return !p.IsFromDenied && len(p.brokenForSample) == 0 && p.Base().Allowed()
 }
 
-// effect describes the result of the first request of a variation: its code, its denials, its webhooks,
-// and the fields that they patch only with the edits or only without them. It is "" for a result that
-// needs all checks.
+// effect describes the result of the first request of a variation: its code, its webhooks, their
+// denials, and the patches of the sample that it lacks. It is "" for a result that needs all checks, such
+// as a patch of a further field: only a second request shows whether that is idempotent.
 func (p *Pass) effect() string {
 	r := p.Do(p.write())
-	if r.Code == 0 || r.MayBeWrong() || r.HasStackTraces() {
+	if r.Code == 0 || r.MayBeWrong() || r.HasStackTraces() ||
+		(r.Allowed() && !p.Base().patchedFields().IsSuperset(r.patchedFields())) {
 		return ""
 	}
 	var calls []string
 	for _, c := range r.Calls {
 		calls = append(calls, fmt.Sprint(c.Webhook, " ", c.Response.Allowed, " ", c.DenialKey()))
 	}
-	return fmt.Sprint(r.Code, calls, sets.List(r.patchedFields().SymmetricDifference(p.Base().patchedFields())))
+	return fmt.Sprint(r.Code, calls, sets.List(p.Base().patchedFields().Difference(r.patchedFields())))
 }
 
 func (r *Result) patchedFields() sets.Set[string] {

@@ -123,10 +123,10 @@ func (p *Program) Slowness() string {
 	return p.pace.slowness
 }
 
-// HoldWrites keeps the program from writing a resource until release is called. Call limit before a
-// request: the hold then also ends after a while, because a webhook may wait for such a write.
-func (p *Program) HoldWrites(resource string) (limit, release func()) {
-	resume := sync.OnceFunc(p.proxy.HoldWrites(resource))
+// HoldWrites is like that of the proxy. Call limit before a request: the hold then also ends after a
+// while, because a webhook may wait for such a write.
+func (p *Program) HoldWrites(of string) (limit, release func()) {
+	resume := sync.OnceFunc(p.proxy.HoldWrites(of))
 	stopTimer := func() bool { return false }
 	limit = func() { stopTimer = p.project.Waits.Clock.AfterFunc(p.project.Waits.HeldWrite, resume).Stop }
 	return limit, func() {

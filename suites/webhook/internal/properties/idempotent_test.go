@@ -280,3 +280,22 @@ func TestKeysDependOnlyOnTheResult(t *testing.T) {
 		}
 	}
 }
+
+// TestRepeatedEditGetsASecondRequestForItsPatch has a patch that only an edit brings about. It is idempotent for
+// all samples but one.
+func TestRepeatedEditGetsASecondRequestForItsPatch(t *testing.T) {
+	t.Parallel()
+	var samples []string
+	for _, shade := range []string{"a", "b", "c"} {
+		samples = append(samples, With(Widget, "{metadata: {name: "+shade+", labels: {shade: "+shade+"}}}"))
+	}
+	bug := Bug{Rule: "idempotent", Admitted: strings.Join(samples, "\n---\n"), Mutate: func(r *Review) {
+		marks, _ := r.Get("metadata", "annotations", "marks").(string)
+		if r.Get("spec", "size") == int64(0) && (marks == "" || r.Get("metadata", "labels", "shade") == "b") {
+			r.Set(marks+"x", "metadata", "annotations", "marks")
+		}
+	}}
+	if got := Describe(bug.Run(t, Options{IsWhole: true}).Findings); !strings.Contains(got, "marks") {
+		t.Errorf("got %q, want a finding about the annotation", got)
+	}
+}

@@ -13,8 +13,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// This file decides which objects of the cases get variations. Each distinct one does: a webhook can
-// read any value, so no object can stand for another.
+// This file decides which objects of the cases get variations. Each distinct one does, because a webhook
+// can read any value.
 
 // byContent returns samples in an order that depends neither on their positions nor, unless they are
 // otherwise equal, on their names. Whatever takes the first of them is then independent of both.

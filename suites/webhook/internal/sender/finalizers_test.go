@@ -30,7 +30,8 @@ func TestFinalizersOfTheWholeRunCount(t *testing.T) {
 		{types.JSONPatchType, `[{"op": "add", "path": "/metadata/finalizers/-", "value": "example.com/b"}]`, "example.com/b"},
 		{types.JSONPatchType, `[{"op": "add", "path": "/metadata/finalizers", "value": ["example.com/c"]}]`, "example.com/c"},
 	} {
-		if _, err := controller.Patch(t.Context(), "gone", write.kind, []byte(write.patch), metav1.PatchOptions{}); err == nil {
+		_, err := controller.Patch(t.Context(), "gone", write.kind, []byte(write.patch), metav1.PatchOptions{})
+		if err == nil {
 			t.Fatal("the object exists")
 		}
 		if write.adds != "" {

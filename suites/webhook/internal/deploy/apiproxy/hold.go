@@ -45,10 +45,10 @@ func (p *Proxy) waitForRelease(ctx context.Context, watch *Request) {
 	}
 }
 
-// beginWrite waits while the writes of a resource are held back, and calls onCancel if the client
-// gives up in that time. HoldWrites then waits until end is called.
-func (p *Proxy) beginWrite(r *http.Request, resource string, onCancel func()) (end func()) {
-	lock := p.lockOf(resource)
+// beginWrite waits while some writes are held back, and calls onCancel if the client gives up in that
+// time. HoldWrites then waits until end is called.
+func (p *Proxy) beginWrite(r *http.Request, writes string, onCancel func()) (end func()) {
+	lock := p.lockOf(writes)
 	if !lock.TryRLock() {
 		bodyOf(r) // only then does net/http notice a closed connection
 		defer context.AfterFunc(r.Context(), onCancel)()
@@ -57,15 +57,16 @@ func (p *Proxy) beginWrite(r *http.Request, resource string, onCancel func()) (e
 	return lock.RUnlock
 }
 
-// HoldWrites waits for the running writes of a resource, and holds back new ones until release is called.
-func (p *Proxy) HoldWrites(resource string) (release func()) {
-	p.lockOf(resource).Lock()
-	return p.lockOf(resource).Unlock
+// HoldWrites waits for the running writes of a resource, such as pods, or of a [Request.Object]. It holds
+// back new ones until release is called.
+func (p *Proxy) HoldWrites(of string) (release func()) {
+	p.lockOf(of).Lock()
+	return p.lockOf(of).Unlock
 }
 
-// IsHoldingWrites reports whether HoldWrites holds back the writes of a resource.
-func (p *Proxy) IsHoldingWrites(resource string) bool {
-	lock := p.lockOf(resource)
+// IsHoldingWrites reports whether HoldWrites holds back the writes of a resource or an object.
+func (p *Proxy) IsHoldingWrites(of string) bool {
+	lock := p.lockOf(of)
 	if !lock.TryRLock() {
 		return true
 	}
@@ -73,7 +74,7 @@ func (p *Proxy) IsHoldingWrites(resource string) bool {
 	return false
 }
 
-func (p *Proxy) lockOf(resource string) *sync.RWMutex {
-	lock, _ := p.writes.LoadOrStore(resource, &sync.RWMutex{})
+func (p *Proxy) lockOf(writes string) *sync.RWMutex {
+	lock, _ := p.writes.LoadOrStore(writes, &sync.RWMutex{})
 	return lock.(*sync.RWMutex)
 }

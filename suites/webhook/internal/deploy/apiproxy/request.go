@@ -50,6 +50,12 @@ func NewRequest(r *http.Request) *Request {
 // String returns the method and the path, or their first 1000 characters.
 func (r Request) String() string { return reports.Shorten(r.Method+" "+r.Path, 1000) }
 
+// Object identifies the object of a request, in all versions and subresources.
+func (r Request) Object() string {
+	info := r.Info()
+	return strings.Join([]string{info.APIGroup, info.Resource, info.Namespace, info.Name}, "/")
+}
+
 // IsWrite reports whether the request changes an object. It ignores access and token reviews and requests for tokens,
 // which change nothing, and leases, which leader election renews all the time.
 func (r Request) IsWrite() bool {
