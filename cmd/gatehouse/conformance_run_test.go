@@ -236,7 +236,7 @@ func TestMergedShards(t *testing.T) {
 
 // withoutTimes returns the report without start times and durations.
 func withoutTimes(r reports.Report) reports.Report {
-	r.Start, r.End = time.Time{}, time.Time{}
+	r.Start, r.End, r.Duration = time.Time{}, time.Time{}, 0
 	for i := range r.Cases {
 		r.Cases[i].Start, r.Cases[i].Duration = time.Time{}, 0
 	}

@@ -264,7 +264,7 @@ func TestChangedAnswerIsInTheOutput(t *testing.T) {
 		isAllowed := expect == "allowed"
 		report := project{
 			cases:  "{name: first, create: blue.yaml}, {name: second, create: red.yaml, expect: " + expect + "}",
-			inputs: webhook.NoInputs, focus: "test/",
+			inputs: webhook.NoInputs, focus: "test/", more: checktest.Administrator,
 			start: func(client *kubernetes.Clientset) error {
 				_, err := client.CoreV1().ConfigMaps("").List(t.Context(), metav1.ListOptions{})
 				return err

@@ -27,7 +27,8 @@ func TestCasesShareOneWaitForNamespaces(t *testing.T) {
 	p := checktest.NewProject(t, checktest.ConfigMaps+checktest.Administrator)
 	var all []string
 	for i := range plain + labeled {
-		all = append(all, fmt.Sprintf("{name: case%d, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}", i))
+		const object = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"
+		all = append(all, fmt.Sprintf("{name: case%d, create: %s}", i, object))
 		if i >= plain {
 			all[i] = checktest.With(all[i], "{namespace: {labels: {tier: gold}}}")
 		}

@@ -91,11 +91,12 @@ func randomCase(r *rand.Rand) string {
 	return strings.Join(append(fields, "setup: ["+strings.Join(setup, ", ")+"]", verb+": "+object), ", ")
 }
 
-// plannedInputs describes each input that the checks get for some cases.
+// plannedInputs describes each input that the webhook gets for some cases.
 func plannedInputs(t *testing.T, cases []string) sets.Set[string] {
 	chosenNames := regexp.MustCompile(check.Namespace + `-\d+`) // Gatehouse numbers its own namespaces
 	w, inputs := startWith(t, configuration("test", "{}"), nil, cases), sets.New[string]()
-	collect := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+	collect := &check.Check{Scope: check.Inputs, Requests: func(p *check.Pass) { p.Created() }}
+	collect.Observe = func(p *check.Pass, _ *check.Result) check.Outcome {
 		if s := p.Sample; s.IsFromCase {
 			w.Sender.Prepare(t.Context(), s.Creation())
 			stored, err := w.API.Read(t.Context(), edit.NewNamespace(edit.NamespaceOf(s.Object), nil))
@@ -104,7 +105,7 @@ func plannedInputs(t *testing.T, cases []string) sets.Set[string] {
 			inputs.Insert(chosenNames.ReplaceAllString(input, "chosen"))
 		}
 		return check.Passed()
-	}}
+	}
 	_, _, err := w.Check(t.Context(), check.Options{Checks: []*check.Check{collect}, Inputs: 2, OmitsStatistics: true})
 	checktest.NoError(t, err)
 	return inputs
