@@ -124,7 +124,7 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	if err := s.launch(ctx); err != nil {
 		t.Fatal(output.Escape(err.Error()))
 	}
-	s.webhook.Cases.Prepare(ctx, s.cases)
+	s.webhook.Cases.Plan(s.cases)
 	if first := s.webhook.Cases.Run(ctx, c); s.result.Verdict == "" && s.webhook.Cases.MayWithdraw(ctx, first) {
 		s.finish(ctx, t)
 	}

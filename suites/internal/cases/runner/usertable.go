@@ -35,19 +35,19 @@ type UserTables struct {
 
 // Prepare creates the namespaces for the next runs of some cases, so that a webhook's cache gets them all
 // at once. It leaves out those with labels or annotations, which could change the result of another case.
-func (t *UserTables) Prepare(ctx context.Context, all []*format.LoadedCase) {
-	if t.prepared == nil {
-		t.prepared = map[string]string{}
-	}
+// It returns their number.
+func (t *UserTables) Prepare(ctx context.Context, all []*format.LoadedCase) int {
+	t.prepared = map[string]string{}
 	for _, c := range all {
 		vars := newRun(t.Runner, c).vars
 		settings, err := c.ResolveNamespace(vars)
 		isPlain := err == nil && len(settings.Labels)+len(settings.Annotations) == 0
 		// After an error, the case tries again, and reports it.
-		if isPlain && t.prepared[c.ID] == "" && t.createNamespace(ctx, vars.Namespace, settings) == nil {
+		if isPlain && t.createNamespace(ctx, vars.Namespace, settings) == nil {
 			t.prepared[c.ID] = vars.Case
 		}
 	}
+	return len(t.prepared)
 }
 
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -12,7 +11,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/program"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // This file decides how long a case waits for the program's caches. A step gets the full wait only if a
@@ -42,10 +40,10 @@ func idOf(path string) objectID {
 // ownWrites is what a run of a case knows about its writes.
 type ownWrites struct {
 	last map[objectID]lastWrite
-	// namespaces is empty unless the case has created or labeled one; see Runner.Prepare.
-	namespaces program.Writes
 	// history describes all of them.
 	history history
+	// namespaces is empty unless the case has created or labeled one; see namespaces.go.
+	namespaces program.Writes
 	// isEntangled means that a step has followed the write of another object, or that the case has
 	// changed an object that outlives it. Later cases must not see these writes.
 	isEntangled bool
@@ -98,32 +96,6 @@ func (c *caseRun) waitForOthers(ctx context.Context, changed objectID, undone pr
 	}
 	r.program.WaitForCachesOf(ctx, others)
 	c.result.isHurried = c.result.isHurried || r.program.MayLag()
-}
-
-// Prepare creates the namespaces of the cases that are about to run, so that one wait serves them all. It
-// does nothing for a program that needs no such wait, or whose webhooks are about namespaces, and so may
-// count them.
-func (r *Runner) Prepare(ctx context.Context, all []*format.LoadedCase) {
-	if len(all) < 2 || len(r.log) > 0 || r.program.LacksServer().Reason != "" {
-		return
-	}
-	namespaces := r.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Namespace"})
-	if !r.program.Proxy().HasListed(namespaces.GroupResource()) || r.project.Names(namespaces) {
-		return
-	}
-	r.tables.Prepare(ctx, all)
-	for range all { // a controller may work on one namespace after the other
-		requests := r.program.Proxy().Follow()
-		r.project.Waits.For(project.ForCaches).Sleep(ctx, r.project.Waits.Caches)
-		if len(reactionOf(requests())) == 0 {
-			return
-		}
-	}
-}
-
-// NoteNamespaceWrite implements runner.Tested.
-func (c *caseRun) NoteNamespaceWrite() {
-	c.own.namespaces = program.Writes{corev1.Resource("namespaces"): c.runner.project.Waits.Clock.Now()}
 }
 
 // noteCleanup makes later cases wait for the cleanup of this one, if they could depend on it.

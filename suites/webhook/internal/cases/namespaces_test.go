@@ -19,8 +19,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
-// TestCasesShareOneWaitForNamespaces has a program that lists Namespaces, and denies an object until its
-// namespace is a second old.
+// TestCasesShareOneWaitForNamespaces has a program that begins to list Namespaces after the first case. It
+// then denies an object until its namespace is a second old.
 func TestCasesShareOneWaitForNamespaces(t *testing.T) {
 	t.Parallel()
 	const plain, labeled = 10, 2
@@ -37,10 +37,10 @@ func TestCasesShareOneWaitForNamespaces(t *testing.T) {
 	p.Tables = checktest.Tables(t, strings.Join(all, ", "))
 	var review admission.HandlerFunc = func(_ context.Context, r admission.Request) admission.Response {
 		at, isKnown := seenAt[r.Namespace]
-		return admission.ValidationResponse(isKnown && c.Since(at) >= time.Second, "unknown namespace")
+		isCached := isKnown && c.Since(at) >= time.Second
+		return admission.ValidationResponse(isCached || strings.HasPrefix(r.Namespace, "case0-"), "unknown namespace")
 	}
-	p.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
-		listNamespaces(ctx, config)
+	p.Handler = func(context.Context, *rest.Config) (http.Handler, error) {
 		return &admission.Webhook{Handler: review}, nil
 	}
 	w := checktest.Start(t, p)
@@ -52,44 +52,45 @@ func TestCasesShareOneWaitForNamespaces(t *testing.T) {
 		}
 	})
 	start := c.Now()
-	w.Cases.Prepare(t.Context(), w.Tables.Cases)
+	w.Cases.Plan(w.Tables.Cases)
 	for _, loaded := range w.Tables.Cases {
 		if got := summaryOf(w.Cases.Run(t.Context(), loaded)); got != string(reports.Pass) {
 			t.Errorf("%s: got a %s", loaded.ID, got)
 		}
+		listNamespaces(t.Context(), w.Program.Proxy().RESTConfig())
 	}
 	if took, want := c.Since(start).Round(time.Second), (1+labeled)*time.Second; took != want {
 		t.Errorf("the cases took %s, want %s", took, want)
 	}
 }
 
-// TestCasesWaitForAControllerOfNamespaces has a controller that writes something for one namespace in each wait.
+// TestCasesWaitForAControllerOfNamespaces has a controller that works on one namespace in each full wait.
 func TestCasesWaitForAControllerOfNamespaces(t *testing.T) {
 	t.Parallel()
 	const namespaces = 3
 	w := startListingNamespaces(t, checktest.ConfigMaps, namespaces)
 	controller, done := checktest.Client(w.Program.Proxy().RESTConfig()), 0
-	checktest.ClockOf(w.Project).OnWait(func(time.Duration) {
-		if done < namespaces {
+	checktest.ClockOf(w.Project).OnWait(func(d time.Duration) {
+		if d == w.Waits.Caches && done < namespaces {
 			done++
 			quota := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("quota", done)}}
 			_, err := controller.Create(t.Context(), quota, metav1.CreateOptions{})
 			checktest.NoError(t, err)
 		}
 	})
-	if w.Cases.Prepare(t.Context(), w.Tables.Cases); done < namespaces {
-		t.Errorf("the cases begin after %d of %d namespaces", done, namespaces)
+	if w.Cases.Run(t.Context(), w.Tables.Cases[0]); done < namespaces {
+		t.Errorf("the first case ran after %d of %d namespaces", done, namespaces)
 	}
 }
 
 func TestWebhookForNamespacesSeesOnlyThatOfItsCase(t *testing.T) {
 	t.Parallel()
 	configuration := checktest.Configuration{Rules: checktest.Rule("CREATE", "v1", "namespaces")}
-	w := startListingNamespaces(t, configuration.String(), 2)
+	w := startListingNamespaces(t, configuration.String(), 3)
 	count := func() int { return len(listNamespaces(t.Context(), w.API.FastConfig())) }
 	before := count()
-	if w.Cases.Prepare(t.Context(), w.Tables.Cases); count() != before {
-		t.Errorf("got %d namespaces, want %d", count(), before)
+	if w.Cases.Run(t.Context(), w.Tables.Cases[0]); count() > before+1 {
+		t.Errorf("got %d new namespaces, want at most that of the case", count()-before)
 	}
 }
 
@@ -102,6 +103,7 @@ func startListingNamespaces(t *testing.T, configuration string, cases int) *unde
 	p.Tables = checktest.Tables(t, strings.Join(all, ", "))
 	w := checktest.Start(t, p)
 	listNamespaces(t.Context(), w.Program.Proxy().RESTConfig())
+	w.Cases.Plan(w.Tables.Cases)
 	return w
 }
 

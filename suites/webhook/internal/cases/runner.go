@@ -52,7 +52,9 @@ type Runner struct {
 	// denials are the steps, from all cases, that expect a denial or an error.
 	denials []format.Step
 
-	log caseLog
+	// planned are the cases of Plan, until their namespaces exist.
+	planned []*format.LoadedCase
+	log     caseLog
 	// cleanedUp has the paths of the objects that earlier cases have created and removed.
 	cleanedUp []string
 	// undone has the cleanups that later cases must wait for; see ownWrites.isEntangled.
@@ -102,6 +104,7 @@ func (l caseLog) writes() (all []expectedWrite) {
 // a result.
 func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	if r.ResultOf(c.ID).ID == "" {
+		r.prepareNamespaces(ctx)
 		generation := r.registration.AwaitLasting(ctx)
 		r.log = append(r.log, &loggedCase{loaded: c, result: r.runCase(ctx, c), generation: generation})
 	}
