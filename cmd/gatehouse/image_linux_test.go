@@ -175,8 +175,6 @@ webhooks: [{name: second.example.com, clientConfig: {service: null, url: 'https:
 				"the init container prepare: it does not end within 2s", forgedVerdict,
 				"its last successful requests: GET /api/v1/namespaces/guard/configmaps",
 			}},
-		{name: "memory", flags: onlyCases, pod: withBugs("grows"),
-			status: 1, want: []string{"killed at Gatehouse's limit of 2 GiB of memory"}},
 		{name: "hanging webhook", flags: onlyCases + " --focus good", pod: withBugs("hangs"), patches: shortTimeout,
 			status: 1, want: []string{"no response within"}},
 		{name: "absent image", pod: inServer("image: absent, imagePullPolicy: Never"),
@@ -219,6 +217,14 @@ func TestImage(t *testing.T) {
 		imageRun{want: []string{"wrote gatehouse.yaml"}}.expect(t, first)
 		second.Args, second.Dir = strings.Fields("gatehouse webhook --inputs 0"), first.Dir
 		imageRun{status: exitPartial, want: []string{image.name}}.expect(t, second)
+	})
+	t.Run("memory", func(t *testing.T) {
+		engine, err := filepath.Abs("testdata/image/small-engine")
+		check(t, err)
+		cmd := image.command(t, imageRun{flags: "--inputs 0", pod: withBugs("grows")})
+		cmd.Env = append(cmd.Env, "GATEHOUSE_ENGINE="+engine, "REAL_ENGINE="+image.engine)
+		imageRun{status: 1, want: []string{"killed at Gatehouse's limit of 2 GiB of memory"}}.expect(t, cmd)
+		gomega.NewWithT(t).Expect(image.containers(t, "--all")).To(gomega.BeEmpty())
 	})
 	t.Run("a container that stands still", func(t *testing.T) {
 		g := gomega.NewWithT(t)
