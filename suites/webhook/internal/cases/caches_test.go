@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -62,7 +63,7 @@ func runCached(t *testing.T, lag time.Duration, cacheWait string, cases ...strin
 	for i := range cases {
 		cases[i] = fmt.Sprintf("{name: case%d, %s}", i, cases[i])
 	}
-	p.Config.CacheWait, p.Tables = cacheWait, checktest.Tables(t, strings.Join(cases, ", "))
+	p.Config.CacheWait, p.Tables = config.Duration(cacheWait), checktest.Tables(t, strings.Join(cases, ", "))
 	p.Waits.Interval, p.Handler = time.Millisecond, checktest.Caching(c.Handle)
 	w := checktest.Start(t, p)
 	list := storedNames(t, w)

@@ -246,7 +246,7 @@ func (f Bug) start(t testing.TB, env *undertest.Webhook, o Options) (stop func()
 		program = &remoteServer{clock: timers.clock, client: func() *deploy.Client { return env.Forwarder.Client(h) }}
 		env.Config.Run = &config.Run{
 			Command: []string{os.Args[0]}, Dir: t.TempDir(),
-			Ready: config.Ready{Path: "/ready", Timeout: hangLimit.String()},
+			Ready: config.Ready{Path: "/ready", Timeout: config.Duration(hangLimit.String())},
 			Env: map[string]string{
 				"GATEHOUSE_BUG": f.Name, "FIXED": fmt.Sprint(o.IsFixed), "PORT": "${port}", "CERTS": "${certDir}",
 			},

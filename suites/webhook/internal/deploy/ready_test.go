@@ -14,6 +14,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
 func TestProbeHasTheUserAgentOfAKubelet(t *testing.T) {
@@ -41,7 +43,8 @@ func TestWaitForTheStart(t *testing.T) {
 	const line = "[the webhook is not ready yet: waiting up to %s until it listens on port 8443]"
 	for name, test := range map[string]struct {
 		startupTime, want time.Duration
-		setting, lines    string
+		setting           config.Duration
+		lines             string
 	}{
 		"without a startup probe": {want: 30 * time.Second, lines: "[]"},
 		"a short one":             {startupTime: time.Second, want: 30 * time.Second, lines: "[]"},

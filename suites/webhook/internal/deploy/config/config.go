@@ -34,7 +34,7 @@ type File struct {
 	// CacheWait is the time that the webhook's caches get to catch up, such as 3s. If it is set, each
 	// request of a case waits that long after a write of a kind that the webhook watches or lists.
 	// The default is 1s.
-	CacheWait string `json:"cacheWait,omitempty"`
+	CacheWait Duration `json:"cacheWait,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target TargetName `json:"target,omitempty"`
 
@@ -105,7 +105,7 @@ type Ready struct {
 	Port int `json:"port,omitempty"`
 	// Timeout is how long Gatehouse waits for the server, such as 10s. The default is 30s, or what the
 	// container's startupProbe allows if that is longer, up to 5m.
-	Timeout string `json:"timeout,omitempty"`
+	Timeout Duration `json:"timeout,omitempty"`
 }
 
 // TargetName is the name of an API server to use.

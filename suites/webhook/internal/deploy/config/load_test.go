@@ -85,8 +85,10 @@ func TestParseErrors(t *testing.T) {
 		{"a relative path", "manifests: [webhook.yaml]\nrun: {command: [x], port: 1, ready: {path: healthz}}\n",
 			`2:44: path: got "healthz", want an absolute path`},
 		{"an invalid duration", "manifests: [webhook.yaml]\nrun: {command: [x], port: 1, ready: {timeout: soon}}\n",
-			`2:47: timeout: got "soon", want a duration`},
-		{"no wait for caches", server + "cacheWait: 0s\n", `3:12: cacheWait: got "0s", want a positive duration`},
+			`2:47: timeout: got the string "soon", want a positive duration`},
+		{"no wait for caches", server + "cacheWait: 0s\n", `3:12: cacheWait: got the string "0s", want a positive`},
+		{"a wait without a unit", server + "cacheWait: 100\n", `3:12: cacheWait: got 100, want a positive duration`},
+		{"a wait in a list", server + "cacheWait: [1s]\n", `3:12: cacheWait: got a list, want a positive duration`},
 		{"an existing cluster", server + "target: kubeconfig\n", `3:9: target: "kubeconfig" is not supported`},
 		{"an unknown target", server + "target: kind\n", `3:9: target: unknown value "kind"`},
 	} {
