@@ -162,6 +162,7 @@ func startCluster(t *testing.T, options fakeapi.Options, handle middleware) test
 	t.Helper()
 	n := &network{listeners: map[int]*bufconn.Listener{}}
 	options.InMemory, options.DialWebhook = true, n.dial
+	options.History = -1 // the suite cannot ask a cluster for its decisions
 	server, err := fakeapi.Start(t.Context(), options)
 	check(t, err)
 	t.Cleanup(server.Stop)

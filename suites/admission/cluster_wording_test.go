@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
@@ -28,9 +29,15 @@ var documentedPhrases = []string{
 // their punctuation, and leaves out the details of failed calls. It keeps what clients have sent, what webhooks
 // answer, and what is documented.
 type rewording struct {
-	mu   sync.Mutex
-	kept map[string]map[string]int // phrases by their first words, with the offsets of these
+	mu sync.Mutex
+	// texts are the arguments of keepText, and phrases their parts.
+	texts, phrases sets.Set[string]
+	// spans has those of the phrases by their first words. Thousands of names share a few spans.
+	spans map[string]sets.Set[span]
 }
+
+// span is the length of a phrase, and the offset of its first word.
+type span struct{ offset, length int }
 
 var (
 	word = regexp.MustCompile(`[\pL\d_]+`)
@@ -58,17 +65,27 @@ func (r *rewording) keep(value any) {
 			r.keep(item)
 		}
 	case string:
-		for _, part := range append(separator.Split(value, -1), strings.Split(value, "\n")...) {
-			part = strings.TrimSpace(part)
-			if at := word.FindStringIndex(part); at != nil {
-				first := part[at[0]:at[1]]
-				if r.kept[first] == nil {
-					r.kept[first] = map[string]int{}
-				}
-				r.kept[first][part[at[0]:]] = 0
-				r.kept[first][part] = at[0]
-			}
+		r.keepText(value)
+	}
+}
+
+func (r *rewording) keepText(text string) {
+	if r.texts.Has(text) {
+		return
+	}
+	r.texts.Insert(text)
+	for _, part := range append(separator.Split(text, -1), strings.Split(text, "\n")...) {
+		part = strings.TrimSpace(part)
+		at := word.FindStringIndex(part)
+		if at == nil {
+			continue
 		}
+		first, fromFirst := part[at[0]:at[1]], part[at[0]:]
+		if r.spans[first] == nil {
+			r.spans[first] = sets.New[span]()
+		}
+		r.phrases.Insert(part, fromFirst)
+		r.spans[first].Insert(span{at[0], len(part)}, span{0, len(fromFirst)})
 	}
 }
 
@@ -102,9 +119,10 @@ func (r *rewording) reword(text string) string {
 		restore(at[0], at[1])
 	}
 	for _, at := range words {
-		for phrase, offset := range r.kept[text[at[0]:at[1]]] {
-			if start := at[0] - offset; start >= 0 && strings.HasPrefix(text[start:], phrase) {
-				restore(start, start+len(phrase))
+		for s := range r.spans[text[at[0]:at[1]]] {
+			start := at[0] - s.offset
+			if end := start + s.length; start >= 0 && end <= len(text) && r.phrases.Has(text[start:end]) {
+				restore(start, end)
 			}
 		}
 	}
@@ -162,7 +180,7 @@ func (r *rewording) handle(w http.ResponseWriter, request *http.Request, next ht
 func newRewording(t *testing.T) *rewording {
 	set, err := format.Builtin()
 	check(t, err)
-	proxy := &rewording{kept: map[string]map[string]int{}}
+	proxy := &rewording{texts: sets.New[string](), phrases: sets.New[string](), spans: map[string]sets.Set[span]{}}
 	for _, phrase := range documentedPhrases {
 		proxy.keep(phrase)
 	}
