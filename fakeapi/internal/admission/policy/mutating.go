@@ -158,7 +158,9 @@ func (r *mutatingRun) invoke(ctx context.Context, c *candidate[*mutations]) erro
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
-	c.step.Changes = record.Changes(original, after.VersionedObject.Object())
+	if record.Wanted(ctx) {
+		c.step.Changes = record.Changes(original, after.VersionedObject.Object())
+	}
 	return nil
 }
 
