@@ -111,6 +111,27 @@ func TestRead(t *testing.T) {
 	}
 }
 
+// TestURLPath has the paths that kube-apiserver sends, as in fixtures/client-config/requests.yaml.
+func TestURLPath(t *testing.T) {
+	for config, want := range map[string]string{
+		"service: {}":                            "/",
+		"service: {path: /}":                     "/",
+		"service: {path: /validate/}":            "/validate",
+		"url: https://a":                         "/",
+		"url: https://a/Site_7/id=a,b~c":         "/Site_7/id=a,b~c",
+		"url: https://a//below/./x/../validate/": "/below/validate",
+		"url: https://a/a%20b":                   "/a%2520b",
+	} {
+		var decoded admissionregistrationv1.WebhookClientConfig
+		if err := yaml.UnmarshalStrict([]byte(config), &decoded); err != nil {
+			t.Fatal(err)
+		}
+		if got := installation.URLPath(decoded); got != want {
+			t.Errorf("%s: got %q, want %q", config, got, want)
+		}
+	}
+}
+
 func TestReadErrors(t *testing.T) {
 	for _, test := range []struct{ name, text, want string }{
 		{"a wrong type", strings.Replace(deployment, "timeoutSeconds: 3", "timeoutSeconds: soon", 1),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -296,17 +297,20 @@ func (h *Webhook) InjectsCABundle() bool {
 	return false
 }
 
-// URLPath returns the path of the URL to which API servers send requests.
+// URLPath returns the escaped path of the URL to which API servers send requests. Their client
+// cleans the configured path, which removes a trailing slash, and escapes that of a url once more.
 func URLPath(config admissionregistrationv1.WebhookClientConfig) string {
+	var configured string
 	switch {
 	case config.URL != nil:
 		if u, err := url.Parse(*config.URL); err == nil {
-			return "/" + strings.TrimPrefix(u.EscapedPath(), "/")
+			configured = u.EscapedPath()
 		}
-	case config.Service != nil && config.Service.Path != nil:
-		return "/" + strings.TrimPrefix(*config.Service.Path, "/")
+	case config.Service != nil:
+		configured = ptr.Deref(config.Service.Path, "")
 	}
-	return "/"
+	sent := url.URL{Path: path.Join("/", configured)}
+	return sent.EscapedPath()
 }
 
 // ServerName returns the name for which the server's certificate must be valid, or "" if config
