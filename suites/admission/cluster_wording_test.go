@@ -32,11 +32,11 @@ type rewording struct {
 	mu sync.Mutex
 	// texts are the arguments of keepText, and phrases their parts.
 	texts, phrases sets.Set[string]
-	// spans has those of the phrases by their first words. Thousands of names share a few spans.
+	// spans maps a word to the spans of the phrases that begin with it. Thousands of names share a few.
 	spans map[string]sets.Set[span]
 }
 
-// span is the length of a phrase, and the offset of its first word.
+// span is the offset of the first word in a phrase, and the length of the phrase.
 type span struct{ offset, length int }
 
 var (
