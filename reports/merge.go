@@ -39,6 +39,7 @@ func Merge(parts ...NamedReport) (Report, error) {
 			return Report{}, fmt.Errorf("%s and %s cannot be merged: %w", parts[0].Name, p.Name, err)
 		}
 		merged.Include(p.Report.Result)
+		merged.Selection.Without = cmp.Or(merged.Selection.Without, p.Report.Selection.Without)
 	}
 	var err error
 	if merged.Selection.Shard, err = mergeShards(parts); err != nil {

@@ -29,6 +29,7 @@ type Selection struct {
 	// FewerInputs is the value of --inputs, if that is between 0 and its default.
 	FewerInputs int `json:"fewerInputs,omitempty"`
 	// Without lists the samples and the tests of gatehouse.yaml that --samples or --tests has replaced.
+	// For conformance, it is kube-controller-manager if envtest lacks that.
 	Without string `json:"without,omitempty"`
 }
 

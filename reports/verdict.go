@@ -213,10 +213,14 @@ func summary(r Result, verdict Verdict) string {
 		remarks = append(remarks, "--strict")
 	}
 	const maxSelection = 40 // bytes
-	if selection := r.Selection.String(); len(selection) > maxSelection {
-		remarks = append(remarks, "a selection")
-	} else if selection != "" {
+	switch selection := r.Selection.String(); {
+	case selection == "":
+	case len(selection) <= maxSelection:
 		remarks = append(remarks, "a selection: "+selection)
+	case r.Conformance != nil && r.Selection.Without != "": // the user has not typed this part
+		remarks = append(remarks, "a selection, without "+r.Selection.Without)
+	default:
+		remarks = append(remarks, "a selection")
 	}
 	isCounted := n.errors > 0 && r.Error == ""
 	if problem, _, _ := strings.Cut(r.Problem(), "\n"); problem != "" && !isCounted {

@@ -71,7 +71,7 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 		return err
 	}
 	hasSection := report.Section != nil && (report.Section.Prominent || flags.All)
-	hasNothing := len(report.Checked)+len(report.Findings) == 0 && !hasSection
+	hasNothing := len(report.Checked)+len(report.Findings)+len(report.Explanations) == 0 && !hasSection
 	if err != nil && hasNothing && flags.Output == output.Text {
 		return err
 	}

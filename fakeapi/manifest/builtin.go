@@ -1,10 +1,13 @@
 package manifest
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/kubernetes/scheme"
 )
@@ -29,6 +32,20 @@ func IsBuiltIn(group string) bool {
 // CanHaveCRDs reports whether a CRD can define a kind in an API group. Such a group contains a dot,
 // and is not built in.
 func CanHaveCRDs(group string) bool { return strings.Contains(group, ".") && !IsBuiltIn(group) }
+
+// IntendedKind returns the built-in kind of which an unknown kind is probably a misspelling, such as Service
+// for SERVICE. Otherwise it returns "".
+func IntendedKind(kind schema.GroupVersionKind) string {
+	known := slices.Sorted(maps.Keys(BuiltInTypes().KnownTypes(kind.GroupVersion())))
+	if kind.Group == "apiextensions.k8s.io" {
+		known = []string{"CustomResourceDefinition"}
+	}
+	i := slices.IndexFunc(known, func(name string) bool { return differInTwoLetters(name, kind.Kind) })
+	if i < 0 || slices.Contains(known, kind.Kind) {
+		return ""
+	}
+	return known[i]
+}
 
 // isBuiltInKind reports whether any built-in API group has a kind with this name.
 func isBuiltInKind(name string) bool {

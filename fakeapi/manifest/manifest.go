@@ -150,6 +150,8 @@ type File struct {
 	Err     error
 	// IsForeign means that no document resembles an object, so the file may belong to another tool.
 	IsForeign bool
+	// IsMalformed means that Err is not only about the content: some document is not YAML or JSON.
+	IsMalformed bool
 }
 
 // Parse reads the content of a file.
@@ -163,14 +165,15 @@ func (p Parser) Parse(name string, data []byte) File {
 		}
 		if err := aliases.AddText([]byte(d.text)); err != nil {
 			err.Line += d.line - 1
-			return File{Err: fmt.Errorf("%s:%w", name, err)}
+			return File{Err: fmt.Errorf("%s:%w", name, err), IsMalformed: true}
 		}
 		objects, err := d.objects(p)
 		if _, isTooDeep := errors.AsType[*TooDeepError](err); isTooDeep {
-			return File{Err: err}
+			return File{Err: err, IsMalformed: true}
 		}
 		file.Objects, problems = append(file.Objects, objects...), append(problems, err)
 		file.IsForeign = file.IsForeign && d.isForeign(objects, err)
+		file.IsMalformed = file.IsMalformed || d.isMalformed
 	}
 	file.Err = errors.Join(problems...)
 	return file

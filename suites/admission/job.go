@@ -134,7 +134,14 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 		if o.err != nil {
 			result.Error = o.err.Error()
 		}
-		result.AddCases(runner.AllResults(j.set.Cases, j.selected, o.results, j.Selection, result.Error))
+		cases := runner.AllResults(j.set.Cases, j.selected, o.results, j.Selection, result.Error)
+		for i, c := range cases { // envtest's download never has controllers, so their absence is a selection
+			if c.Lacks == string(format.NeedControllers) && j.Target.Name == target.Envtest {
+				cases[i].Cause, cases[i].Lacks, cases[i].Fix = reports.CauseDeselected, "", ""
+				result.Selection.Without = "kube-controller-manager"
+			}
+		}
+		result.AddCases(cases)
 		result.AddConformance(j.set.BehaviorList)
 		result.AddIncidents(o.incidents)
 		result.AddUndeletable()
@@ -151,7 +158,7 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	if i >= 0 {
 		return r.Cases[i].Outcome == reports.Pass
 	}
-	return !j.Selection.Partial()
+	return !r.Selection.Partial()
 }
 
 // save writes a bundle (the files with a case's requests and responses) to the directory

@@ -41,7 +41,7 @@ type job struct {
 	accepted []string
 	// leftOut has the ids of the selected rules that Debug does not check.
 	leftOut []string
-	// server is Options.Target with its defaults. rerun is Options.Command as reports may show it.
+	// server is Options.Target with its defaults. rerun is Options.Command as a terminal may show it.
 	server target.Options
 	rerun  []string
 
@@ -144,8 +144,9 @@ func (j *job) selectInFocus() error {
 	}
 	for _, c := range contract.Checks(j.webhook) {
 		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
+		onlyReads := c.Needs == check.NeedManifests
 		switch {
-		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples:
+		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples && !onlyReads:
 		case j.webhook.Debugging != nil && !suitsDebugging(c):
 			j.leftOut = append(j.leftOut, c.ID)
 		default:

@@ -27,7 +27,7 @@ func (j *job) results() report.Run {
 		sample := report.Sample{
 			Sample: s.Sample, IsOnlySetup: s.Role == samples.OnlySetup, EarlyRejection: s.EarlyRejection,
 		}
-		if s.Role == samples.Rejected { // a foreign sample is a gap
+		if s.Role == samples.Rejected { // the others are gaps or notes
 			sample.Rejection = s.Rejection
 		}
 		run.Samples = append(run.Samples, sample)
@@ -47,8 +47,8 @@ func (j *job) describeProgram() report.Program {
 	w, info := j.webhook, j.webhook.Program.Info()
 	program := report.Program{
 		HasStarted: w.Program.Endpoint() != nil, HasExitedOnce: info.HasExitedOnce,
-		CommandLine: info.CommandLine, IsCommandInError: info.StartError != nil && info.StartError.Forbidden == "",
-		ImageIDs: map[string]string{}, Omitted: info.Container.Omitted, Slowness: w.Program.Slowness(),
+		CommandLine: info.CommandLine,
+		ImageIDs:    map[string]string{}, Omitted: info.Container.Omitted, Slowness: w.Program.Slowness(),
 		StackTraces: w.BackgroundStackTraces(),
 	}
 	if info.Images != nil {

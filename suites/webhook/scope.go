@@ -62,7 +62,7 @@ func (j *job) tested() (items []reports.Item) {
 			items = append(items, check.WebhookItem(h), asInKeys)
 		}
 	}
-	for _, s := range j.webhook.Samples().Written {
+	for _, s := range slices.Concat(j.webhook.Samples().Written, j.webhook.Samples().Unlisted) {
 		isSetup := s.Role == samples.OnlySetup || s.Role == samples.Unmatched
 		if isSetup || j.webhook.Counts.RequestsFor(s.Sample) > 0 {
 			items = append(items, s.Item())

@@ -37,7 +37,11 @@ const (
 // last line the verdict. What has passed is only counted, unless All is set.
 func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p := &writer{layout.NewPrinter(w, o)}
+	if r.TerminalCommand != nil {
+		r.Command = r.TerminalCommand
+	}
 	for _, e := range r.Explanations {
+		e.Text = cmp.Or(e.TerminalText, e.Text)
 		p.Lines(0, layout.EvidenceText(e, layout.AllLines))
 	}
 	var problems, notes []layout.Entry

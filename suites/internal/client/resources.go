@@ -57,10 +57,49 @@ func pathOf(gv schema.GroupVersion) string {
 type NotServedError struct {
 	// GroupResource is the missing resource. For a kind, its name is a guess.
 	schema.GroupResource
-	what string
+	// Parents has the names of the resources whose subresource has the kind, if there are several.
+	Parents []string
+	what    string
 }
 
-func (e *NotServedError) Error() string { return e.what + " is not served" }
+func (e *NotServedError) Error() string {
+	if e.Parents != nil {
+		return e.what + " is the kind of a subresource of several resources"
+	}
+	return e.what + " is not served"
+}
+
+// Ambiguous returns the error for the kind of a subresource that several resources have.
+func Ambiguous(kind schema.GroupVersionKind, parents []Resource) *NotServedError {
+	err := &NotServedError{what: kind.GroupVersion().String() + " " + kind.Kind}
+	for _, r := range parents {
+		name := r.Resource
+		if r.Group != "" {
+			name += "." + r.Version + "." + r.Group
+		}
+		err.Parents = append(err.Parents, name)
+	}
+	slices.Sort(err.Parents)
+	return err
+}
+
+// ResourcesWith returns the resources that have a subresource of a kind, such as pods for the Eviction in
+// eviction. It returns none if discovery fails.
+func (c *Client) ResourcesWith(ctx context.Context, subresource, kind string) (parents []Resource) {
+	_, lists, _ := c.discovery.ServerGroupsAndResourcesWithContext(ctx)
+	for _, list := range lists {
+		gv, _ := schema.ParseGroupVersion(list.GroupVersion) // the discovery client has parsed it
+		for _, r := range resourcesIn(gv, list.APIResources) {
+			isWanted := func(entry metav1.APIResource) bool {
+				return entry.Name == r.Resource+"/"+subresource && entry.Kind == kind
+			}
+			if slices.ContainsFunc(list.APIResources, isWanted) {
+				parents = append(parents, r)
+			}
+		}
+	}
+	return parents
+}
 
 // ResourceOf returns the resource of a kind, or a *NotServedError.
 func (c *Client) ResourceOf(ctx context.Context, kind schema.GroupVersionKind) (Resource, error) {

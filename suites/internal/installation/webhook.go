@@ -354,3 +354,11 @@ func conversionWebhook(crd *apiextensionsv1.CustomResourceDefinition) *Webhook {
 		Configuration:   crd.Name, Annotations: crd.Annotations, IsConversion: true,
 	}
 }
+
+// OLMOwnerLabel is the label in which the Operator Lifecycle Manager has the kind of an object's owner.
+const OLMOwnerLabel = "olm.owner.kind"
+
+// IsOfOLM reports whether the Operator Lifecycle Manager creates the webhook for a ClusterServiceVersion.
+func (h *Webhook) IsOfOLM() bool {
+	return h.Object.Unstructured != nil && h.Object.GetLabels()[OLMOwnerLabel] == "ClusterServiceVersion"
+}

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -8,8 +9,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // This file finds resources in webhook rules that have a wrong name or a wrong API group.
@@ -90,6 +93,40 @@ func (c *checker) resourceGroups() {
 	}
 }
 
+// unknownResources warns of the other resources that no API group of their webhook rule has. It does not
+// count them as dead, because the program may create their CRDs.
+func (c *checker) unknownResources() {
+	for i, rule := range c.webhook.Rules {
+		var unknown []string
+		for _, name := range rule.Resources {
+			resource, _, _ := strings.Cut(name, "/")
+			mayHave := func(group string) bool {
+				return servedResources().Has(schema.GroupResource{Group: group, Resource: resource}) || !c.lacks(group, resource)
+			}
+			if !hasWildcard(name) && !c.dead.Has(entryOf(i, name)) && !slices.ContainsFunc(rule.APIGroups, mayHave) {
+				unknown = append(unknown, name)
+			}
+		}
+		if len(unknown) > 0 && len(rule.APIGroups) > 0 {
+			c.report("rules-match", fmt.Sprintf("rules[%d]", i), "the API groups %q have no resource %s: the webhook "+
+				"is never called for it", rule.APIGroups, reports.JoinOr(unknown)).Level = reports.LevelWarning
+		}
+	}
+}
+
+// servedResources returns the built-in resources, except those of the removed API group extensions.
+var servedResources = sync.OnceValue(func() sets.Set[schema.GroupResource] {
+	served := sets.New(
+		schema.GroupResource{Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
+		schema.GroupResource{Group: "apiregistration.k8s.io", Resource: "apiservices"})
+	for kind := range manifest.BuiltInTypes().AllKnownTypes() {
+		if resource, _ := meta.UnsafeGuessKindToResource(kind); kind.Group != "extensions" {
+			served.Insert(resource.GroupResource())
+		}
+	}
+	return served
+})
+
 // builtinPlural returns the correct name of a built-in resource that a webhook rule spells in the
 // singular or with capital letters, such as "pods" for "Pod". Otherwise it returns "".
 func builtinPlural(rule webhookRule, resource string) string {
@@ -122,10 +159,10 @@ func (c *checker) misspelledGroup(rule webhookRule, resource string) string {
 }
 
 // lacks reports whether an API group certainly does not contain a resource. For a built-in group,
-// the caller must already have looked for the resource in builtinGroups.
+// the caller must already have looked for the resource among the built-in ones.
 func (c *checker) lacks(group, resource string) bool {
-	if manifest.BuiltInTypes().IsGroupRegistered(group) {
-		return true // builtinGroups has its resources
+	if manifest.IsBuiltIn(group) {
+		return true
 	}
 	isDefined := false
 	for _, crd := range c.set.CRDs {

@@ -23,6 +23,7 @@ import (
 	_ "k8s.io/kubernetes/pkg/apis/core/install"
 	"k8s.io/kubernetes/third_party/forked/golang/expansion"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -52,18 +53,14 @@ func Is(kind schema.GroupKind) bool {
 func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, error) {
 	path, _ := TemplatePath(workload.GroupVersionKind().GroupKind())
 	var template corev1.PodTemplateSpec
-	fields, _, err := unstructured.NestedMap(workload.Object, path...)
-	if err != nil {
-		return template, err
-	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &template); err != nil {
+	if err := manifest.Decode(edit.Get(workload.Object, path...), &template, path...); err != nil {
 		return template, err
 	}
 	pod, stored := &corev1.Pod{Spec: template.Spec}, &core.Pod{}
 	legacyscheme.Scheme.Default(pod)
 	// Converting to the internal type and back copies deprecated fields to their successors, such
 	// as serviceAccount to serviceAccountName.
-	err = errors.Join(legacyscheme.Scheme.Convert(pod, stored, nil), legacyscheme.Scheme.Convert(stored, pod, nil))
+	err := errors.Join(legacyscheme.Scheme.Convert(pod, stored, nil), legacyscheme.Scheme.Convert(stored, pod, nil))
 	template.Spec = pod.Spec
 	return template, err
 }
@@ -84,7 +81,7 @@ func Decode(workload edit.Object) (runtime.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return typed, runtime.DefaultUnstructuredConverter.FromUnstructured(workload, typed)
+	return typed, manifest.Decode(workload, typed)
 }
 
 // DefaultObjects returns the objects that controllers create in each namespace: the default service

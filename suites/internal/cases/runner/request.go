@@ -171,7 +171,20 @@ func (p *preparation) find(ctx context.Context, apiVersion, kind string) (client
 	if p.step.Resource != "" {
 		return p.client.ResourceNamed(ctx, p.step.Resource, gv)
 	}
-	return p.client.ResourceOf(ctx, gv.WithKind(kind))
+	r, err := p.client.ResourceOf(ctx, gv.WithKind(kind))
+	isOtherKind := errors.As(err, new(*client.NotServedError)) || (err == nil && !r.Has(p.step.Subresource))
+	if p.step.Subresource == "" || !isOtherKind {
+		return r, err
+	}
+	// The object has the kind of the subresource, such as Eviction.
+	switch parents := p.client.ResourcesWith(ctx, p.step.Subresource, kind); len(parents) {
+	case 0:
+		return r, err
+	case 1:
+		return parents[0], nil
+	default:
+		return r, client.Ambiguous(gv.WithKind(kind), parents)
+	}
 }
 
 func (p *preparation) namespaceOf(objectNamespace string) string {

@@ -92,7 +92,7 @@ func fixFor(need format.Need) string {
 	case format.NeedHooks:
 		provide = "Add --webhook-address with an address of this machine that the API server can reach."
 	case format.NeedControllers:
-		provide = "Run kube-controller-manager with the server. For envtest, put it beside kube-apiserver."
+		provide = "Run kube-controller-manager with the server."
 	case format.NeedInTreePlugins:
 		provide = "Enable the default admission plugins."
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -121,6 +122,10 @@ func (t *UserTables) newCase(c *format.LoadedCase) *userCase {
 
 func (u *userCase) beforeSetup(ctx context.Context, namespace format.Namespace) error {
 	u.namespace = namespace
+	if name := namespace.Labels[corev1.LabelMetadataName]; name != "" && name != u.run.vars.Namespace {
+		u.run.journal.leaveOut("the label %s, which API servers set: for the namespace %s, set metadata.namespace "+
+			"in the objects", corev1.LabelMetadataName, name)
+	}
 	if !u.run.hasNamespace {
 		u.noteNamespaceWrite()
 	}
@@ -201,17 +206,18 @@ func (u *userCase) storeRaw(ctx context.Context, r client.Resource, object forma
 	return u.tables.Tested.StoreRaw(ctx, u.run.vars.Case, r, object, store)
 }
 
-// adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without
-// a resourceVersion gets that of the stored object.
+// adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, a deletion does not wait
+// for the dependents, and an update without a resourceVersion gets that of the stored object.
 func adaptLikeKubectl(ctx context.Context, c *client.Client, step *format.Step, namespace string) error {
-	const validation = "fieldValidation"
-	if (step.Create != nil || step.Update != nil || step.Patch != nil) && step.Options[validation] == nil {
-		step.Options = maps.Clone(step.Options)
-		if step.Options == nil {
-			step.Options = format.Object{}
-		}
-		step.Options[validation] = metav1.FieldValidationStrict
+	options := format.Object{}
+	switch {
+	case step.Create != nil, step.Update != nil, step.Patch != nil:
+		options["fieldValidation"] = metav1.FieldValidationStrict
+	case (step.Delete != nil || step.DeleteCollection != nil) && step.Options["orphanDependents"] == nil:
+		options["propagationPolicy"] = string(metav1.DeletePropagationBackground)
 	}
+	maps.Copy(options, step.Options)
+	step.Options = options
 	object := step.Update.Unstructured()
 	if step.Update == nil || object.GetResourceVersion() != "" {
 		return nil
@@ -237,7 +243,10 @@ func (u *userCase) notServed(ctx context.Context, missing *client.NotServedError
 		Message: missing.Error(),
 		Fix:     "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
 	}
-	if u.tables.Tested == nil {
+	if missing.Parents != nil {
+		failure.Fix = "add the field resource to the step, with one of " + reports.Some(missing.Parents, maxNames)
+	}
+	if u.tables.Tested == nil || missing.Parents != nil {
 		return failure, true
 	}
 	if others := u.tables.Tested.OtherCRDCreators(ctx); len(others) > 0 {

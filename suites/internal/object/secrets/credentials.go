@@ -26,6 +26,14 @@ func InVariables(variables ...string) (credentials []string) {
 	return credentials
 }
 
+// MayGrantAccess reports whether an environment variable has a credential, or the path of a file with one.
+// Unlike for InVariables, its name is enough, unless the value is only a switch.
+func MayGrantAccess(name, value string) bool {
+	subject := strings.TrimSuffix(strings.TrimSuffix(wordsOf(name), " file"), " path")
+	isNamed := hintOf(subject) >= hintWeak && !switchName.MatchString(subject) && !placeholder.MatchString(value)
+	return isNamed || len(inSetting(name, value)) > 0
+}
+
 // InArguments returns the credentials in a command line.
 func InArguments(words []string) (credentials []string) {
 	for i := range words {

@@ -23,6 +23,7 @@ func (r *Runner) responsesTo(raw *check.Result, auditID string) runner.Responses
 	result := redaction.Result(raw)
 	responses := runner.Responses{IsCalled: map[string]bool{}}
 	var lines []string
+	record := r.api.Decision(auditID)
 	for _, h := range r.project.Manifests.AllWebhooks() {
 		var texts []string
 		for _, c := range result.Calls {
@@ -34,7 +35,7 @@ func (r *Runner) responsesTo(raw *check.Result, auditID string) runner.Responses
 		if !h.IsConversion {
 			responses.IsCalled[h.Name] = responses.IsCalled[h.Name] || result.Called(h)
 		}
-		skipped := strings.TrimSuffix("not called: "+redactor.Text(r.registration.WhySkipped(h, auditID)), ": ")
+		skipped := strings.TrimSuffix("not called: "+redactor.Text(r.registration.WhySkipped(h, record)), ": ")
 		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), skipped)
 		lines = append(lines, titleOf(h)+": "+text)
 	}

@@ -14,7 +14,6 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -23,9 +22,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/util/keyutil"
-	kjson "sigs.k8s.io/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Spec has the fields of a Certificate's spec that determine the formats in its Secret.
@@ -49,14 +48,10 @@ type privateKey struct {
 // Read returns the Spec of a Certificate. For a value that cert-manager would reject, the error names
 // the field.
 func Read(certificate map[string]any) (*Spec, error) {
-	var object struct {
-		Spec Spec `json:"spec"`
-	}
-	encoded, _ := json.Marshal(certificate) // no error for decoded JSON
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(encoded, &object); err != nil {
+	spec, path := &Spec{}, field.NewPath("spec")
+	if err := manifest.Decode(certificate["spec"], spec, "spec"); err != nil {
 		return nil, err
 	}
-	spec, path := &object.Spec, field.NewPath("spec")
 	errs := []error{
 		spec.PrivateKey.validate(path.Child("privateKey")),
 		oneOf(path.Child("keystores", "pkcs12", "profile"), spec.Keystores.PKCS12.Profile,

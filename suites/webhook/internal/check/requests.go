@@ -130,19 +130,20 @@ func (p *Pass) Try(step Step) *Result {
 // Convert stores an object and reads it in another version of its kind. The Object of the result has no
 // metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
 func (p *Pass) Convert(object Object, version string) *Result {
-	return p.convert(reading(object, version))
+	return p.convert(Reading(object, version))
 }
 
 // ConvertDirectly is like Convert, but calls the conversion webhook directly, for an object that
 // the API server would not store. The result lacks the defaults of the schema, and may have unknown
 // fields. Its Code is 0 if the conversion fails.
 func (p *Pass) ConvertDirectly(object Object, version string) *Result {
-	step := reading(object, version)
+	step := Reading(object, version)
 	step.IsDirect = true
 	return p.convert(step)
 }
 
-func reading(object Object, version string) Step {
+// Reading returns the step that stores an object, and reads it in another version.
+func Reading(object Object, version string) Step {
 	return Step{ID: "get-" + version, Title: "GET in version " + version, Verb: Get, Old: object, Version: version}
 }
 

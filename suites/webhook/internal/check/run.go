@@ -17,6 +17,8 @@ import (
 type Options struct {
 	Checks  []*Check
 	Samples []*Sample
+	// Unlisted are further samples. Only the check with TakesUnlisted gets them, and no observer.
+	Unlisted []*Sample
 	// Inputs is the approximate number of variations per sample. If there are several generated
 	// samples, they get half as many.
 	Inputs int
@@ -152,6 +154,7 @@ func (r *run) runInputs() {
 			}
 		}
 	}
+	r.runUnlisted(checks)
 	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs }) {
 		return
 	}
@@ -184,6 +187,17 @@ func (r *run) runInputs() {
 		}
 	}
 	r.statistics = tried.statistics(r.tested)
+}
+
+func (r *run) runUnlisted(checks []*Check) {
+	i := slices.IndexFunc(checks, func(c *Check) bool { return c.TakesUnlisted })
+	for _, s := range r.Unlisted {
+		if i >= 0 && r.err() == nil {
+			a := r.newAttempt()
+			a.observers = nil
+			r.evaluate(checks[i], Input{Sample: s}, a)
+		}
+	}
 }
 
 // maxFindingsInBatch limits how often a batch is run again after the edits that triggered findings

@@ -61,6 +61,7 @@ const (
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Updated     Source = "updated"      // a case reaches it by an update, but it cannot be created
 	Referenced  Source = "referenced"   // an object in the setup of other samples; see [References]
+	Unlisted    Source = "unlisted"     // a kustomization leaves it out; see [Options.Unlisted]
 	// Unvaried is a sample whose variations would show nothing: it reaches no webhook, is not allowed
 	// alone, or repeats another sample.
 	Unvaried Source = "unvaried"

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -67,8 +66,8 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	}
 	f := seen.finding()
 	f.Webhook = c.Webhook
-	if server := w.Program.Endpoint(); f.Level == "" && !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
-		f.Level, f.KeyPart = reports.LevelNote, "no-handler"
+	if server := w.Program.Endpoint(); f.KeyPart == "" && !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
+		f.KeyPart = "no-handler"
 		f.Message += ", because the program has no signal handler; " +
 			"as process 1 of a container, it would ignore the signal"
 		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
@@ -83,7 +82,7 @@ func (s shutdown) finding() check.Diagnostic {
 		return check.Diagnostic{Message: s.whole.describe("a review in progress that was sent completely")}
 	case s.hasClosedPort && s.halfSent.isPending: // the server waits for its handlers, but reads no more
 		return check.Diagnostic{
-			Level: reports.LevelNote, KeyPart: "half-sent", IsCertain: true,
+			KeyPart: "half-sent", IsCertain: true,
 			Message: "after SIGTERM, the server closes its port and waits, but is too late for a review " +
 				"whose second half arrives after the signal",
 			Effect: "A request can time out if the signal comes while its review is on the way. That is rare.",

@@ -9,12 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
 
 // This file has the variables of a local program. They lead Kubernetes clients to Gatehouse's API
-// server, and not to a cluster of the user or to the one in which Gatehouse runs.
+// server, and not to a cluster of the user or to the one in which Gatehouse runs. They include none of the
+// user's credentials, because controllers in the program would use them for each test object.
 
 // clusterVariable matches the names of the variables from which clients take the address of an API
 // server, or credentials for it. Several clients prefer them to a kubeconfig.
@@ -27,6 +29,35 @@ var clusterVariable = regexp.MustCompile(`(?i)^(` + strings.Join([]string{
 	`K8S_AUTH_(HOST|CONTEXT|API_KEY)`,                       // Ansible
 	`KUBE_(HOST|URL|TOKEN|CTX|CA_PEM(_FILE)?|CONFIG_PATHS)`, // Terraform and GitLab
 }, "|") + `)$`)
+
+// accountVariable matches the names of the variables that choose an account or lead to its credentials,
+// without being one: for the SDKs of AWS, Azure and Google Cloud, and for some common tools. Regions and
+// endpoints are not among them.
+var accountVariable = regexp.MustCompile(`(?i)^(` + strings.Join([]string{
+	`(AWS|BOTO|AZURE|AZD|ARM|GOOGLE|GCLOUD|GCP|CLOUDSDK)_(\w+_)?(PROFILES?|CONFIG|CREDENTIALS?|KEY|KEYFILE|TOKEN|ROLE|` +
+		`IDENTITY|ACCOUNT|CLIENT|TENANT|SUBSCRIPTION|USERNAME|AUTH|PROJECT|SSO|LOGIN|MSI|OIDC|` +
+		`CONNECTION)(_\w+)?`,
+	`(MSI|IDENTITY|IMDS)_(ENDPOINT|HEADER)`, // the managed identities of Azure
+	`BOTO_PATH|XDG_CONFIG_HOME|SSH_AUTH_SOCK|DOCKER_CONFIG|NETRC`,
+}, "|") + `)$`)
+
+// isWithheld reports whether a variable of this process is a credential or leads to one.
+func isWithheld(name, value string) bool {
+	return name != "PATH" && value != "" && (accountVariable.MatchString(name) || secrets.MayGrantAccess(name, value))
+}
+
+// Withheld returns the names of the variables of this process that a local program does not get, because
+// they are credentials or lead to some.
+func Withheld(run config.Run) (names []string) {
+	for _, variable := range os.Environ() {
+		name, value, _ := strings.Cut(variable, "=")
+		if _, isPassed := run.Env[name]; !isPassed && isWithheld(name, value) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
 
 // kubeconfigName matches the name of a flag or a variable whose value may be the path of a kubeconfig.
 var kubeconfigName = regexp.MustCompile(`(?i)kube[-_]?config([-_]?(path|file))?$`)
@@ -56,7 +87,7 @@ func checkKubeconfigVariable(run config.Run) error {
 
 // environment returns the variables of the process. A later one replaces an earlier one.
 func (h *localHost) environment() []string {
-	env := slices.Concat(h.inheritedVariables(), h.home.toolVariables())
+	env := slices.Concat(h.inheritedVariables(), toolVariables(h.userDir))
 	env = append(env, "TMPDIR="+filepath.Join(h.root, tempDir))
 	for _, variable := range h.command.Container.Env {
 		// The program is not in its image, so it keeps the PATH of this machine.
@@ -68,14 +99,15 @@ func (h *localHost) environment() []string {
 	for name, value := range h.command.Run.Env {
 		env = append(env, name+"="+config.Expand(value, h.values))
 	}
-	return slices.Concat(env, h.home.variables(), []string{javaOptions(env, h.javaHome.dir)})
+	return slices.Concat(env, homeVariables(h.homeDir()), []string{javaOptions(env, h.javaHomeDir())})
 }
 
-// inheritedVariables returns the variables of this process, without those that lead to a cluster.
+// inheritedVariables returns the variables of this process, without credentials and those that
+// lead to a cluster.
 func (h *localHost) inheritedVariables() (env []string) {
 	for _, variable := range os.Environ() {
 		name, value, _ := strings.Cut(variable, "=")
-		if !clusterVariable.MatchString(name) {
+		if !clusterVariable.MatchString(name) && !isWithheld(name, value) {
 			env = append(env, name+"="+withKubeconfig(pod.Variable{Name: name, Value: value}, h.values["kubeconfig"]))
 		}
 	}
@@ -84,16 +116,14 @@ func (h *localHost) inheritedVariables() (env []string) {
 
 // serverVariables returns the variables that name Gatehouse's API server.
 func (h *localHost) serverVariables() []string {
-	// Without the token file, an in-cluster configuration must fail. The values are empty instead of
-	// unset, because some clients would then use the name kubernetes.default.svc.
-	var host, port string
-	if h.command.Run.ContainerPaths {
-		host, port, _ = net.SplitHostPort(h.command.APIServer)
+	variables := []string{"KUBECONFIG=" + h.values["kubeconfig"], "KUBERNETES_MASTER=https://" + h.command.APIServer}
+	switch host, port, _ := net.SplitHostPort(h.command.APIServer); {
+	case h.command.Run.ContainerPaths:
+		return append(variables, "KUBERNETES_SERVICE_HOST="+host, "KUBERNETES_SERVICE_PORT="+port)
+	case isDir(h.command.ownTokenDir): // if they are unset, some clients send the pod's token to kubernetes.default.svc
+		return append(variables, "KUBERNETES_SERVICE_HOST=", "KUBERNETES_SERVICE_PORT=")
 	}
-	return []string{
-		"KUBECONFIG=" + h.values["kubeconfig"], "KUBERNETES_MASTER=https://" + h.command.APIServer,
-		"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port,
-	}
+	return variables
 }
 
 // javaOptions returns the variable that sets Java's user.home, with the options that env has in it.

@@ -1,7 +1,9 @@
 package deploy
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -10,99 +12,115 @@ import (
 	"strings"
 
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
-// home is the home directory of a local program. Some programs ignore KUBECONFIG and read
-// ~/.kube/config, so it has its own .kube. All its other entries are links into the user's home
-// directory, where build tools have their files.
-type home struct {
-	dir     string
-	userDir string // "" if the user has no home directory
+// This file makes the home directory of a local program. The user's own has credentials, so the program
+// gets one with only .kube/config, which some programs read instead of KUBECONFIG. Variables lead language
+// tools to their usual directories.
+
+func (h *localHost) homeDir() string { return filepath.Join(h.group.Dir, "home") }
+
+// javaHomeDir returns Java's user.home. It also has a link to .m2, because no variable gives Maven both its
+// settings and its repository.
+func (h *localHost) javaHomeDir() string { return filepath.Join(h.group.Dir, "java-home") }
+
+// writeHomes writes the home directories. If run.env sets HOME, they also get links to all that this
+// directory has, except for .kube.
+func (h *localHost) writeHomes() error {
+	h.userDir, _ = os.UserHomeDir() // "" for a user without a home directory
+	var passed []string
+	if dir := config.Expand(h.command.Run.Env["HOME"], h.values); dir != "" {
+		if !filepath.IsAbs(dir) {
+			dir = filepath.Join(h.workDir, dir)
+		}
+		h.userDir = dir
+		entries, _ := os.ReadDir(dir) // the program could not read it either
+		for _, entry := range entries {
+			passed = append(passed, filepath.Join(dir, entry.Name()))
+		}
+	}
+	kubeconfig, ofJava := h.command.Kubeconfig, slices.Concat(passed, h.mavenDir())
+	err := errors.Join(writeHome(h.homeDir(), kubeconfig, passed), writeHome(h.javaHomeDir(), kubeconfig, ofJava))
+	if err != nil {
+		return fmt.Errorf("create a home directory for the program: %w", err)
+	}
+	return nil
 }
 
-// accountHomeDir returns the home directory in the system's list of users, or "". Java uses it
-// instead of HOME, and in a container the two often differ.
-func accountHomeDir() string {
+// mavenDir returns the user's .m2, or nothing. Java takes the home directory from the system's list of
+// users, and in a container that often differs from HOME.
+func (h *localHost) mavenDir() []string {
 	account, err := user.Current()
 	if err != nil {
-		return ""
+		return nil
 	}
-	return account.HomeDir
+	dir := filepath.Join(account.HomeDir, ".m2")
+	if strings.HasPrefix(filepath.Base(h.command.Run.Command[0]), "mvn") {
+		_ = os.Mkdir(dir, 0o755) // so that the downloads last; it may exist, or its parent may be read-only
+	}
+	if !isDir(dir) {
+		return nil
+	}
+	return []string{dir}
 }
 
-// write creates the directory.
-func (h home) write(kubeconfig []byte) error {
-	kube := filepath.Join(h.dir, clientcmd.RecommendedHomeDir)
+// writeHome creates a home directory with a kubeconfig, and with a link to each path whose name is still free.
+func writeHome(dir string, kubeconfig []byte, linked []string) error {
+	kube := filepath.Join(dir, clientcmd.RecommendedHomeDir)
 	if err := os.MkdirAll(kube, 0o700); err != nil {
 		return err
 	}
-	entries, _ := os.ReadDir(h.userDir) // the program could not read it either
-	var errs []error
-	for _, entry := range entries {
-		if !strings.EqualFold(entry.Name(), clientcmd.RecommendedHomeDir) {
-			errs = append(errs, os.Symlink(filepath.Join(h.userDir, entry.Name()), filepath.Join(h.dir, entry.Name())))
+	for _, path := range linked {
+		err := os.Symlink(path, filepath.Join(dir, filepath.Base(path)))
+		if err != nil && !errors.Is(err, os.ErrExist) && runtime.GOOS != "windows" { // where links need a privilege
+			return err
 		}
-	}
-	if err := errors.Join(errs...); err != nil && runtime.GOOS != "windows" { // where links need a privilege
-		return err
 	}
 	return os.WriteFile(filepath.Join(kube, clientcmd.RecommendedFileName), kubeconfig, 0o600)
 }
 
-// createCache creates a directory in the user's home directory, as a build tool would. Call it before
-// write, which can link only what exists. It is for tools that cannot be in toolVariables, because a
-// variable would override their settings files.
-func (h home) createCache(name string) {
-	if h.userDir != "" {
-		_ = os.Mkdir(filepath.Join(h.userDir, name), 0o755) // it may exist, or userDir may be read-only
-	}
-}
-
-// variables returns the variables that name the home directory.
-func (h home) variables() []string {
+// homeVariables returns the variables that name a home directory.
+func homeVariables(dir string) []string {
 	if runtime.GOOS != "windows" {
-		return []string{"HOME=" + h.dir}
+		return []string{"HOME=" + dir}
 	}
-	drive := filepath.VolumeName(h.dir)
-	return []string{"HOME=" + h.dir, "USERPROFILE=" + h.dir, "HOMEDRIVE=" + drive, "HOMEPATH=" + h.dir[len(drive):]}
+	drive := filepath.VolumeName(dir)
+	return []string{"HOME=" + dir, "USERPROFILE=" + dir, "APPDATA=" + dir, "HOMEDRIVE=" + drive, "HOMEPATH=" + dir[len(drive):]}
 }
 
-// toolVariables returns the variables that lead build tools to their usual directories, except those
-// that the user has set. Links are not enough: Go and Cargo compile all dependencies again if their
-// path changes, and a directory that a tool creates in h.dir is lost after the run.
-func (h home) toolVariables() (variables []string) {
-	if h.userDir == "" {
+// toolVariables returns the variables that lead language tools to their caches and settings in the user's
+// home directory, except those that the user has set.
+func toolVariables(userDir string) (variables []string) {
+	if userDir == "" {
 		return nil
 	}
-	add := func(name, dir string) {
-		if os.Getenv(name) == "" {
-			variables = append(variables, name+"="+filepath.Join(h.userDir, dir))
+	paths := map[string]string{
+		"GOPATH": "go", "CARGO_HOME": ".cargo", "RUSTUP_HOME": ".rustup", "GRADLE_USER_HOME": ".gradle",
+		"MAVEN_USER_HOME": ".m2", "NPM_CONFIG_USERCONFIG": ".npmrc", "NPM_CONFIG_CACHE": ".npm", "PYENV_ROOT": ".pyenv",
+		"PYTHONUSERBASE": ".local", "RBENV_ROOT": ".rbenv", "ASDF_DATA_DIR": ".asdf", "DOTNET_CLI_HOME": ".",
+	}
+	if runtime.GOOS == "linux" { // other systems have other defaults
+		paths["XDG_CACHE_HOME"], paths["XDG_DATA_HOME"], paths["XDG_STATE_HOME"] = ".cache", ".local/share", ".local/state"
+	}
+	for name, path := range paths {
+		paths[name] = filepath.Join(userDir, path)
+	}
+	if dir, err := os.UserCacheDir(); err == nil && runtime.GOOS != "linux" {
+		paths["GOCACHE"] = filepath.Join(dir, "go-build")
+	}
+	if dir, err := os.UserConfigDir(); err == nil {
+		paths["GOENV"], paths["MISE_CONFIG_DIR"] = filepath.Join(dir, "go", "env"), filepath.Join(dir, "mise")
+	}
+	stored, _ := os.ReadFile(cmp.Or(os.Getenv("GOENV"), paths["GOENV"])) // by go env -w, which a variable would override
+	for _, setting := range slices.Concat(os.Environ(), strings.Split(string(stored), "\n")) {
+		if name, value, _ := strings.Cut(setting, "="); value != "" {
+			delete(paths, strings.ToUpper(name)) // npm also reads lowercase names
 		}
 	}
-	if !hasStoredGOPATH() {
-		add("GOPATH", "go")
-	}
-	add("CARGO_HOME", ".cargo")
-	add("RUSTUP_HOME", ".rustup")
-	add("GRADLE_USER_HOME", ".gradle")
-	add("PYENV_ROOT", ".pyenv")
-	add("DOTNET_CLI_HOME", ".")
-	if runtime.GOOS == "linux" { // other systems have other defaults
-		add("XDG_CACHE_HOME", ".cache")
-		add("XDG_CONFIG_HOME", ".config")
-		add("XDG_DATA_HOME", ".local/share")
-		add("XDG_STATE_HOME", ".local/state")
+	for name, path := range paths {
+		variables = append(variables, name+"="+path)
 	}
 	return variables
-}
-
-// hasStoredGOPATH reports whether the user has set GOPATH with go env -w. A variable would override it.
-func hasStoredGOPATH() bool {
-	file := os.Getenv("GOENV")
-	if dir, err := os.UserConfigDir(); file == "" && err == nil {
-		file = filepath.Join(dir, "go", "env")
-	}
-	settings, _ := os.ReadFile(file) // most users have no such file
-	isGOPATH := func(line string) bool { return strings.HasPrefix(line, "GOPATH=") }
-	return slices.ContainsFunc(strings.Split(string(settings), "\n"), isGOPATH)
 }

@@ -8,16 +8,11 @@ package olm
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
-
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -86,15 +81,8 @@ func Expand(objects []manifest.Object) ([]manifest.Object, error) {
 
 // decode fills in a struct from the value at a place.
 func (c *serviceVersion) decode(value any, at place, into any) error {
-	data, _ := json.Marshal(value) // no error for decoded JSON
-	err := utiljson.Unmarshal(data, into)
-	if mistyped, isMistyped := errors.AsType[*json.UnmarshalTypeError](err); isMistyped {
-		at = append(at, manifest.SplitField(mistyped.Field)...)
-		err = fmt.Errorf("%s: a value has the type %s, want %s", strings.Join(at, "."), mistyped.Value,
-			mistyped.Type.Kind())
-	}
-	if err != nil {
-		return c.invalid(c.source.Locate(at...), err)
+	if err := manifest.Decode(value, into, at...); err != nil {
+		return installation.Invalid(c.source, err)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -80,7 +81,10 @@ func (c *serviceVersion) register(objects []manifest.Object) (configurations []m
 			}
 		case !slices.ContainsFunc(objects, hasWebhook):
 			name := h.Name + "-olm" // OLM appends random letters
-			fields := object{"webhooks": []any{c.entryFor(h)}}
+			fields := object{
+				"metadata": object{"labels": object{installation.OLMOwnerLabel: c.source.GetKind()}},
+				"webhooks": []any{c.entryFor(h)},
+			}
 			configurations = append(configurations, c.newObject(h.place, admissionVersion, kind, "", name, fields))
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
@@ -100,8 +101,8 @@ func writtenObjects(set *installation.Installation) (all []*object, _ error) {
 			continue
 		}
 		o := &object{}
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {
-			return nil, fmt.Errorf("%s: %w", m.Position, err)
+		if err := manifest.Decode(m.Object, o); err != nil {
+			return nil, installation.Invalid(m, err)
 		}
 		o.Namespace = set.NamespaceOf(m)
 		all = append(all, o)

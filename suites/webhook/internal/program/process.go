@@ -54,6 +54,7 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 	if command.Run.Image {
 		return p.startImage(ctx, command)
 	}
+	p.command = &command
 	server, err := deploy.Start(ctx, command)
 	if _, hasRun := errors.AsType[*deploy.StartError](err); err != nil && !hasRun && ctx.Err() == nil {
 		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.project.Config.Path, "run"), err)}
@@ -95,7 +96,7 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 		words := slices.Concat(image.Config.Entrypoint, image.Config.Cmd)
 		p.project.RedactCredentials(append(secrets.InVariables(image.Config.Env...), secrets.InArguments(words)...)...)
 	}
-	command.Images = p.info.Images
+	command.Images, p.command = p.info.Images, &command
 	endpoint, err := deploy.Start(ctx, command)
 	if failed, hasRun := errors.AsType[*deploy.InitError](err); hasRun {
 		// Do not return a StartError: the rules about starting apply to the webhook's server, not

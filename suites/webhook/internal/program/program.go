@@ -48,6 +48,8 @@ type Program struct {
 	token    string // of the service account
 	// stopHandler ends the context of the project's Handler. It is nil without one.
 	stopHandler context.CancelFunc
+	// command starts the process. It is nil before the first start.
+	command *deploy.Command
 	// ownSecrets are the Secrets that Gatehouse fills with a serving certificate.
 	ownSecrets []pod.MountedSecret
 	// output returns what the current server has printed since it was ready.
@@ -63,6 +65,8 @@ type Program struct {
 type Info struct {
 	// StartError says why the process has not become ready, or is nil.
 	StartError *StartError
+	// BlockedStart is the error of the first start, if the second one has succeeded; see StartAgain.
+	BlockedStart *StartError
 	// Container describes the webhook's container in the manifests, if they have one. CommandLine is
 	// the command that was started.
 	Container   pod.Container
@@ -125,6 +129,17 @@ func (p *Program) Start(ctx context.Context, protection Protection) error {
 		p.effects.beforeWrite(context.WithoutCancel(ctx), r)
 	}
 	return p.startServer(ctx)
+}
+
+// StartAgain is like Start, after a process has not become ready because of its own webhooks.
+func (p *Program) StartAgain(ctx context.Context) error {
+	first := p.info.StartError
+	p.info.StartError = nil
+	err := p.startServer(ctx)
+	if p.endpoint != nil {
+		p.info.BlockedStart = first
+	}
+	return err
 }
 
 // Stop stops the server and the proxy.
@@ -202,6 +217,8 @@ func (p *Program) newServer(ctx context.Context) (*deploy.Endpoint, error) {
 			return nil, fmt.Errorf("make the webhook's handler: %w", err)
 		}
 		return deploy.Serve(handler, p.authority, p.project.Manifests.ServerNames())
+	case p.command != nil:
+		return deploy.Start(ctx, *p.command)
 	case p.project.Config.Run != nil:
 		return p.startProcess(ctx)
 	}

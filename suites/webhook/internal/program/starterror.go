@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
@@ -20,8 +20,6 @@ import (
 // StartError says why a process has not become ready.
 type StartError struct {
 	*deploy.StartError
-	// Command is the redacted command line, or "" if the program did not run.
-	Command string
 	// Rejected are the requests of the process that the API server rejected. Last are its last
 	// successful requests, which can show what a hanging process is waiting for.
 	Rejected, Last []string
@@ -38,9 +36,6 @@ func (e *StartError) Error() string {
 	lines := []string{e.Err.Error()}
 	if e.Cause != "" {
 		lines = append(lines, "the likely cause: "+e.Cause)
-	}
-	if e.Command != "" {
-		lines = append(lines, "the command: "+e.Command)
 	}
 	if e.Output != "" {
 		lines = append(lines, "the end of its output:", indent(e.Output))
@@ -96,7 +91,7 @@ func withoutRepeats(log string) string {
 func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 	const maxRejected, maxLast = 8, 5
 	e := &StartError{StartError: failed}
-	e.Command = output.CommandLine(p.project.Redactor().Texts(p.info.CommandLine))
+	unserved := ""
 	for _, request := range p.proxy.Requests() {
 		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
 		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Rejected, text) {
@@ -105,12 +100,13 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 			e.Last = slices.DeleteFunc(e.Last, func(earlier string) bool { return earlier == request.String() })
 			e.Last = append(e.Last[max(len(e.Last)+1-maxLast, 0):], request.String())
 		}
-		switch unserved := request.Unserved(failed.Output); {
-		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // Events are not essential
+		if request.LacksPermission && !strings.Contains(request.Path, "/events") { // Events are not essential
 			e.Forbidden = request.String()
-		case unserved != "":
-			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the CRD to them"
 		}
+		unserved = cmp.Or(request.Unserved(failed.Output), unserved)
+	}
+	if unserved = cmp.Or(p.missingCRD(failed.Output), unserved); unserved != "" {
+		e.Cause = "it needs " + unserved + ", which the manifests do not define: add its CRD with --manifests"
 	}
 	e.Rejected = e.Rejected[max(len(e.Rejected)-maxRejected, 0):]
 	if cause := p.causeInSetup(failed.Output); cause != "" {
@@ -139,11 +135,41 @@ func (p *Program) differencesFromPod() []string {
 		return append(differences,
 			"Gatehouse lets it reach only the API server; in its manifests, turn off features that need other hosts")
 	}
+	if withheld := p.describeWithheld(); withheld != "" {
+		differences = append(differences, withheld)
+	}
 	if p.info.Container.Preparer != "" {
 		differences = append(differences, "if the init container "+p.info.Container.Preparer+" would make the "+
 			"certificate, use ${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env")
 	}
 	return differences
+}
+
+// describeWithheld says which credentials of the user a local program does not get.
+func (p *Program) describeWithheld() string {
+	run := *p.project.Config.Run
+	withheld := deploy.Withheld(run)
+	if run.Env["HOME"] == "" {
+		withheld = append(withheld, "the files in HOME")
+	}
+	if len(withheld) == 0 {
+		return ""
+	}
+	return "to protect your credentials, Gatehouse withheld " + reports.JoinAnd(withheld) +
+		"; if the program needs one, set it in run.env"
+}
+
+// missingKind matches the error of a Go client whose discovery lacks a kind. A log in JSON escapes the quotes.
+var missingKind = regexp.MustCompile(`no matches for kind \\*"(\w+)\\*" in version \\*"([\w.-]+/\w+)`)
+
+// missingCRD returns a kind that the output calls unknown and that the API server does not serve, or "".
+func (p *Program) missingCRD(output string) string {
+	for _, match := range slices.Backward(missingKind.FindAllStringSubmatch(output, -1)) {
+		if p.api.ResourceOf(Object{"kind": match[1], "apiVersion": match[2]}) == nil {
+			return match[1] + " of " + match[2]
+		}
+	}
+	return ""
 }
 
 // causeInSetup returns a likely cause if the output suggests that a local process failed because it

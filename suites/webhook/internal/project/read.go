@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"reflect"
 	"slices"
 
@@ -124,10 +125,13 @@ func (p *Project) readSamples() (all source.Content, _ error) {
 	}
 	all.Objects = slices.DeleteFunc(all.Objects, func(o manifest.Object) bool {
 		isReview := o.ID().GroupKind.String() == "AdmissionReview.admission.k8s.io" // the parser could not open it
-		if isReview {
+		if isReview && p.NamesSample(o.File) {
 			p.Skipped = append(p.Skipped, &source.SkippedError{
-				Path: o.File, Reason: partialReview, Fix: "Write the request as a case, and remove the review.",
+				Path: o.File, Reason: "its AdmissionReview has no whole object in request.object, as for a subresource",
+				Fix: "Write the request as a case, and remove the review.",
 			})
+		} else if isReview {
+			p.UnusedFiles = append(p.UnusedFiles, o.File)
 		}
 		return isReview
 	})
@@ -160,7 +164,14 @@ func (p *Project) readSamplesAt(path string) (source.Content, error) {
 		return content, err
 	}
 	if err == nil && len(content.Objects) == 0 {
-		return content, p.whyNoSamples(path, content.Foreign)
+		return content, fmt.Errorf("samples: %s has no objects with apiVersion and kind: if it has tables, name it "+
+			"in --tests or in tests", path)
+	}
+	if skipped, rest := manifest.Extract[*source.SkippedError](err); len(content.Objects) > 0 {
+		for _, dir := range skipped { // such as a chart
+			p.UnusedFiles = append(p.UnusedFiles, filepath.ToSlash(dir.Path))
+		}
+		err = rest
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
 	if len(content.Objects) == 0 && len(invalid) > 0 && p.Sandbox.HasKustomization(path) {
@@ -182,16 +193,6 @@ func (p *Project) readSamplesAt(path string) (source.Content, error) {
 	}
 	p.Unreadable = append(p.Unreadable, invalid...)
 	return content, err
-}
-
-// whyNoSamples returns the error for a path that has only files of other tools, or empty ones.
-func (p *Project) whyNoSamples(path string, foreign []string) error {
-	for _, file := range foreign {
-		if problem := p.inspect(file).problem; problem != nil {
-			return fmt.Errorf("samples: %s has no objects: %s", path, problem)
-		}
-	}
-	return fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
 }
 
 // withCRDsOf returns the manifests with the CRDs among some other objects, because the process may need

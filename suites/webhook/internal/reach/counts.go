@@ -45,6 +45,9 @@ type Counts struct {
 	// withoutToken holds the names of the containers that webhooks added to pods and that do not
 	// mount the service account token.
 	withoutToken sets.Set[string]
+	// skips has the requests that each webhook did not get, and skipped has their keys.
+	skips   map[*installation.Webhook][]skip
+	skipped sets.Set[skipKey]
 }
 
 // NewCounts returns an empty Counts.
@@ -54,6 +57,7 @@ func NewCounts() *Counts {
 		decisions: map[*installation.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*installation.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
 		reactions: Responses{}, kinds: map[schema.GroupVersionResource]reports.KindCounts{},
+		skips: map[*installation.Webhook][]skip{}, skipped: sets.New[skipKey](),
 	}
 }
 

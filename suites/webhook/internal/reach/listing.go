@@ -7,10 +7,14 @@ type Listing struct {
 	Checklist reports.Checklist
 	// Omitted are the items that are not on the checklist.
 	Omitted []Omission
+	// UnusedSamples are the samples in a directory that no webhook gets. UnusedFiles are the files of
+	// such unlisted samples.
+	UnusedSamples []Omission
+	UnusedFiles   []string
 }
 
-// Omission is a webhook, or a resource in its webhook rules, that was not checked but is reported
-// as a note instead of a gap.
+// Omission is a webhook, a resource in its webhook rules or a sample that was not checked, but is
+// reported as a note instead of a gap.
 type Omission struct {
 	Item reports.Item
 	// Only one of these is set. Reason says why no request can reach the item. Cause names an

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"time"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
@@ -13,12 +14,24 @@ import (
 
 // Connect creates an HTTPS client for each webhook, and passes the clients to the forwarder. A
 // process that generates its own certificate gets some seconds to write its CA into the caBundles.
-func (m *Manager) Connect(ctx context.Context) (err error) {
-	var clients map[*installation.Webhook]*deploy.Client
+func (m *Manager) Connect(ctx context.Context) error {
 	limit := m.project.Waits.Issuer
 	if m.program.Endpoint().HasExitedOnce { // it may have to wait for the lease of the first process
 		limit = max(limit, m.project.Config.Run.ReadyTimeout())
 	}
+	if err := m.connect(ctx, limit); err != nil {
+		return err
+	}
+	if m.program.Endpoint().RequiresClientCertificate(ctx) {
+		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
+			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
+	}
+	return nil
+}
+
+// connect passes new clients to the forwarder, after waiting at most for limit until they trust the server.
+func (m *Manager) connect(ctx context.Context, limit time.Duration) (err error) {
+	var clients map[*installation.Webhook]*deploy.Client
 	m.project.Waits.For(project.ForWebhooks).Until(ctx, limit, func() (isTrusted bool) {
 		var caBundles map[*installation.Webhook][]byte
 		if caBundles, err = m.stored.caBundles(ctx); err != nil {
@@ -27,15 +40,10 @@ func (m *Manager) Connect(ctx context.Context) (err error) {
 		clients, isTrusted = m.newClients(ctx, caBundles)
 		return isTrusted || m.project.Config.URL != ""
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		m.forwarder.Connect(m.program.Endpoint(), clients)
 	}
-	m.forwarder.Connect(m.program.Endpoint(), clients)
-	if m.program.Endpoint().RequiresClientCertificate(ctx) {
-		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
-			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
-	}
-	return nil
+	return err
 }
 
 // newClients returns a client for each webhook, and whether all clients trust the CA of the

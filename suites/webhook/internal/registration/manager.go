@@ -11,7 +11,7 @@
 // the list of objects that must exist for it. The lasting webhooks are those that the program
 // stores while no such objects exist.
 //
-// Start reading at [Manager.Activate]. [Manager.ObserveSetup] is for programs that store a webhook
+// Start reading at [Manager.Start]. [Manager.ObserveSetup] is for programs that store a webhook
 // only while an object exists, such as a policy.
 package registration
 
@@ -61,7 +61,7 @@ type Manager struct {
 
 	registered []Object // Gatehouse's own configurations
 	// lasting are the webhooks that the program stores without the objects of a case or a step.
-	// complete is what they were after Activate or the last AwaitComplete.
+	// complete is what they were after Start or the last AwaitComplete.
 	lasting, complete snapshot
 	// added holds the webhooks and webhook rules that the program added to lasting since the last
 	// AwaitLasting.
@@ -86,7 +86,7 @@ const (
 )
 
 // NewManager returns a manager that has installed nothing yet. Call HoldConversions, Install, Watch
-// and Activate in this order, and Stop in any case.
+// and Start in this order, and Stop in any case.
 func NewManager(
 	p *project.Project, api *apiclient.Client, program *program.Program, forwarder *forwarder.Server,
 ) *Manager {
@@ -125,12 +125,6 @@ func (m *Manager) AddOfCase(object Object) { m.objects.addOfCase(object) }
 // configurations or its Service, even if the change was reverted.
 func (m *Manager) Verify(ctx context.Context) error { return m.objects.verify(ctx) }
 
-// Protection returns the settings that keep the program from changing Gatehouse's own webhook
-// configurations and its Service.
-func (m *Manager) Protection() program.Protection {
-	return program.Protection{Has: m.objects.has, OnWrite: m.objects.inspect, AwaitWebhooks: m.gate.await}
-}
-
 // forwardedName returns the name of Gatehouse's configuration for the webhook with an index,
 // without ownPrefix. API servers call mutating webhooks in the order of these names, so it sorts
 // between "a" and "c", the configurations of the forwarder's FirstPeer and LastPeer.
@@ -154,20 +148,6 @@ func accepted(h *installation.Webhook) entry {
 		e.MatchPolicy = new(admissionregistrationv1.Exact)
 	}
 	return e
-}
-
-// Activate registers the webhooks of the running program.
-func (m *Manager) Activate(ctx context.Context) error {
-	m.project.Waits.For(project.ForStart).Sleep(ctx, m.project.Waits.Interval) // for its first requests
-	m.program.CatchUp(ctx)
-	if _, err := m.stored.waitUntilComplete(ctx); err != nil {
-		return err
-	}
-	m.lasting, m.complete = m.stored.current, m.stored.current
-	if err := m.connectAndRegister(ctx); err != nil {
-		return err
-	}
-	return m.Verify(ctx)
 }
 
 func (m *Manager) connectAndRegister(ctx context.Context) error {
@@ -327,15 +307,12 @@ func (m *Manager) OnlyNotFound() reports.Gap {
 	}
 }
 
-// WhySkipped returns why the API server has not called a webhook for the request with an audit id,
-// or "" if it does not record that.
-func (m *Manager) WhySkipped(h *installation.Webhook, auditID string) string {
+// WhySkipped returns why the API server has not called a webhook for a request, or "".
+func (m *Manager) WhySkipped(h *installation.Webhook, record decision.Record) string {
 	name := ownPrefix + forwardedName(slices.Index(m.project.Manifests.Webhooks, h))
-	for _, record := range m.api.Decisions(auditID) {
-		for _, step := range record.Steps {
-			if step.Configuration == name && step.Outcome == decision.Skipped {
-				return step.Reason
-			}
+	for _, step := range record.Steps {
+		if step.Configuration == name && step.Outcome == decision.Skipped {
+			return step.Reason
 		}
 	}
 	return ""

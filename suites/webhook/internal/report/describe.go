@@ -34,9 +34,15 @@ func (b *builder) describe(result *reports.Result) {
 	if b.Target.Name != "" {
 		result.Target = b.Target
 	}
-	if words := b.Program.CommandLine; words != nil && !b.Program.IsCommandInError {
+	if words := b.Program.CommandLine; words != nil {
+		run := b.Project.Config.Run
+		own := len(run.Command) + len(run.Args) // the others come from the manifests
+		if run.Image {
+			own = 0
+		}
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
-			Title: "the command", Text: output.CommandLine(words),
+			Title: "the command", Text: output.CommandLine(slices.Concat(WithoutArguments(words[:own]), words[own:])),
+			TerminalText: output.CommandLine(words),
 		})
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.Program.ImageIDs)) {
@@ -46,6 +52,15 @@ func (b *builder) describe(result *reports.Result) {
 	if b.Requests > 0 {
 		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(b.Requests, "request"))
 	}
+}
+
+// WithoutArguments returns a command as the files of a run have it. Nobody can tell which of its arguments
+// are credentials.
+func WithoutArguments(command []string) []string {
+	if len(command) < 2 {
+		return command
+	}
+	return []string{command[0], "..."}
 }
 
 // subjectOf returns the subject of the report's headline: the name of the only webhook, or a text

@@ -26,7 +26,7 @@ func (b *builder) listInput(result *reports.Result, list *reports.Checklist) {
 			Fix:     "Nothing. To check it, add a case with such an object in its setup.",
 		})
 	}
-	b.listTables(result, list)
+	b.noteUnused(result, b.listTables(result, list))
 	b.listUnused(result, list)
 	if b.IsInstalled {
 		b.listObjects(result, list)

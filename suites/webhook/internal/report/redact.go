@@ -44,9 +44,10 @@ func redactResult(result *reports.Result, redactor secrets.Redactor) {
 		gap := &result.Gaps[i]
 		gap.Reason, gap.Detail = redactor.Sentence(gap.Reason), redactor.Sentence(gap.Detail)
 	}
-	// A chart must not hide our words with a Secret that has them. The first two name files and webhooks,
-	// and package footprint has redacted what the section quotes.
-	subject, command, section := result.Subject, result.Command, result.Section
+	// A chart must not hide our words with a Secret that has them. The subject and the commands name files
+	// and webhooks, and package footprint has redacted what the section quotes.
+	kept := *result
 	redactor.All(result)
-	result.Subject, result.Command, result.Section = subject, command, section
+	result.Subject, result.Command, result.TerminalCommand = kept.Subject, kept.Command, kept.TerminalCommand
+	result.Section = kept.Section
 }

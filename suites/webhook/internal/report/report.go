@@ -68,7 +68,7 @@ func markNotesAboutRun(findings []reports.Finding) {
 	rules := sets.New(podRule().ID, raceRule().ID, storedRule().ID, check.InputsRule().ID, check.CallsRule().ID,
 		reports.UnusedRule().ID)
 	for i, f := range findings {
-		if f.Level == reports.LevelNote && rules.Has(f.Rule) {
+		if f.Level == reports.LevelNote && rules.Has(f.Rule) && f.Key != reports.UnusedRule().ID+" "+unusedKey {
 			findings[i].AboutRun = true
 		}
 	}

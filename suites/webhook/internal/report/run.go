@@ -77,10 +77,8 @@ type Program struct {
 	HasStarted bool
 	// HasExitedOnce means that the process exited with status 0 before it was ready.
 	HasExitedOnce bool
-	// CommandLine is nil unless Gatehouse started a process. IsCommandInError means that the error
-	// about its start already shows it.
-	CommandLine      []string
-	IsCommandInError bool
+	// CommandLine is nil unless Gatehouse started a process.
+	CommandLine []string
 	// ImageIDs has the id of each image that ran, by its name.
 	ImageIDs map[string]string
 	// Omitted says what the process did not get of its container.

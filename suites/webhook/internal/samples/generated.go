@@ -76,7 +76,10 @@ func (s *Sampler) missingSamples(
 		if slices.ContainsFunc(slices.Concat(existing, generated), meets) {
 			continue
 		}
-		sample := &check.Sample{Object: s.selectedObject(ctx, n), Source: n.plain.Source, Setup: setup}
+		sample := s.converted(ctx, n, existing)
+		if sample == nil {
+			sample = &check.Sample{Object: s.selectedObject(ctx, n), Source: n.plain.Source, Setup: setup}
+		}
 		if !slices.ContainsFunc(generated, func(other *check.Sample) bool { return reflect.DeepEqual(sample, other) }) {
 			generated = append(generated, sample)
 		}
@@ -84,11 +87,42 @@ func (s *Sampler) missingSamples(
 	return generated
 }
 
+// converted returns the first allowed sample of the author that, converted to the version of n, is
+// selected and allowed too. It returns nil if there is none.
+func (s *Sampler) converted(ctx context.Context, n need, existing []*check.Sample) *check.Sample {
+	const maxAttempts = 5
+	isOther := func(sample *check.Sample) bool {
+		r := s.api.ResourceOf(sample.Object)
+		return sample.Source != check.Admitted || r == n.resource || r.GroupResource() != n.resource.GroupResource()
+	}
+	originals := slices.DeleteFunc(slices.Clone(existing), isOther)
+	for _, original := range originals[:min(len(originals), maxAttempts)] {
+		created := s.sender.Send(ctx, original.Creation().InMode(check.DryRun))
+		if !created.Allowed() {
+			continue
+		}
+		read := s.sender.Send(ctx, original.Complete(check.Reading(created.Stored(), n.resource.Version)))
+		if !read.Allowed() {
+			continue
+		}
+		sample := &check.Sample{
+			Object: edit.Without(read.Object, "status"), Name: generatedName(n.resource), Source: n.plain.Source,
+			User: original.User, Setup: original.Setup, Namespaces: original.Namespaces,
+		}
+		if s.selects(ctx, n, sample) && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Allowed() {
+			return sample
+		}
+	}
+	return nil
+}
+
+func generatedName(r *check.Resource) string { return "gatehouse-" + r.Resource + "-" + r.Version }
+
 // selectedObject returns the object of n.plain with a name, and with a namespace and labels that
 // match the webhook's selectors. It creates that namespace.
 func (s *Sampler) selectedObject(ctx context.Context, n need) Object {
 	r := n.resource
-	named := n.WithLabels(edit.With(n.plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name"), r)
+	named := n.WithLabels(edit.With(n.plain.Object, generatedName(r), "metadata", "name"), r)
 	in := func(namespace string) Object {
 		object := s.api.InNamespace(named, namespace)
 		s.installNamespace(ctx, object, nil)

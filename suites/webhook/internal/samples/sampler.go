@@ -38,6 +38,7 @@ type Sampler struct {
 
 	// written has copies of the author's samples.
 	written    []*Written
+	unlisted   []Written
 	usable     []*check.Sample
 	namespaces namespaces
 	unserved   sets.Set[string]
@@ -62,7 +63,7 @@ func NewSampler(p *project.Project, api *apiclient.Client, program *program.Prog
 func (s *Sampler) Prepare(ctx context.Context) (Set, error) {
 	err := s.collect(ctx)
 	set := Set{
-		Usable: s.usable, Unserved: sets.List(s.unserved), Unvaried: sets.List(s.unvaried),
+		Usable: s.usable, Unlisted: s.unlisted, Unserved: sets.List(s.unserved), Unvaried: sets.List(s.unvaried),
 		namespaces: maps.Clone(s.namespaces),
 	}
 	for _, sample := range s.written {
@@ -124,7 +125,28 @@ func (s *Sampler) collect(ctx context.Context) error {
 	s.moveDeniedSamples(ctx)
 	s.stopVaryingBarePods(ctx)
 	s.findUnmatched(ctx, written.setup)
+	s.unlisted = nil
+	for _, sample := range s.project.Unlisted {
+		s.unlisted = append(s.unlisted, s.placeUnlisted(ctx, new(*sample), written.setup))
+	}
 	return nil
+}
+
+// placeUnlisted makes an unlisted sample usable if a webhook rule matches it, and the API server accepts
+// it without the webhooks. That rules out most patches.
+func (s *Sampler) placeUnlisted(ctx context.Context, sample *check.Sample, setup []Object) Written {
+	r := s.api.ResourceOf(sample.Object)
+	if r == nil || !s.isNamed(sample.Object) || s.project.GetsOnlyPodsOf(r) {
+		return Written{Sample: sample, Role: Stray}
+	}
+	sample.Object, sample.Setup = s.api.InNamespace(sample.Object, s.project.NamespaceFor(r, sample.Object)), setup
+	s.installNamespace(ctx, sample.Object, nil)
+	control := sample.Creation().InMode(check.DryRun)
+	control.Without = check.AllWebhooks
+	if s.api.Decode(ctx, sample.Object) != nil || !s.sender.Send(ctx, control).Allowed() {
+		return Written{Sample: sample, Role: Stray}
+	}
+	return Written{Sample: sample, Role: Usable}
 }
 
 // storedWebhooks returns copies of the webhooks that are stored now.

@@ -15,6 +15,8 @@ type Set struct {
 	Usable []*check.Sample
 	// Written has each of the author's samples, in their order.
 	Written []Written
+	// Unlisted has copies of the project's unlisted samples. Their Role is Usable if they are sent.
+	Unlisted []Written
 	// Unserved lists the kind and the name of each object that was left out of a setup, because the
 	// API server does not serve its kind.
 	Unserved []string
@@ -29,7 +31,7 @@ type Set struct {
 type Written struct {
 	*check.Sample
 	Role Role
-	// Rejection says why the API server does not accept the sample, if Role is Rejected or Foreign.
+	// Rejection says why the API server does not accept the sample, or is nil.
 	Rejection error
 	// EarlyRejection is set if the sample is only accepted after a later sample was created. It is
 	// the message with which the sample was first rejected.
@@ -54,12 +56,27 @@ const (
 	// Foreign means that the object belongs to another project, so the run leaves it out: the API
 	// server does not serve its group, and no webhook rule names it.
 	Foreign
+	// Stray is like Rejected, but no webhook would get the object, and the user has not named its file.
+	Stray
 )
 
-// Unprepared returns a Set in which only Written is filled in, for a run that sends no samples.
+// Sent returns the usable ones among some samples.
+func Sent(all []Written) (sent []*check.Sample) {
+	for _, s := range all {
+		if s.Role == Usable {
+			sent = append(sent, s.Sample)
+		}
+	}
+	return sent
+}
+
+// Unprepared returns a Set in which only Written and Unlisted are filled in, for a run that sends no samples.
 func Unprepared(p *project.Project) (set Set) {
 	for _, sample := range p.Written {
 		set.Written = append(set.Written, Written{Sample: sample})
+	}
+	for _, sample := range p.Unlisted {
+		set.Unlisted = append(set.Unlisted, Written{Sample: sample, Role: Stray})
 	}
 	return set
 }

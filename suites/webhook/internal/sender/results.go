@@ -5,9 +5,11 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -28,6 +30,21 @@ func (s *Sender) fill(r *check.Result, request string, response *client.Response
 	isValidation := slices.ContainsFunc(r.Causes, func(c metav1.StatusCause) bool { return c.Type != "" })
 	if r.IsChanged() || (r.HasReached() && !isValidation) { // the API server may quote a webhook or its patch
 		s.project.Hear(r.Message)
+	}
+}
+
+// countSkips records why webhooks did not get a request, as long as a gap may need that: if the request
+// has reached none, or a webhook has not got any.
+func (s *Sender) countSkips(r *check.Result, auditID string) {
+	record := sync.OnceValue(func() decision.Record { return s.api.Decision(auditID) })
+	for _, h := range s.project.Manifests.Webhooks {
+		isNeeded := !r.HasReached() || (s.counts.Calls(h) == 0 && !r.Called(h))
+		if !isNeeded || r.Verb == check.Get { // the webhooks skip the user who stores the object of a Get
+			continue
+		}
+		if reason := s.registration.WhySkipped(h, record()); reason != "" {
+			s.counts.AddSkip(h, record().Request, reason)
+		}
 	}
 }
 

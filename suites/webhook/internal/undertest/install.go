@@ -35,7 +35,7 @@ func (w *Webhook) installManifests(ctx context.Context) (postponed []manifest.Ob
 	objects := w.Manifests.Installed
 	for ; len(objects) > 0 && installation.IsBasic(objects[0]); objects = objects[1:] {
 		if err := w.installManifest(ctx, objects[0]); err != nil {
-			rejected = append(rejected, w.API.Rejection(w.Redactor(), objects[0].Object, objects[0].Position, err))
+			rejected = append(rejected, w.rejection(objects[0], err))
 		}
 	}
 	if len(rejected) > 0 {
@@ -77,6 +77,17 @@ func (w *Webhook) checkHasWebhook(ctx context.Context) error {
 	return &reports.InputError{Err: err}
 }
 
+// rejection returns the error for an object that the API server has not created. For a value of the wrong
+// type, it has the line of the field, which the message of the API server lacks.
+func (w *Webhook) rejection(o manifest.Object, err error) error {
+	if typed, unknown := manifest.BuiltInTypes().New(o.GroupVersionKind()); unknown == nil {
+		if wrong := manifest.Decode(o.Object, typed); wrong != nil {
+			return installation.Invalid(o, wrong)
+		}
+	}
+	return w.API.Rejection(w.Redactor(), o.Object, o.Position, err)
+}
+
 func (w *Webhook) installManifest(ctx context.Context, o manifest.Object) error {
 	if !w.API.IsInstallable(o.Object) {
 		return fmt.Errorf("it does not serve the kind %s of %s", o.GetKind(), o.GetAPIVersion())
@@ -102,8 +113,7 @@ func (w *Webhook) installPostponed(ctx context.Context, postponed []manifest.Obj
 			continue
 		}
 		if err := w.API.CreateAsUser(ctx, w.API.InNamespace(o.Object, w.Manifests.Namespace)); err != nil {
-			rejected, other := manifest.Extract[*manifest.InvalidError](w.API.Rejection(w.Redactor(), o.Object,
-				o.Position, err))
+			rejected, other := manifest.Extract[*manifest.InvalidError](w.rejection(o, err))
 			if other != nil {
 				return other
 			}

@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,41 +11,74 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
 // This file says what happened to each of the author's samples.
 
 // listSamples puts the author's samples on the checklist, and marks those that reached a webhook as
-// checked.
-func (w *Webhook) listSamples(list *reports.Checklist) {
+// checked. It returns those that no webhook gets, unless the user has named their files: those are gaps.
+func (w *Webhook) listSamples(list *reports.Checklist) (unused []reach.Omission) {
 	for _, s := range w.Samples().Written {
-		if gap := w.whyUnmatched(s); gap.Reason != "" {
-			list.Add(s.Item(), gap)
-		}
-		if s.Role != samples.Usable {
-			continue
-		}
-		item := s.Item()
-		gap := reports.Gap{
-			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
-			Fix: "Check the webhook rules, selectors and match conditions, and the namespace and labels of the " +
-				"sample. If its namespace needs labels, add the Namespace to the samples.",
-		}
-		if skipReason := w.SkipReason(check.NeedWebhook); skipReason.Reason != "" && !skipReason.IsNote {
-			skipReason.Key = gap.Key
-			gap = skipReason
-		}
-		list.Add(item, gap)
+		item, gap := s.Item(), w.whyUnmatched(s)
 		item.Requests = w.Counts.RequestsFor(s.Sample)
-		if item.Requests > 0 || s.IsInvalid {
+		skipReason := w.SkipReason(check.NeedWebhook)
+		if s.Role == samples.Usable {
+			gap = w.whyUnsent(s.Sample)
+		}
+		switch {
+		case s.Role == samples.Usable && (item.Requests > 0 || s.IsInvalid):
 			list.Check(item)
+		case s.Role == samples.Usable && skipReason.Reason != "" && !skipReason.IsNote:
+			skipReason.Key = gap.Key
+			list.Add(item, skipReason)
+		case s.Role == samples.Stray:
+			unused = append(unused, reach.Omission{Item: item, Reason: s.Rejection.Error()})
+		case gap.Reason == "":
+		case w.NamesSample(s.Position.File):
+			list.Add(item, gap)
+		default:
+			unused = append(unused, reach.Omission{Item: item, Reason: cmp.Or(gap.Detail, gap.Reason)})
 		}
 	}
+	return unused
+}
+
+// whyUnsent returns the gap that a usable sample has if no request for it reaches a webhook.
+func (w *Webhook) whyUnsent(s *check.Sample) reports.Gap {
+	gap := reports.Gap{
+		Key:    s.Item().String() + " " + filepath.ToSlash(s.Position.File),
+		Reason: "no request for the sample reaches a webhook",
+		Fix: "Correct the sample or the webhook configuration. If the namespace needs labels, add the Namespace " +
+			"to the samples. If the webhook gets only other operations, add a case, or leave out --inputs 0.",
+	}
+	for _, h := range w.Served() {
+		if skip := w.Counts.SkipOf(h, s.Object); skip != "" {
+			gap.Detail = skip
+			break
+		}
+	}
+	return gap
+}
+
+// listUnlisted marks the unlisted samples that reached a webhook as checked, and returns the files of
+// the others.
+func (w *Webhook) listUnlisted(list *reports.Checklist) (files []string) {
+	for _, s := range w.Samples().Unlisted {
+		item := s.Item()
+		item.Requests = w.Counts.RequestsFor(s.Sample)
+		if item.Requests > 0 {
+			list.Check(item)
+		} else {
+			files = append(files, filepath.ToSlash(s.Position.File))
+		}
+	}
+	return files
 }
 
 // whyUnmatched returns a gap for a sample that no webhook gets, unless another sample needs it, or a
-// case expects that. Such a sample is the only sign that the manifests have lost a webhook.
+// case expects that.
 func (w *Webhook) whyUnmatched(s samples.Written) reports.Gap {
 	if s.Role != samples.Unmatched {
 		return reports.Gap{}

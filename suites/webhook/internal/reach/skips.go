@@ -1,0 +1,77 @@
+package reach
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// This file keeps the reasons for which the API server did not call a webhook. Only fakeapi records them.
+
+// skip is a request that a webhook did not get.
+type skip struct {
+	request decision.Request
+	reason  string
+}
+
+// AddSkip records why a webhook did not get a request. It keeps one reason for each operation on an object.
+func (n *Counts) AddSkip(h *installation.Webhook, request decision.Request, reason string) {
+	key := skipKey{h, request.Operation, request.Kind.Kind, request.Name}
+	if !n.skipped.Has(key) {
+		n.skipped.Insert(key)
+		n.skips[h] = append(n.skips[h], skip{request, reason})
+	}
+}
+
+type skipKey struct {
+	webhook               *installation.Webhook
+	operation, kind, name string
+}
+
+// NearestSkip says why a webhook did not get the request that came nearest to its webhook rules, or
+// returns "".
+func (n *Counts) NearestSkip(h *installation.Webhook) string {
+	return nearest(h, n.skips[h])
+}
+
+// SkipOf is like NearestSkip, but only for the requests for an object that the webhook rules name.
+func (n *Counts) SkipOf(h *installation.Webhook, object Object) string {
+	isOther := func(s skip) bool {
+		return s.request.Kind.Kind != object["kind"] || s.request.Name != edit.NameOf(object) || s.nearness(h) == 0
+	}
+	return nearest(h, slices.DeleteFunc(slices.Clone(n.skips[h]), isOther))
+}
+
+func nearest(h *installation.Webhook, skips []skip) string {
+	if len(skips) == 0 {
+		return ""
+	}
+	s := slices.MaxFunc(skips, func(a, b skip) int { return a.nearness(h) - b.nearness(h) })
+	return fmt.Sprintf("%s skips the %s of the %s %s: %s", h.Title(), s.request.Operation, s.request.Kind.Kind,
+		s.request.Name, s.reason)
+}
+
+// nearness is 2 if a webhook rule matches the request, 1 if one has its resource, and otherwise 0.
+func (s skip) nearness(h *installation.Webhook) int {
+	resource := s.request.Resource
+	hasResource := func(entry schema.GroupResource) bool {
+		entry.Resource, _, _ = strings.Cut(entry.Resource, "/")
+		return installation.MatchesEntry(entry, resource.GroupResource())
+	}
+	switch {
+	case h.MatchesResource(resource.GroupVersion().WithResource(path.Join(resource.Resource, s.request.Subresource)),
+		admissionregistrationv1.OperationType(s.request.Operation)):
+		return 2
+	case slices.ContainsFunc(installation.ResourcesIn(h.Rules...), hasResource):
+		return 1
+	}
+	return 0
+}
