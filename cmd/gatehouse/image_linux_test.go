@@ -147,7 +147,7 @@ func imageRuns(t *testing.T) []imageRun {
 		{name: "bugs", flags: "--inputs 25 --rotation-wait 1s", pod: withBugs("exits writes stale abrupt"),
 			status: 1, want: []string{
 				"the webhook's process ends", "last words", "FAIL contract.no-side-effects",
-				"WARN contract.availability.cert-rotation", "WARN contract.availability.graceful-shutdown",
+				"WARN contract.availability.cert-rotation", "NOTE contract.availability.graceful-shutdown",
 			}},
 		{name: "permissions", flags: "--focus process.starts",
 			patches: map[string]string{

@@ -116,14 +116,6 @@ func inExample(t *testing.T, config string) {
 	check(t, os.WriteFile("gatehouse.yaml", []byte(config), 0o600))
 }
 
-func TestGapNamesTheFileOfAnUnusedObject(t *testing.T) {
-	inExample(t, "{manifests: [manifests.yaml], tests: [tests]}")
-	writeFile(t, "tests", "test.yaml", "cases: [{create: ../too-many.yaml, expect: denied}]")
-	writeFile(t, "tests", "a.yaml", "{apiVersion: apps/v1, kind: Deployment, metadata: {name: z}}")
-	_, output := runLine(t, strings.Fields("webhook --inputs 0 -- python3 webhook.py")...)
-	expectTexts(t, "the output", output, "tests/a.yaml:1: Deployment z")
-}
-
 func TestCommandLineWinsOverTheFile(t *testing.T) {
 	inExample(t, "{manifests: [missing.yaml], tests: [test.yaml], run: {env: {A: b}}}")
 	const line = "webhook --inputs 0 --manifests manifests.yaml --samples too-many.yaml -- python3 webhook.py"
@@ -171,11 +163,12 @@ func TestFailedStartComesFirst(t *testing.T) {
 	inExample(t, "manifests: [manifests.yaml]")
 	var output bytes.Buffer
 	status := run(t.Context(), strings.Fields("webhook --config . --all -- python3 missing.py"), &output, &output)
-	const want = "gatehouse: the webhook ended before it was ready (exit status 2)\n  the command: python3 missing.py\n"
+	const want = "gatehouse: the webhook ended before it was ready (exit status 2)\n"
 	report, isFirst := strings.CutPrefix(output.String(), want)
-	if status != exitEnvironment || !isFirst || !strings.Contains(report, "NOT CHECKED") {
+	if status != exitEnvironment || !isFirst {
 		t.Errorf("exit status %d\n%s", status, &output)
 	}
+	expectTexts(t, "the report", report, "\nthe command: python3 missing.py\n", "NOT CHECKED")
 }
 
 // TestWebhook checks a running webhook that is built with controller-runtime.

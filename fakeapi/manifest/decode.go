@@ -53,13 +53,13 @@ func describe(wrong *jsonv2.SemanticError) string {
 	if wrong.Err != nil {
 		return fmt.Sprintf("the value is not a valid %s: %v", wrong.GoType, wrong.Err)
 	}
-	got := map[rune]string{'t': "bool", 'f': "bool", '0': "number", '"': "string", '[': "list", '{': "mapping"}
+	got := map[rune]string{'t': "bool", 'f': "bool", '0': "number", '"': "string", '[': "array", '{': "object"}
 	want := wrong.GoType.Kind().String()
 	switch wrong.GoType.Kind() {
 	case reflect.Slice:
-		want = "list"
+		want = "array"
 	case reflect.Map, reflect.Struct:
-		want = "mapping"
+		want = "object"
 	}
 	return fmt.Sprintf("a value has the type %s, want %s", got[rune(wrong.JSONKind)], want)
 }

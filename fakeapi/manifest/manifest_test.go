@@ -73,7 +73,7 @@ func TestParseErrors(t *testing.T) {
 		want []string // parts of the error
 	}{
 		"syntax":             {first + "apiVersion: v1\nkind: [\n", []string{"f.yaml:6: document 2: YAML syntax"}},
-		"a label":            {"apiVersion: v1\nkind: A\nmetadata:\n  labels: {a: 1}\n", []string{"f.yaml:4: ", "labels: a value has the type number"}},
+		"a label":            {"apiVersion: v1\nkind: A\nmetadata:\n  labels: {a: 1}\n", []string{"f.yaml:4: ", "labels.a: a value has the type number"}},
 		"text after the end": {first + "apiVersion: v1\nkind: A\n...\nkind: B\n", []string{"f.yaml:5: ", "would drop it"}},
 		"two values":         {"# a\n{apiVersion: v1, kind: A}\n{apiVersion: v1, kind: B}", []string{"would drop it"}},
 		"less indentation":   {"  apiVersion: v1\n  kind: A\ndata: {}", []string{"would drop it"}},

@@ -163,7 +163,8 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 	}
 	slices.Sort(got)
 	want := []string{
-		"1.yaml input.valid", "2.yaml input.valid", "3.yaml input.valid", "4.yaml input.valid",
+		". input.unused", // for 4.yaml, which no webhook would get
+		"1.yaml input.valid", "2.yaml input.valid", "3.yaml input.valid",
 		"5.yaml contract.samples.admitted", "6.yaml webhook.sample-order", "8.yaml webhook.sample-order",
 		"kustomization.yaml input.valid",
 	}

@@ -123,7 +123,7 @@ func talkerProject(t *testing.T) webhook.Options {
 	t.Setenv("GITHUB_SHA", commitSHA)
 	files := map[string]string{
 		"gatehouse.yaml": "{manifests: [talker.yaml], samples: [maps], tests: [test.yaml], " +
-			"run: {env: {TALKER_RUN_TOKEN: Qz7xInRun}}}",
+			"run: {env: {TALKER_RUN_TOKEN: Qz7xInRun, TALKER_JOB_TOKEN: '${env:TALKER_JOB_TOKEN}'}}}",
 		"talker.yaml": talkerManifests,
 		"test.yaml": `cases:
 - {name: compares, create: maps/changed.yaml, expect: {object: {data: {copy: Qz7xInFlag}}, warned: Qz7xInSecret}}
@@ -160,9 +160,9 @@ func TestNoCredentialIsWritten(t *testing.T) {
 	}{
 		"it runs": {wants: []string{
 			"panic serving", "denies the object: " + quote, "review.json", "Run it again", "baseline.yaml", "fast",
-			"--secret-name=webhook-cert --password '[redacted]'",
+			"--secret-name=webhook-cert --password '[redacted]'", "--api-token=[redacted]",
 		}},
-		"it does not start":    {flag: "--fail", wants: []string{"cannot reach the database: " + quote}},
+		"it does not start":    {flag: "--fail", wants: []string{"cannot reach the database: " + quote, "--api-token=[redacted]"}},
 		"a manifest is broken": {manifests: "{kind: [", wants: []string{"report.json"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestNoCredentialIsWritten(t *testing.T) {
 				wantComparisons(t, report)
 			}
 			wantNoCredential(t, all)
-			for _, want := range append(tt.wants, "--api-token=[redacted]") {
+			for _, want := range tt.wants {
 				if !strings.Contains(all, want) {
 					t.Errorf("the output lacks %q:\n%s", want, allText(report))
 				}

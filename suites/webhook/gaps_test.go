@@ -21,9 +21,9 @@ import (
 func TestGapOfAnUnreachedWebhook(t *testing.T) {
 	t.Parallel()
 	webhooks := map[string]configuration{ // by the reasons of their gaps
-		"in stores.example.org":          {Name: "crd", Rules: checktest.Rule("CREATE", "stores.example.org/v1", "configmaps")},
-		"in a.example.org":               {Name: "wildcard", Rules: checktest.Rule("CREATE", "a.example.org/v1", "*/*")},
-		"no request can match":           named("dead", "pods/exec, pods/log"),
+		"configmaps.stores.example.org":  {Name: "crd", Rules: checktest.Rule("CREATE", "stores.example.org/v1", "configmaps")},
+		"*/*.a.example.org":              {Name: "wildcard", Rules: checktest.Rule("CREATE", "a.example.org/v1", "*/*")},
+		"serves nothing":                 named("dead", "pods/exec, pods/log"),
 		"has no rules":                   {Name: "empty", Rules: noRules},
 		"no request reaches the webhook": named("unsampled", "events"),
 	}
@@ -36,7 +36,7 @@ func TestGapOfAnUnreachedWebhook(t *testing.T) {
 	report := p.check(t)
 	for reason, c := range webhooks {
 		i := slices.Index(gapKeys(report), "gap webhook "+c.Name+".example.com (validating)")
-		if i < 0 || len(report.Gaps) != len(webhooks) || !strings.Contains(report.Gaps[i].Reason, reason) {
+		if i < 0 || len(report.Gaps) != len(webhooks) || !strings.Contains(report.Gaps[i].Reason+report.Gaps[i].Detail, reason) {
 			t.Errorf("want one gap for each webhook, and for %s one with %q:\n%s", c.Name, reason, text(report))
 		}
 	}

@@ -142,11 +142,13 @@ func (j *job) selectInFocus() error {
 			j.cases = append(j.cases, c)
 		}
 	}
+	hasSamples := len(j.webhook.Written)+len(j.webhook.Unlisted) > 0
+	hasRequests := hasSamples || len(j.cases) > 0
 	for _, c := range contract.Checks(j.webhook) {
-		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
-		onlyReads := c.Needs == check.NeedManifests
+		createsSamples := c.ID == properties.SamplesRule && hasSamples
+		readsManifests := c.ReadsOnlyManifests() && (hasRequests || j.isFocused())
 		switch {
-		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples && !onlyReads:
+		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples && !readsManifests:
 		case j.webhook.Debugging != nil && !suitsDebugging(c):
 			j.leftOut = append(j.leftOut, c.ID)
 		default:
@@ -163,8 +165,8 @@ func (j *job) selectInFocus() error {
 	case j.Inputs == NoInputs && focus.MatchString(properties.SamplesRule) && len(j.webhook.Unreadable) > 0:
 		return j.webhook.UnreadableSamples()
 	case j.Inputs == NoInputs && (len(j.webhook.Tables.Cases) == 0 || slices.ContainsFunc(checks(), isFocused)):
-		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests, " +
-			"and do not use --focus to select a rule")
+		return errors.New("--inputs 0 sends only cases and samples, but none is selected: name tables with --tests, " +
+			"and do not use --focus to select a rule that sends requests")
 	}
 	return fmt.Errorf("%q selects no rule, and 0 of %s: %s", j.Focus,
 		reports.Count(len(j.webhook.Tables.Cases), reports.KindCase), listRules)

@@ -78,12 +78,10 @@ func TestWildcardInANamedGroupIsLikeItsKinds(t *testing.T) {
 	}
 }
 
-func TestListedVersionNeedsItsOwnSample(t *testing.T) {
+func TestSampleIsConvertedToEachListedVersion(t *testing.T) {
 	t.Parallel()
 	report := checkKinds(t, "apiGroups: [net.example.com], apiVersions: [v1, v1beta1], resources: [routes]")
-	if want := []string{"gap kind net.example.com/v1 Route"}; !slices.Equal(gapKeys(report), want) {
-		t.Errorf("got the gaps %q, want %q", gapKeys(report), want)
-	}
+	wantMatches(t, text(report), map[string]int{"without an allowed": 0, `^Route v1 +0 +[1-9]`: 1, `^Route v1beta1 +1 +[1-9]`: 1})
 }
 
 func TestWildcardForAllGroupsIsOneRow(t *testing.T) {

@@ -176,8 +176,8 @@ func TestGapDoesNotRepeatAMisspelledResource(t *testing.T) {
 	t.Parallel()
 	crd := agentCRD("spec: "+namedStruct, "{}")
 	report := project{webhook: mutating("CREATE", "example.com/v1", "agent"), more: "---" + crd}.check(t)
-	wantMatches(t, text(report), map[string]int{"^FAIL": 1, "^NOT CHECKED": 1, "Add these CRDs": 0})
-	wantMatches(t, allText(report), map[string]int{"Add these CRDs": 1})
+	wantMatches(t, text(report), map[string]int{"^FAIL": 1, "^NOT CHECKED": 1, "add the CRDs": 0})
+	wantMatches(t, allText(report), map[string]int{"add the CRDs": 1})
 }
 
 func TestRerunShowsThatItNeedsInput(t *testing.T) {

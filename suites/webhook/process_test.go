@@ -20,7 +20,9 @@ import (
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -168,6 +170,7 @@ func runOperator(ctx context.Context) error {
 	flags := flag.NewFlagSet("operator", flag.ExitOnError)
 	address, mode := flags.String("address", "", ""), flags.String("mode", "", "")
 	certificate, key := flags.String("certificate", "", ""), flags.String("key", "", "")
+	flags.String("p", "", "")
 	_ = flags.Parse(os.Args[1:]) // it exits after an error
 	if log, err := os.OpenFile("starts", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err == nil {
 		fmt.Fprintln(log)
@@ -205,6 +208,18 @@ func runOperator(ctx context.Context) error {
 		if err := kubernetes.NewForConfigOrDie(config).RESTClient().Get().AbsPath(path).Do(ctx).Error(); err != nil {
 			return err
 		}
+	}
+	switch *mode {
+	case "needs-crd":
+		return fmt.Errorf("%q", &meta.NoKindMatchError{
+			GroupKind: schema.GroupKind{Group: "example.org", Kind: "Route"}, SearchedVersions: []string{"v1"},
+		})
+	case "writes-first":
+		if err := createSettings(ctx, config); err != nil {
+			return err
+		}
+	case "writes-later":
+		go wait.Forever(func() { _ = createSettings(ctx, config) }, time.Second)
 	}
 	if *mode == "repeats" {
 		for second := range 20 {
@@ -604,10 +619,7 @@ func TestRunSkipsAnAcceptedCaseWithOnlyNotFound(t *testing.T) {
 // TestShutdownWithoutAHandler starts the operator through env, so that it does not look like a Go program.
 func TestShutdownWithoutAHandler(t *testing.T) {
 	t.Parallel()
-	for level, prefix := range map[reports.Level][]string{reports.LevelWarning: nil, reports.LevelNote: {"env"}} {
-		o := operator{}.options(t)
-		o.Program, o.Focus, o.Inputs = append(prefix, o.Program...), "graceful-shutdown", 1
-		report := check(t, o)
-		wantContains(t, fmt.Sprint(keys(report, level)), "graceful-shutdown")
-	}
+	o := operator{}.options(t)
+	o.Program, o.Focus, o.Inputs = append([]string{"env"}, o.Program...), "graceful-shutdown", 1 // it is not Go
+	wantMatches(t, text(check(t, o)), map[string]int{"^NOTE .*graceful-shutdown .* has no signal handler": 1, "^passed": 1})
 }

@@ -121,7 +121,8 @@ var (
 )
 
 // TestNoFileIsLost puts objects below the paths of the samples, the tests and the manifests, in random
-// places and forms. Each must reach the webhook, or a gap must name its file.
+// places and forms. Each must reach the webhook, or the ordinary output must name its file. Only a gap
+// can stand for a webhook.
 func TestNoFileIsLost(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
@@ -160,12 +161,17 @@ func TestNoFileIsLost(t *testing.T) {
 				named.Insert(filepath.Base(item.Position.File))
 			}
 		}
+		for _, f := range report.Findings {
+			if f.Rule == reports.UnusedRule().ID && !f.AboutRun {
+				named.Insert(regexp.MustCompile(`(samples|tests)/\S*[^\s,]`).FindAllString(f.Message, -1)...)
+			}
+		}
 		for _, d := range report.Decisions {
 			got[strings.Split(d.Webhook, ".")[0]] = d
 		}
 		for _, name := range slices.Sorted(maps.Keys(paths)) {
-			if got[name] == nil && !named.Has(filepath.Base(paths[name])) {
-				t.Errorf("%s is neither used nor a gap: %s", paths[name], files[paths[name]])
+			if got[name] == nil && !named.HasAny(filepath.Base(paths[name]), paths[name]) {
+				t.Errorf("%s is neither used nor named: %s", paths[name], files[paths[name]])
 			}
 		}
 	}
@@ -192,7 +198,7 @@ func TestFilesThatAreSamples(t *testing.T) {
 			"gatehouse.yaml": "{manifests: [m], samples: [m/s], tests: [m/t]}", "m/a.yaml": colors,
 			"m/s/a.yaml": configMapNamed("a"), "m/t/b.yaml": configMapNamed("fire"), "m/t/c.yaml": configMapNamed("c"),
 			"m/t/test.yaml": "cases: [{create: b.yaml, expect: denied}]",
-		}, map[string]int{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap c": 1, "adds: 1 object": 1}},
+		}, map[string]int{"^passed": 1, `no webhook: .*c.yaml \(ConfigMap c\)$`: 1, "adds: 1 object": 1}},
 		{map[string]string{ // a sample was saved from the namespace default
 			"colors.yaml": configuration{
 				Client: "{service: {namespace: colors, name: colors}}", Namespaces: "{matchLabels: {a: b}}",

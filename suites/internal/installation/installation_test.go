@@ -135,7 +135,7 @@ func TestURLPath(t *testing.T) {
 func TestReadErrors(t *testing.T) {
 	for _, test := range []struct{ name, text, want string }{
 		{"a wrong type", strings.Replace(deployment, "timeoutSeconds: 3", "timeoutSeconds: soon", 1),
-			`stdin:28: MutatingWebhookConfiguration m: webhooks[1]: `},
+			`stdin:39:19: MutatingWebhookConfiguration m: webhooks[1].timeoutSeconds: `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if _, err := read(t, test.text); err == nil || !strings.Contains(err.Error(), test.want) {
@@ -239,6 +239,27 @@ func TestIsLoopback(t *testing.T) {
 	} {
 		if got := installation.IsLoopback(host); got != want {
 			t.Errorf("%q: got %t", host, got)
+		}
+	}
+}
+
+// TestWrongValueIsNamedWithItsLine has a correct object before each wrong value.
+func TestWrongValueIsNamedWithItsLine(t *testing.T) {
+	const pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  containers:\n  - name: a\n  - name: b\n    "
+	const webhooks = "apiVersion: admissionregistration.k8s.io/v1\nkind: MutatingWebhookConfiguration\n" +
+		"metadata: {name: a}\nwebhooks:\n- name: a\n- name: b\n  "
+	for text, want := range map[string]string{
+		pod + "env: [{name: A, value: true}]":                        ":8:28: Pod a: spec.containers[1].env[0].value: a value has the type bool, want string",
+		pod + "args: [a, 8443]":                                      ":8:15: Pod a: spec.containers[1].args[1]: a value has the type number, want string",
+		pod + "command: python3":                                     ":8:14: Pod a: spec.containers[1].command: a value has the type string, want array",
+		pod + `ports: [{containerPort: "80"}]`:                       "spec.containers[1].ports[0].containerPort: a value has the type string, want int32",
+		pod + "resources: {limits: {cpu: x}}":                        "spec.containers[1].resources.limits.cpu: the value is not a valid resource.Quantity",
+		webhooks + "timeoutSeconds: 5s":                              ":7:19: MutatingWebhookConfiguration a: webhooks[1].timeoutSeconds: a value has",
+		"apiVersion: v1\nkind: SERVICE\nmetadata: {name: a}":         `:2:7: SERVICE a: kind: "SERVICE" is unknown: use Service`,
+		"apiVersion: apps/v1\nkind: Deploymnet\nmetadata: {name: a}": "use Deployment",
+	} {
+		if _, err := read(t, text); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got the error %v, want %q", err, want)
 		}
 	}
 }

@@ -53,6 +53,30 @@ func TestDeadEntry(t *testing.T) {
 	}
 }
 
+func TestResourceThatNoGroupHas(t *testing.T) {
+	const crd = `
+---
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: caches.example.org},
+  spec: {group: example.org, scope: Namespaced, names: {plural: caches}, versions: [{name: v1, served: true}]}}`
+	for fields, want := range map[string]int{
+		"apiGroups: [networking.k8s.io], resources: [networkpolicys]":               1,
+		"apiGroups: [extensions], resources: [ingresses]":                           1,
+		"apiGroups: [example.org, apps], resources: [caches, cachs/status]":         1,
+		"apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinition]":  1,
+		"apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions]": 0,
+		"apiGroups: [extensions, networking.k8s.io], resources: [ingresses]":        0,
+		"apiGroups: [apps, another.example.net], resources: [widgets]":              0,
+		"apiGroups: ['*'], resources: [widgets]":                                    0,
+	} {
+		rule := "{operations: [UPDATE], apiVersions: ['*'], " + fields + "}"
+		text := strings.NewReplacer("RULE", rule, "FIELDS", "failurePolicy: Ignore").Replace(base)
+		got := lint.Check(parse(t, text+crd), time.Now())
+		if len(got) != want || (want > 0 && got[0].Level != reports.LevelWarning) {
+			t.Errorf("%s: got %v, want %d warnings", fields, got, want)
+		}
+	}
+}
+
 func TestSubresourceWithoutItsOperation(t *testing.T) {
 	const dead = `{operations: [CREATE], apiGroups: [apps], apiVersions: [v1], resources: [deployments/scale]}`
 	for rules, want := range map[string]int{dead: 1, dead + "\n  - " + strings.Replace(dead, "CREATE", "UPDATE", 1): 0} {
@@ -341,7 +365,8 @@ spec: {template: {metadata: {labels: {unguarded: "yes"}}, spec: {containers: [{n
 			"", []string{"rules-match: webhooks[0].rules[0].apiVersions"}},
 		{"an undefined resource of a defined group", strings.Replace(knobs, "[knobs]", "[buttons]", 1),
 			"", []string{"rules-match: webhooks[0].rules[0].resources"}},
-		{"a defined and an undefined resource", strings.Replace(knobs, "[knobs]", "[buttons, knobs]", 1), "", nil},
+		{"a defined and an undefined resource", strings.Replace(knobs, "[knobs]", "[buttons, knobs]", 1), "",
+			[]string{"rules-match: webhooks[0].rules[0]"}},
 		{"Equivalent with a defined and an undefined version", strings.Replace(knobs, "[v1]", "[v2, v1]", 1), "", nil},
 		{"Exact with a version that is not served", strings.Replace(knobs, "[v1]", "[v1alpha1]", 1),
 			"matchPolicy: Exact", []string{"rules-match: webhooks[0].rules[0].apiVersions"}},

@@ -29,7 +29,10 @@ func InVariables(variables ...string) (credentials []string) {
 // MayGrantAccess reports whether an environment variable has a credential, or the path of a file with one.
 // Unlike for InVariables, its name is enough, unless the value is only a switch.
 func MayGrantAccess(name, value string) bool {
-	subject := strings.TrimSuffix(strings.TrimSuffix(wordsOf(name), " file"), " path")
+	subject := wordsOf(name)
+	if isLocation(value) {
+		subject = strings.TrimSuffix(strings.TrimSuffix(subject, " file"), " path")
+	}
 	isNamed := hintOf(subject) >= hintWeak && !switchName.MatchString(subject) && !placeholder.MatchString(value)
 	return isNamed || len(inSetting(name, value)) > 0
 }

@@ -57,6 +57,7 @@ const (
 	Denied      Source = "denied"       // a case expects it to be denied
 	Builtin     Source = "builtin"      // a plain object of a built-in kind
 	FromSchema  Source = "schema"       // the smallest object of a custom resource, which may be invalid
+	Converted   Source = "converted"    // an admitted sample in another version of its kind
 	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Updated     Source = "updated"      // a case reaches it by an update, but it cannot be created
@@ -109,12 +110,14 @@ func (s *Sample) Complete(step Step) Step {
 
 // IsVaried reports whether the sample is meant to be allowed, and gets variations.
 func (s *Sample) IsVaried() bool {
-	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema, Referenced}, s.Source)
+	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema, Converted, Referenced}, s.Source)
 }
 
 // IsGenerated reports whether Gatehouse generated the sample instead of taking it from the user's
 // files.
-func (s *Sample) IsGenerated() bool { return s.Source == Builtin || s.Source == FromSchema }
+func (s *Sample) IsGenerated() bool {
+	return slices.Contains([]Source{Builtin, FromSchema, Converted}, s.Source)
+}
 
 // mayBeInvalid reports whether an API server might reject the sample even without webhooks, for
 // example because it was generated from a schema or has been shrunk.

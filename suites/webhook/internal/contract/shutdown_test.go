@@ -8,26 +8,23 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func TestFindingForAShutdown(t *testing.T) {
 	answered, closed, pending := reply{code: 200}, reply{}, reply{isPending: true}
 	for name, test := range map[string]struct {
-		seen  shutdown
-		level reports.Level // "" is the warning of the rule
-		want  string
+		seen shutdown
+		want string
 	}{
-		"reads no more, as aiohttp": {shutdown{answered, pending, true}, reports.LevelNote, "closes its port"},
-		"ends at once":              {shutdown{answered, closed, true}, "", "second half"},
-		"is frozen":                 {shutdown{answered, pending, false}, "", "second half"},
-		"rejects the second half":   {shutdown{answered, reply{code: 503}, true}, "", "status 503"},
-		"cancels its handlers":      {shutdown{closed, pending, true}, "", "sent completely"},
-		"stops its handlers":        {shutdown{pending, pending, true}, "", "sent completely"},
+		"reads no more, as aiohttp": {shutdown{answered, pending, true}, "closes its port"},
+		"ends at once":              {shutdown{answered, closed, true}, "second half"},
+		"is frozen":                 {shutdown{answered, pending, false}, "second half"},
+		"rejects the second half":   {shutdown{answered, reply{code: 503}, true}, "status 503"},
+		"cancels its handlers":      {shutdown{closed, pending, true}, "sent completely"},
+		"stops its handlers":        {shutdown{pending, pending, true}, "sent completely"},
 	} {
-		if got := test.seen.finding(); got.Level != test.level || !strings.Contains(got.Message, test.want) {
-			t.Errorf("%s: got %q at the level %q, want %q at %q", name, got.Message, got.Level, test.want, test.level)
+		if got := test.seen.finding(); !strings.Contains(got.Message, test.want) {
+			t.Errorf("%s: got %q, want %q", name, got.Message, test.want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -49,7 +50,10 @@ func userHome(t *testing.T) string {
 	files := fstest.MapFS{".kube/config": {Data: []byte("theirs\n")}, ".tool/version": {Data: []byte("1.0\n")}}
 	gomega.NewWithT(t).Expect(os.CopyFS(dir, files)).To(gomega.Succeed())
 	t.Setenv("HOME", dir)
-	for _, name := range []string{"GOPATH", "GOENV", "CARGO_HOME", "XDG_CONFIG_HOME", "JAVA_TOOL_OPTIONS"} {
+	for _, name := range []string{
+		"GOPATH", "GOENV", "CARGO_HOME", "NPM_CONFIG_CACHE", "npm_config_cache", "PYTHONUSERBASE",
+		"XDG_CONFIG_HOME", "JAVA_TOOL_OPTIONS",
+	} {
 		t.Setenv(name, "")
 	}
 	return dir
@@ -57,14 +61,17 @@ func userHome(t *testing.T) string {
 
 func TestHomeLeadsToOurServer(t *testing.T) {
 	dir := userHome(t)
-	for name, command := range map[string]Command{
-		"of the user":      {},
-		"in the manifests": {Container: pod.Container{Env: []pod.Variable{{Name: "HOME", Value: dir}}}},
-		"in run.env":       {Run: config.Run{Env: map[string]string{"HOME": dir}}},
+	for name, test := range map[string]struct {
+		command Command
+		want    string
+	}{
+		"of the user":      {Command{}, "ours .kube"},
+		"in the manifests": {Command{Container: pod.Container{Env: []pod.Variable{{Name: "HOME", Value: dir}}}}, "ours .kube"},
+		"in run.env":       {Command{Run: config.Run{Env: map[string]string{"HOME": dir}}}, "ours .kube .tool"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := gomega.NewWithT(t)
-			g.Expect(outputOf(t, command, "cat ~/.kube/config ~/.tool/version")).To(gomega.Equal("ours 1.0"))
+			g.Expect(outputOf(t, test.command, "cat ~/.kube/config; ls -A ~")).To(gomega.Equal(test.want))
 			g.Expect(os.ReadFile(filepath.Join(dir, ".kube/config"))).To(gomega.BeEquivalentTo("theirs\n"))
 			g.Expect(filepath.Join(dir, ".tool/version")).To(gomega.BeARegularFile())
 		})
@@ -80,22 +87,60 @@ func TestJavaHomeLeadsToOurServer(t *testing.T) {
 
 func TestBuildToolsKeepTheirDirectories(t *testing.T) {
 	g, dir := gomega.NewWithT(t), userHome(t)
-	g.Expect(outputOf(t, Command{}, "echo $GOPATH $CARGO_HOME")).To(gomega.Equal(dir + "/go " + dir + "/.cargo"))
+	settings, err := os.UserConfigDir()
+	g.Expect(err).NotTo(gomega.HaveOccurred())
+	got := outputOf(t, Command{}, "echo $GOENV $GOPATH $CARGO_HOME $NPM_CONFIG_CACHE $PYTHONUSERBASE $XDG_CONFIG_HOME")
+	g.Expect(got).To(gomega.Equal(settings + "/go/env " + strings.ReplaceAll("~/go ~/.cargo ~/.npm ~/.local", "~", dir)))
 
 	t.Setenv("CARGO_HOME", "/opt/cargo")
 	t.Setenv("GOENV", filepath.Join(dir, "go.env"))
 	g.Expect(os.WriteFile(os.Getenv("GOENV"), []byte("GOPATH=/opt/go\n"), 0o600)).To(gomega.Succeed())
 	g.Expect(outputOf(t, Command{}, "echo $GOPATH $CARGO_HOME")).To(gomega.Equal("/opt/cargo"))
+}
 
-	outputOf(t, Command{Run: config.Run{Command: []string{"npx"}}}, "mkdir -p ~/.npm/first")
-	g.Expect(filepath.Join(dir, ".npm/first")).To(gomega.BeADirectory())
+func TestCredentialsAreWithheld(t *testing.T) {
+	userHome(t)
+	withheld := map[string]string{
+		"GITHUB_TOKEN": "word", "CLOUD_ACCESS_KEY": "key-from-shell", "DB_PASSWORD_FILE": "/run/a", "TF_VAR_secret": "a-b",
+		"DATABASE": "postgres://me:madeUp5@db/a", "ANY": "ghp_0123456789abcdefABCDEF", "XDG_CONFIG_HOME": "/home/me/a",
+		"AWS_PROFILE": "a", "AWS_ACCESS_KEY_ID": "a", "AWS_CONFIG_FILE": "/a", "AWS_CONTAINER_CREDENTIALS_FULL_URI": "a",
+		"AWS_ROLE_ARN": "a", "AZURE_CLIENT_ID": "a", "AZURE_CONFIG_DIR": "/a", "IDENTITY_ENDPOINT": "http://a",
+		"GOOGLE_APPLICATION_CREDENTIALS": "/a.json", "CLOUDSDK_CONFIG": "/a", "SSH_AUTH_SOCK": "/a",
+	}
+	passed := map[string]string{
+		"MODE": "strict", "AWS_REGION": "eu-west-1", "AWS_ENDPOINT_URL": "http://localhost:4566", "SECRET_NAME": "certs",
+		"AWS_EC2_METADATA_DISABLED": "true", "ENABLE_AUTH": "strict", "CHECK_TOKEN": "false", "TLS_KEY_FILE": "/a/tls.key",
+	}
+	for _, variables := range []map[string]string{withheld, passed} {
+		for name, value := range variables {
+			t.Setenv(name, value)
+		}
+	}
+	g, run := gomega.NewWithT(t), config.Run{Env: map[string]string{"AWS_PROFILE": "test"}}
+	got := strings.Fields(outputOf(t, Command{Run: run}, "env"))
+	for name, value := range withheld {
+		g.Expect(got).NotTo(gomega.ContainElement(name + "=" + value))
+		g.Expect(slices.Contains(Withheld(run), name)).To(gomega.Equal(name != "AWS_PROFILE"), name)
+	}
+	for name, value := range passed {
+		g.Expect(got).To(gomega.ContainElement(name + "=" + value))
+	}
+	g.Expect(got).To(gomega.ContainElement("AWS_PROFILE=test"))
+}
+
+func TestServiceHostIsSetOnlyInAPod(t *testing.T) {
+	userHome(t)
+	const script = `echo "host: ${KUBERNETES_SERVICE_HOST-unset}, port: ${KUBERNETES_SERVICE_PORT-unset}"`
+	g := gomega.NewWithT(t)
+	g.Expect(outputOf(t, Command{}, script)).To(gomega.Equal("host: unset, port: unset"))
+	g.Expect(outputOf(t, Command{ownTokenDir: tokenVolume(t)}, script)).To(gomega.Equal("host: , port:"))
 }
 
 func TestVariablesLeadToOurServer(t *testing.T) {
 	dir := userHome(t)
 	theirs := []pod.Variable{
 		{Name: "KUBECONFIG", Value: dir + "/.kube/config"}, {Name: "K8S_AUTH_KUBECONFIG", Value: dir + "/.kube/config"},
-		{Name: "KUBE_CONFIG_PATH", Value: "~/.kube/config"}, {Name: "KUBECONFIG_SECRET", Value: "/kept"},
+		{Name: "KUBE_CONFIG_PATH", Value: "~/.kube/config"}, {Name: "KUBECONFIG_DIRS", Value: "/kept"},
 		{Name: "KUBERNETES_AUTH_PATH", Value: "kept"},
 	}
 	for _, name := range []string{
@@ -106,7 +151,7 @@ func TestVariablesLeadToOurServer(t *testing.T) {
 		theirs = append(theirs, pod.Variable{Name: name, Value: "of-the-cluster"})
 	}
 	const script = `env | grep of-the-cluster; cat "$KUBECONFIG" "$K8S_AUTH_KUBECONFIG" "$KUBE_CONFIG_PATH"
-echo $KUBERNETES_MASTER $KUBECONFIG_SECRET $KUBERNETES_AUTH_PATH`
+echo $KUBERNETES_MASTER $KUBECONFIG_DIRS $KUBERNETES_AUTH_PATH`
 	const want = "ours ours ours https://127.0.0.1:1 /kept kept"
 	g := gomega.NewWithT(t)
 	g.Expect(outputOf(t, Command{Container: pod.Container{Env: theirs}}, script)).To(gomega.Equal(want))
@@ -147,10 +192,10 @@ func TestProgramCannotReadOurToken(t *testing.T) {
 	userHome(t)
 	dir := tokenVolume(t)
 	command := Command{ownTokenDir: dir, Progress: func(line string) { t.Skip(line) }}
-	got := outputOf(t, command, "cat "+dir+"/token "+dir+"/..data/token 2>errors; cat "+dir+"/namespace ~/.tool/version\n"+
+	got := outputOf(t, command, "cat "+dir+"/token "+dir+"/..data/token 2>errors; cat "+dir+"/namespace ~/.kube/config\n"+
 		"mkdir a b && touch a/file && ln a/file b/file")
 	g := gomega.NewWithT(t)
-	g.Expect(got).To(gomega.Equal("jobs 1.0"))
+	g.Expect(got).To(gomega.Equal("jobs ours"))
 	g.Expect(os.ReadFile(dir+"/token")).NotTo(gomega.BeEmpty(), "Gatehouse itself must keep its access")
 }
 

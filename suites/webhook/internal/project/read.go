@@ -163,7 +163,7 @@ func (p *Project) readSamplesAt(path string) (source.Content, error) {
 	if _, missing := p.Sandbox.Stat(path); missing != nil && err != nil {
 		return content, err
 	}
-	if err == nil && len(content.Objects) == 0 {
+	if err == nil && len(content.Objects) == 0 && len(content.Unused) == 0 {
 		return content, fmt.Errorf("samples: %s has no objects with apiVersion and kind: if it has tables, name it "+
 			"in --tests or in tests", path)
 	}

@@ -71,7 +71,7 @@ func removableBugs() []Bug {
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
 			}},
-		{Rule: "removable.older", Name: "adds a finalizer, and validates its removal", Level: reports.LevelWarning,
+		{Rule: "removable.older", Name: "adds a finalizer, and validates its removal",
 			Edit: "spec.size: -1",
 			Key:  "validate.example.com Widget finalize-own", Want: "the finalizer that the operator puts on it",
 			Mutate: func(r *Review) {
@@ -83,7 +83,7 @@ func removableBugs() []Bug {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
 			}},
 		{Rule: "removable.older", Name: "validates the removal of its controller's finalizer",
-			Edit: "spec.size: -1", Finalizer: ownFinalizer, Level: reports.LevelWarning,
+			Edit: "spec.size: -1", Finalizer: ownFinalizer,
 			Key: "validate.example.com Widget finalize-own", Want: "the finalizer that the operator puts on it",
 			Validate: func(r *Review) {
 				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")

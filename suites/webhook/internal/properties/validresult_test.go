@@ -157,7 +157,7 @@ func TestPatchForAnObjectThatIsDeniedAnyway(t *testing.T) {
 	} {
 		f := Bug{
 			Rule: "valid-result", Bare: "the validator of the project needs a default", Edit: test.edit,
-			ServesV2: true,
+			Admitted: Pod, // so that the widget is generated
 			Mutate: func(r *Review) {
 				if r.Get("spec") != nil && r.Get("spec", "color") == nil {
 					r.Set("", "spec", "color")
@@ -167,7 +167,7 @@ func TestPatchForAnObjectThatIsDeniedAnyway(t *testing.T) {
 			Validate: func(r *Review) { r.DenyIf(test.needs != "" && r.Get("spec", test.needs) == nil, "incomplete") },
 		}
 		if test.sample != "" {
-			f.ServesV2, f.Admitted = false, With(Widget, "{spec: null}", "{spec: "+test.sample+"}")
+			f.Admitted = With(Widget, "{spec: null}", "{spec: "+test.sample+"}")
 		}
 		withTLS := func(id string) bool { return id == "contract.valid-result" || id == "contract.endpoint.tls" }
 		summaries := f.RunChecks(t, Options{Checks: withTLS}) // its requests have no input
@@ -183,7 +183,7 @@ func TestSeveralFaultyOperations(t *testing.T) {
 	t.Parallel()
 	for needs, want := range map[string]reports.Level{"color": reports.LevelNote, "size": ""} {
 		f := Bug{
-			Rule: "valid-result", Bare: "the validator of the project needs a default", ServesV2: true,
+			Rule: "valid-result", Bare: "the validator of the project needs a default", Admitted: Pod,
 			Mutate: func(r *Review) {
 				if r.Get("spec") != nil && r.Get("spec", "size") == nil {
 					r.Response.Patch = []byte(`[{"op": "add", "path": "/spec/size", "value": 1},

@@ -36,21 +36,14 @@ type skipKey struct {
 	operation, kind, name string
 }
 
-// NearestSkip says why a webhook did not get the request that came nearest to its webhook rules, or
-// returns "".
-func (n *Counts) NearestSkip(h *installation.Webhook) string {
-	return nearest(h, n.skips[h])
-}
-
-// SkipOf is like NearestSkip, but only for the requests for an object that the webhook rules name.
-func (n *Counts) SkipOf(h *installation.Webhook, object Object) string {
-	isOther := func(s skip) bool {
-		return s.request.Kind.Kind != object["kind"] || s.request.Name != edit.NameOf(object) || s.nearness(h) == 0
-	}
-	return nearest(h, slices.DeleteFunc(slices.Clone(n.skips[h]), isOther))
-}
-
-func nearest(h *installation.Webhook, skips []skip) string {
+// NearestSkip says why a webhook did not get the request that came nearest to its webhook rules. It
+// returns "" if no request for one of its resources has a recorded reason. object, if not nil, limits the
+// requests to those for it.
+func (n *Counts) NearestSkip(h *installation.Webhook, object Object) string {
+	skips := slices.DeleteFunc(slices.Clone(n.skips[h]), func(s skip) bool {
+		isOther := object != nil && (s.request.Kind.Kind != object["kind"] || s.request.Name != edit.NameOf(object))
+		return isOther || s.nearness(h) == 0
+	})
 	if len(skips) == 0 {
 		return ""
 	}

@@ -61,34 +61,28 @@ func TestUnusedFiles(t *testing.T) {
 		files files
 		want  counts
 	}{
-		"patches and other files are counted": {files{
-			"s/kustomization.yaml": onlyA, "s/a_patch.yaml": configMap("a"), "s/ops.yaml": "[{op: add, path: /a}]",
+		"other files are named": {files{
+			"s/kustomization.yaml": onlyA, "s/ops.yaml": "[{op: add, path: /a}]",
 			"s/README.md": "Try:\n\n    apiVersion: v1\n    kind: Pod\n\nand more", "s/VERSION": "1.0 final",
 			"s/values.yaml": "a: b",
-		}, counts{"^passed": 1, "did not use 5 files": 1}},
-		"a variant with the name of a sample is not a patch": {
-			files{"s/kustomization.yaml": onlyA, "s/dispatch.yaml": configMap("a")},
-			counts{"^partial: 1 gap": 1, "does not list it": 1, "add it to the resources": 1},
-		},
+		}, counts{"^passed": 1, "4 inputs reached no webhook: s/README.md, s/VERSION, s/ops.yaml, s/values.yaml$": 1}},
 		"a case uses the unlisted sample": {files{
 			"s/kustomization.yaml": onlyA, "s/b.yaml": configMap("b"), "t/test.yaml": "cases: [{create: ../s/b.yaml}]",
-		}, counts{"^passed": 1, "did not use": 0}},
+		}, counts{"^passed": 1, "input.unused": 0}},
 		"a case uses one object of a file": {files{
 			"t/red.yaml": configMap("fire") + configMap("other"), "t/testdata/a.yaml": configMap("a"),
 			"t/test.yaml": "cases: [{create: red.yaml#fire}]",
-		}, counts{"^partial: 1 gap": 1, "^NOT CHECKED object ConfigMap other": 1}},
+		}, counts{"^passed": 1, `1 input reached no webhook: t/red.yaml \(ConfigMap other\)$`: 1}},
 		"manifests of a table that are not installed": {files{
 			"t/test.yaml": "{manifests: [../b.yaml, ../policy.yaml], cases: [{create: ../red.yaml}]}",
 			"m/b.yaml":    configMap("b"), "b.yaml": configMap("b, labels: {a: b}"),
 			"policy.yaml": `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding,
 			  metadata: {name: p}, spec: {policyName: p, validationActions: [Deny]}}`,
 		}, counts{"^passed": 1, "with the same name in m/b.yaml": 1, "must test only the webhook": 1}},
-		"files that were meant to be samples": {files{
+		"tables among the samples": {files{
 			"s/b.yaml": "metadata: {name: b}", "s/f.json": `{"operation": "CREATE", "object": {}}`,
 			"s/d.yaml": "Cases: [{create: a.yaml}]", "s/e.yaml": "[{create: a.yaml, expect: denied}]",
-			"s/c.json": `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
-			  "request": {"subResource": "scale", "object": {}}}`,
-		}, counts{"^partial: .* 0 of 5 files": 1}},
+		}, counts{"^partial: .* 0 of 2 files": 1, "no webhook: s/b.yaml, s/f.json$": 1}},
 		"webhooks with the name of a checked one, and inside a template": {files{
 			"m/kustomization.yaml": "resources: [a.yaml, t.yaml]", "m/copy.yaml": usual,
 			"m/b.yaml": webhookFor("Mutating", "configmaps"), "m/c.yaml": webhookFor("Validating", "secrets"),
@@ -98,7 +92,7 @@ func TestUnusedFiles(t *testing.T) {
 		"objects among the tests with a typo, and with the name of a manifest": {files{
 			"m/b.yaml": configMap("sky, labels: {a: b}"), "t/a.yaml": configMap("sky"),
 			"t/b.yaml": "{apiVersion: v1, kind: Configmap, metadata: {name: b}}",
-		}, counts{"^partial: 2 gaps": 1}},
+		}, counts{"^passed": 1, "2 inputs reached no webhook": 1}},
 		"two overlays differ in a webhook": {files{
 			"m/a.yaml": configMap("b"), "m/a/kustomization.yaml": onlyA, "m/a/a.yaml": usual,
 			"m/b/kustomization.yaml": onlyA, "m/b/a.yaml": webhookFor("Validating", "secrets"),

@@ -106,7 +106,7 @@ func (s *Sampler) converted(ctx context.Context, n need, existing []*check.Sampl
 			continue
 		}
 		sample := &check.Sample{
-			Object: edit.Without(read.Object, "status"), Name: generatedName(n.resource), Source: n.plain.Source,
+			Object: edit.Without(read.Object, "status"), Name: generatedName(n.resource), Source: check.Converted,
 			User: original.User, Setup: original.Setup, Namespaces: original.Namespaces,
 		}
 		if s.selects(ctx, n, sample) && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Allowed() {

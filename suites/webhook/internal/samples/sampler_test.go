@@ -46,12 +46,12 @@ func TestRoles(t *testing.T) {
 	}
 	p, set := prepare(t, checktest.ConfigMaps, written...)
 	roles := []samples.Role{
-		samples.Usable, samples.Unmatched, samples.Rejected, samples.Rejected, samples.Usable,
+		samples.Usable, samples.Unmatched, samples.Stray, samples.Rejected, samples.Usable,
 		samples.Unmatched, samples.Unmatched,
 	}
 	for i, want := range roles {
 		got := set.Written[i]
-		if got.Role != want || (got.Rejection != nil) != (want == samples.Rejected) {
+		if got.Role != want || (got.Rejection != nil) != (want == samples.Rejected || want == samples.Stray) {
 			t.Errorf("%s: got the role %d and %v, want the role %d", got, got.Role, got.Rejection, want)
 		}
 		if slices.Contains(set.Usable, got.Sample) != (want == samples.Usable) {

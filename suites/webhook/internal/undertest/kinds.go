@@ -21,8 +21,8 @@ import (
 // also returns the other kinds that a webhook rule names.
 func (w *Webhook) Kinds() (all []reports.KindCounts) {
 	written := map[*check.Resource]int{}
-	for _, s := range w.Samples().Written {
-		if s.Role == samples.Usable && w.samples != nil {
+	if w.samples != nil {
+		for _, s := range samples.Sent(slices.Concat(w.samples.Written, w.samples.Unlisted)) {
 			written[w.reviewedResource(s.Object)]++
 		}
 	}

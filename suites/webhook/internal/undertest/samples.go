@@ -1,7 +1,6 @@
 package undertest
 
 import (
-	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,7 +38,7 @@ func (w *Webhook) listSamples(list *reports.Checklist) (unused []reach.Omission)
 		case w.NamesSample(s.Position.File):
 			list.Add(item, gap)
 		default:
-			unused = append(unused, reach.Omission{Item: item, Reason: cmp.Or(gap.Detail, gap.Reason)})
+			unused = append(unused, reach.Omission{Item: item, Reason: strings.TrimSuffix(gap.Reason+": "+gap.Detail, ": ")})
 		}
 	}
 	return unused
@@ -49,12 +48,12 @@ func (w *Webhook) listSamples(list *reports.Checklist) (unused []reach.Omission)
 func (w *Webhook) whyUnsent(s *check.Sample) reports.Gap {
 	gap := reports.Gap{
 		Key:    s.Item().String() + " " + filepath.ToSlash(s.Position.File),
-		Reason: "no request for the sample reaches a webhook",
+		Reason: "no request for the sample reaches a webhook", Detail: s.String(),
 		Fix: "Correct the sample or the webhook configuration. If the namespace needs labels, add the Namespace " +
 			"to the samples. If the webhook gets only other operations, add a case, or leave out --inputs 0.",
 	}
 	for _, h := range w.Served() {
-		if skip := w.Counts.SkipOf(h, s.Object); skip != "" {
+		if skip := w.Counts.NearestSkip(h, s.Object); skip != "" {
 			gap.Detail = skip
 			break
 		}
