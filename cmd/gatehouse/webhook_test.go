@@ -168,7 +168,7 @@ func TestFailedStartComesFirst(t *testing.T) {
 	if status != exitEnvironment || !isFirst {
 		t.Errorf("exit status %d\n%s", status, &output)
 	}
-	expectTexts(t, "the report", report, "\nthe command: python3 missing.py\n", "NOT CHECKED")
+	expectTexts(t, "the report", report, "the command: python3 missing.py", "NOT CHECKED")
 }
 
 // TestWebhook checks a running webhook that is built with controller-runtime.

@@ -147,8 +147,9 @@ func (j *job) selectInFocus() error {
 	for _, c := range contract.Checks(j.webhook) {
 		createsSamples := c.ID == properties.SamplesRule && hasSamples
 		readsManifests := c.ReadsOnlyManifests() && (hasRequests || j.isFocused())
+		onlyStarts := c.ID == check.StartsRule && j.isFocused()
 		switch {
-		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples && !readsManifests:
+		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples && !readsManifests && !onlyStarts:
 		case j.webhook.Debugging != nil && !suitsDebugging(c):
 			j.leftOut = append(j.leftOut, c.ID)
 		default:

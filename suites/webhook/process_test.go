@@ -20,9 +20,7 @@ import (
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -209,17 +207,8 @@ func runOperator(ctx context.Context) error {
 			return err
 		}
 	}
-	switch *mode {
-	case "needs-crd":
-		return fmt.Errorf("%q", &meta.NoKindMatchError{
-			GroupKind: schema.GroupKind{Group: "example.org", Kind: "Route"}, SearchedVersions: []string{"v1"},
-		})
-	case "writes-first":
-		if err := createSettings(ctx, config); err != nil {
-			return err
-		}
-	case "writes-later":
-		go wait.Forever(func() { _ = createSettings(ctx, config) }, time.Second)
+	if err := prepareOperator(ctx, *mode, config); err != nil {
+		return err
 	}
 	if *mode == "repeats" {
 		for second := range 20 {
@@ -237,7 +226,7 @@ func runOperator(ctx context.Context) error {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) {
-		if *mode == "never-ready" {
+		if *mode == "never-ready" || (*mode == "writes-later" && createSettings(ctx, config) != nil) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})
@@ -620,6 +609,6 @@ func TestRunSkipsAnAcceptedCaseWithOnlyNotFound(t *testing.T) {
 func TestShutdownWithoutAHandler(t *testing.T) {
 	t.Parallel()
 	o := operator{}.options(t)
-	o.Program, o.Focus, o.Inputs = append([]string{"env"}, o.Program...), "graceful-shutdown", 1 // it is not Go
-	wantMatches(t, text(check(t, o)), map[string]int{"^NOTE .*graceful-shutdown .* has no signal handler": 1, "^passed": 1})
+	o.Focus, o.Inputs = "graceful-shutdown", 1
+	wantMatches(t, text(check(t, o)), map[string]int{"^NOTE .*graceful-shutdown .* does not answer": 1, "^passed": 1})
 }

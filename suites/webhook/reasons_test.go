@@ -2,6 +2,7 @@ package webhook_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -11,7 +12,10 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -100,7 +104,7 @@ func TestFailedStartNamesWhatIsMissing(t *testing.T) {
 	t.Setenv("AWS_PROFILE", "production")
 	_, err := webhook.Check(t.Context(), operator{mode: "needs-crd"}.options(t))
 	wantMatches(t, fmt.Sprint(err), map[string]int{
-		"it needs Route of example.org/v1, .* --manifests": 1, "withheld .*AWS_PROFILE.* the files in HOME": 1,
+		"it needs Route of example.org/v1, .* --manifests": 1, "withheld your .*AWS_PROFILE.* and HOME; ": 1,
 		"production": 0,
 	})
 }
@@ -114,17 +118,42 @@ func TestFirstStartGetsAdmission(t *testing.T) {
 		mode, fields string
 		failures     int
 	}{
-		"it writes first":    {mode: "writes-first", failures: 1},
-		"it fails open":      {mode: "writes-first", fields: "failurePolicy: Ignore"},
-		"it serves at first": {mode: "writes-later"},
+		"it writes first":              {mode: "writes-first", failures: 1},
+		"it fails open":                {mode: "writes-first", fields: "failurePolicy: Ignore"},
+		"it serves first":              {mode: "writes-later"},
+		"it narrows its webhook first": {mode: "narrows-first"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := operator{mode: test.mode, webhook: configuration{Namespaces: "{}", Fields: test.fields}}.project()
 			p.focus, p.inputs = "samples.admitted", webhook.NoInputs // a selection must not hide the failure
-			wantMatches(t, text(p.check(t)), map[string]int{"^FAIL": test.failures, blocked: test.failures, `^ConfigMap v1 +1 +1 `: 1})
+			wantMatches(t, text(p.check(t)), map[string]int{
+				"^FAIL": test.failures, blocked: test.failures, `^ConfigMap v1 +1 +1 `: 1,
+			})
 		})
 	}
+}
+
+// prepareOperator is what the operator does in some modes before it listens.
+func prepareOperator(ctx context.Context, mode string, config *rest.Config) error {
+	switch mode {
+	case "needs-crd":
+		kind := schema.GroupKind{Group: "example.org", Kind: "Route"}
+		return fmt.Errorf("%q", &meta.NoKindMatchError{GroupKind: kind, SearchedVersions: []string{"v1"}}) // as in JSON
+	case "writes-first":
+		return createSettings(ctx, config)
+	case "narrows-first":
+		return excludeSettings(ctx, config)
+	}
+	return nil
+}
+
+// excludeSettings keeps the settings from the operator's webhook, and then creates them.
+func excludeSettings(ctx context.Context, config *rest.Config) error {
+	const patch = `[{"op": "add", "path": "/webhooks/0/objectSelector", "value": {"matchLabels": {"a": "b"}}}]`
+	configurations := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+	_, err := configurations.Patch(ctx, "operator", types.JSONPatchType, []byte(patch), metav1.PatchOptions{})
+	return errors.Join(err, createSettings(ctx, config))
 }
 
 // createSettings creates a ConfigMap, unless it exists.

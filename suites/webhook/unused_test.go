@@ -81,13 +81,14 @@ func TestWhatStaysRedAmongTheSamples(t *testing.T) {
 	t.Parallel()
 	report := amongSamples(map[string]string{
 		"s/crash.yaml":  configMap("sky", "crash: a"),
-		"s/broken.yaml": "apiVersion: v1\nkind: [ConfigMap",
+		"s/broken.yaml": "a: [b",
+		"s/typo.yaml":   strings.Replace(configuration{Name: "typo"}.String(), "apiVersion:", "apiversion:", 1),
 		"s/table.yaml":  "cases: [{create: listed.yaml}]",
 		"s/other.yaml":  configuration{Name: "other"}.String(),
 		"s/listed.yaml": documents(blue, "{apiVersion: v1, kind: ConfigMpa, metadata: {name: typo}}"),
 	}).check(t)
 	wantMatches(t, text(report), map[string]int{
-		"^failed: 2 failures, 3 gaps": 1, "crash.yaml:1: the request fails: .*the key crash": 1,
-		"does not serve the kind ConfigMpa": 1, "^NOT CHECKED file .*s/(broken|table|other).yaml": 3,
+		"^failed: 2 failures, 4 gaps": 1, "crash.yaml:1: the request fails: .*the key crash": 1,
+		"does not serve the kind ConfigMpa": 1, "^NOT CHECKED file .*s/(broken|typo|table|other).yaml": 4,
 	})
 }

@@ -355,6 +355,14 @@ func conversionWebhook(crd *apiextensionsv1.CustomResourceDefinition) *Webhook {
 	}
 }
 
+// NamesResource reports whether a webhook rule has a resource or one of its subresources, in any version.
+func (h *Webhook) NamesResource(r schema.GroupResource) bool {
+	return slices.ContainsFunc(ResourcesIn(h.Rules...), func(entry schema.GroupResource) bool {
+		entry.Resource, _, _ = strings.Cut(entry.Resource, "/")
+		return MatchesEntry(entry, r)
+	})
+}
+
 // OLMOwnerLabel is the label in which the Operator Lifecycle Manager has the kind of an object's owner.
 const OLMOwnerLabel = "olm.owner.kind"
 

@@ -222,12 +222,12 @@ func adaptLikeKubectl(ctx context.Context, c *client.Client, step *format.Step, 
 	if step.Update == nil || object.GetResourceVersion() != "" {
 		return nil
 	}
-	get := format.Step{Get: step.Update, Resource: step.Resource, Namespace: step.Namespace}
-	read, err := prepare(ctx, c, get, namespace)
+	update, err := prepare(ctx, c, *step, namespace)
 	if err != nil {
 		return err
 	}
-	stored, err := c.Do(ctx, read.request)
+	path := update.resource.Path(update.namespace, update.name, "")
+	stored, err := c.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
 	if err != nil || !stored.Succeeded() {
 		return err // without a stored object, the update fails
 	}

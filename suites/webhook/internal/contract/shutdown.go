@@ -3,38 +3,23 @@ package contract
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
 // This file checks what happens to the reviews in progress after SIGTERM. Most webhooks answer too
 // fast for a signal to hit a whole review. So a second review is only half sent at that time.
 
-// shutdown is what a server has done after SIGTERM.
-type shutdown struct {
-	// whole and halfSent are the replies to the two reviews.
-	whole, halfSent reply
-	hasClosedPort   bool
-}
-
-// reply is what a server has done with a review.
-type reply struct {
-	// code is the status of the response, or 0 if there is none.
-	code int
-	// isPending means that the connection was still open when Gatehouse stopped waiting.
-	isPending bool
-}
+// shutdown has the status codes of the responses to the two reviews. Without a response, a code is 0.
+type shutdown struct{ whole, halfSent int }
 
 func shutsDownGracefully(p *pass) check.Outcome {
 	w := p.webhook
@@ -59,43 +44,22 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	}
 	defer w.Registration.Restart(ctx) // the next check reports a process that does not start again
 	switch {
-	case seen.whole.code == http.StatusOK && seen.halfSent.code == http.StatusOK:
+	case seen.whole == http.StatusOK && seen.halfSent == http.StatusOK:
 		return check.Passed()
-	case seen.halfSent.code == http.StatusExpectationFailed:
+	case seen.halfSent == http.StatusExpectationFailed:
 		return check.BeyondLimit("the server rejects a review with the header Expect: 100-continue")
 	}
-	f := seen.finding()
-	f.Webhook = c.Webhook
-	if server := w.Program.Endpoint(); f.KeyPart == "" && !server.IsGo && deploy.IsTerminated(server.Exit(ctx)) {
-		f.KeyPart = "no-handler"
-		f.Message += ", because the program has no signal handler; " +
-			"as process 1 of a container, it would ignore the signal"
-		f.Effect = "The pod ends only after its grace period. Behind an init process, such as tini, requests fail."
-	}
-	return check.Failed(f)
+	return check.Failed(check.Diagnostic{Webhook: c.Webhook, Message: seen.String()})
 }
 
-// finding describes a shutdown in which a review has failed.
-func (s shutdown) finding() check.Diagnostic {
-	switch {
-	case s.whole.code != http.StatusOK:
-		return check.Diagnostic{Message: s.whole.describe("a review in progress that was sent completely")}
-	case s.hasClosedPort && s.halfSent.isPending: // the server waits for its handlers, but reads no more
-		return check.Diagnostic{
-			KeyPart: "half-sent", IsCertain: true,
-			Message: "after SIGTERM, the server closes its port and waits, but is too late for a review " +
-				"whose second half arrives after the signal",
-			Effect: "A request can time out if the signal comes while its review is on the way. That is rare.",
-			Fix:    "Delay the signal with a preStop hook, so that API servers have stopped sending reviews.",
-		}
+// String describes a shutdown in which a review has failed.
+func (s shutdown) String() string {
+	code, review := s.whole, "a review in progress that was sent completely"
+	if code == http.StatusOK {
+		code, review = s.halfSent, "a review in progress whose second half arrives after the signal"
 	}
-	const review = "a review in progress whose second half arrives after the signal"
-	return check.Diagnostic{Message: s.halfSent.describe(review)}
-}
-
-func (r reply) describe(review string) string {
-	if r.code != 0 {
-		return fmt.Sprintf("after SIGTERM, the server answers with status %d to %s", r.code, review)
+	if code != 0 {
+		return fmt.Sprintf("after SIGTERM, the server answers with status %d to %s", code, review)
 	}
 	return "after SIGTERM, the server does not answer " + review
 }
@@ -118,12 +82,12 @@ func terminateDuring(p *pass, c *check.Call) (seen shutdown, err error) {
 	server := w.Program.Endpoint()
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // some servers send "100 Continue" before they call their handler
 	_ = server.Terminate()               // if the process has ended, the review gets no response
-	seen.hasClosedPort = w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !server.IsListening(ctx) })
+	hasClosedPort := w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !server.IsListening(ctx) })
 	w.Waits.Sleep(ctx, w.Waits.Reaction)   // a server that is not graceful closes its connections now
 	_, _ = halfSent.Write(c.Review[half:]) // if this fails, reading the response fails too
 	seen.whole = whole.await(w.Waits.Response)
 	limit := w.Waits.Response
-	if seen.hasClosedPort { // some servers now wait a minute, but an API server would not
+	if hasClosedPort { // some servers now wait a minute, but an API server would not
 		limit = min(limit, c.Webhook.Timeout())
 	}
 	seen.halfSent = halfSent.await(limit)
@@ -156,17 +120,17 @@ func beginReview(ctx context.Context, p *pass, c *check.Call, length int) (openR
 	return openReview{connection, responses}, nil
 }
 
-// await waits for the first response that is not "100 Continue", and closes the connection.
-func (o openReview) await(limit time.Duration) reply {
+// await returns the status of the first response that is not "100 Continue", or 0. It closes the connection.
+func (o openReview) await(limit time.Duration) int {
 	defer o.Close()
 	_ = o.SetReadDeadline(time.Now().Add(limit))
 	for {
 		response, err := http.ReadResponse(o.responses, nil)
 		if err != nil {
-			return reply{isPending: errors.Is(err, os.ErrDeadlineExceeded)}
+			return 0
 		}
 		if response.StatusCode != http.StatusContinue {
-			return reply{code: response.StatusCode}
+			return response.StatusCode
 		}
 	}
 }

@@ -36,9 +36,9 @@ var clusterVariable = regexp.MustCompile(`(?i)^(` + strings.Join([]string{
 var accountVariable = regexp.MustCompile(`(?i)^(` + strings.Join([]string{
 	`(AWS|BOTO|AZURE|AZD|ARM|GOOGLE|GCLOUD|GCP|CLOUDSDK)_(\w+_)?(PROFILES?|CONFIG|CREDENTIALS?|KEY|KEYFILE|TOKEN|ROLE|` +
 		`IDENTITY|ACCOUNT|CLIENT|TENANT|SUBSCRIPTION|USERNAME|AUTH|PROJECT|SSO|LOGIN|MSI|OIDC|` +
-		`CONNECTION)(_\w+)?`,
+		`CONNECTION|CERTIFICATE|SAS)(_\w+)?`,
 	`(MSI|IDENTITY|IMDS)_(ENDPOINT|HEADER)`, // the managed identities of Azure
-	`BOTO_PATH|XDG_CONFIG_HOME|SSH_AUTH_SOCK|DOCKER_CONFIG|NETRC`,
+	`BOTO_PATH|XDG_CONFIG_HOME|SSH_AUTH_SOCK|DOCKER_CONFIG|NETRC|SOPS_AGE_KEY_FILE|\w*(DB|PG|SQL|STORE|ASK)PASS(FILE)?`,
 }, "|") + `)$`)
 
 // isWithheld reports whether a variable of this process is a credential or leads to one.
@@ -88,6 +88,9 @@ func checkKubeconfigVariable(run config.Run) error {
 // environment returns the variables of the process. A later one replaces an earlier one.
 func (h *localHost) environment() []string {
 	env := slices.Concat(h.inheritedVariables(), toolVariables(h.userDir))
+	if h.command.Run.Env["HOME"] == "" { // otherwise, the default leads to the user's own
+		env = append(env, "XDG_CONFIG_HOME="+h.configDir())
+	}
 	env = append(env, "TMPDIR="+filepath.Join(h.root, tempDir))
 	for _, variable := range h.command.Container.Env {
 		// The program is not in its image, so it keeps the PATH of this machine.

@@ -43,11 +43,13 @@ func outputOf(t *testing.T, command Command, script string) string {
 	return strings.Join(strings.Fields(string(output)), " ")
 }
 
-// userHome sets HOME to a directory with a kubeconfig and a file of a build tool.
+// userHome sets HOME to a directory with a kubeconfig and the files of other tools.
 func userHome(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	files := fstest.MapFS{".kube/config": {Data: []byte("theirs\n")}, ".tool/version": {Data: []byte("1.0\n")}}
+	files := fstest.MapFS{
+		".kube/config": {Data: []byte("theirs\n")}, ".tool/version": {}, ".config/uv/uv.toml": {}, ".config/gcloud/key": {},
+	}
 	gomega.NewWithT(t).Expect(os.CopyFS(dir, files)).To(gomega.Succeed())
 	t.Setenv("HOME", dir)
 	for _, name := range []string{
@@ -67,7 +69,7 @@ func TestHomeLeadsToOurServer(t *testing.T) {
 	}{
 		"of the user":      {Command{}, "ours .kube"},
 		"in the manifests": {Command{Container: pod.Container{Env: []pod.Variable{{Name: "HOME", Value: dir}}}}, "ours .kube"},
-		"in run.env":       {Command{Run: config.Run{Env: map[string]string{"HOME": dir}}}, "ours .kube .tool"},
+		"in run.env":       {Command{Run: config.Run{Env: map[string]string{"HOME": dir}}}, "ours .config .kube .tool"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := gomega.NewWithT(t)
@@ -89,8 +91,8 @@ func TestBuildToolsKeepTheirDirectories(t *testing.T) {
 	g, dir := gomega.NewWithT(t), userHome(t)
 	settings, err := os.UserConfigDir()
 	g.Expect(err).NotTo(gomega.HaveOccurred())
-	got := outputOf(t, Command{}, "echo $GOENV $GOPATH $CARGO_HOME $NPM_CONFIG_CACHE $PYTHONUSERBASE $XDG_CONFIG_HOME")
-	g.Expect(got).To(gomega.Equal(settings + "/go/env " + strings.ReplaceAll("~/go ~/.cargo ~/.npm ~/.local", "~", dir)))
+	got := outputOf(t, Command{}, "echo $GOENV $GOPATH $CARGO_HOME $NPM_CONFIG_CACHE $PYTHONUSERBASE; ls $XDG_CONFIG_HOME")
+	g.Expect(got).To(gomega.Equal(settings + "/go/env " + strings.ReplaceAll("~/go ~/.cargo ~/.npm ~/.local uv", "~", dir)))
 
 	t.Setenv("CARGO_HOME", "/opt/cargo")
 	t.Setenv("GOENV", filepath.Join(dir, "go.env"))
@@ -105,7 +107,7 @@ func TestCredentialsAreWithheld(t *testing.T) {
 		"DATABASE": "postgres://me:madeUp5@db/a", "ANY": "ghp_0123456789abcdefABCDEF", "XDG_CONFIG_HOME": "/home/me/a",
 		"AWS_PROFILE": "a", "AWS_ACCESS_KEY_ID": "a", "AWS_CONFIG_FILE": "/a", "AWS_CONTAINER_CREDENTIALS_FULL_URI": "a",
 		"AWS_ROLE_ARN": "a", "AZURE_CLIENT_ID": "a", "AZURE_CONFIG_DIR": "/a", "IDENTITY_ENDPOINT": "http://a",
-		"GOOGLE_APPLICATION_CREDENTIALS": "/a.json", "CLOUDSDK_CONFIG": "/a", "SSH_AUTH_SOCK": "/a",
+		"GOOGLE_APPLICATION_CREDENTIALS": "/a.json", "CLOUDSDK_CONFIG": "/a", "SSH_AUTH_SOCK": "/a", "DBPASS": "a",
 	}
 	passed := map[string]string{
 		"MODE": "strict", "AWS_REGION": "eu-west-1", "AWS_ENDPOINT_URL": "http://localhost:4566", "SECRET_NAME": "certs",

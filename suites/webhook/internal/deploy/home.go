@@ -26,6 +26,9 @@ func (h *localHost) homeDir() string { return filepath.Join(h.group.Dir, "home")
 // settings and its repository.
 func (h *localHost) javaHomeDir() string { return filepath.Join(h.group.Dir, "java-home") }
 
+// configDir returns XDG_CONFIG_HOME. It has links only to the settings of language tools.
+func (h *localHost) configDir() string { return filepath.Join(h.group.Dir, "config") }
+
 // writeHomes writes the home directories. If run.env sets HOME, they also get links to all that this
 // directory has, except for .kube.
 func (h *localHost) writeHomes() error {
@@ -41,44 +44,56 @@ func (h *localHost) writeHomes() error {
 			passed = append(passed, filepath.Join(dir, entry.Name()))
 		}
 	}
-	kubeconfig, ofJava := h.command.Kubeconfig, slices.Concat(passed, h.mavenDir())
-	err := errors.Join(writeHome(h.homeDir(), kubeconfig, passed), writeHome(h.javaHomeDir(), kubeconfig, ofJava))
+	var settings []string
+	userConfig := cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(h.userDir, ".config"))
+	for _, tool := range []string{"mise", "pip", "pnpm", "pypoetry", "uv"} {
+		settings = append(settings, filepath.Join(userConfig, tool))
+	}
+	err := errors.Join(h.writeHome(h.homeDir(), passed), h.writeHome(h.javaHomeDir(), append(passed, h.mavenDir())),
+		writeLinks(h.configDir(), settings))
 	if err != nil {
 		return fmt.Errorf("create a home directory for the program: %w", err)
 	}
 	return nil
 }
 
-// mavenDir returns the user's .m2, or nothing. Java takes the home directory from the system's list of
-// users, and in a container that often differs from HOME.
-func (h *localHost) mavenDir() []string {
+// mavenDir returns the user's .m2, or "". Java takes the home directory from the system's list of users,
+// and in a container that often differs from HOME.
+func (h *localHost) mavenDir() string {
 	account, err := user.Current()
 	if err != nil {
-		return nil
+		return ""
 	}
 	dir := filepath.Join(account.HomeDir, ".m2")
 	if strings.HasPrefix(filepath.Base(h.command.Run.Command[0]), "mvn") {
 		_ = os.Mkdir(dir, 0o755) // so that the downloads last; it may exist, or its parent may be read-only
 	}
-	if !isDir(dir) {
-		return nil
-	}
-	return []string{dir}
+	return dir
 }
 
-// writeHome creates a home directory with a kubeconfig, and with a link to each path whose name is still free.
-func writeHome(dir string, kubeconfig []byte, linked []string) error {
+// writeHome creates a home directory with the kubeconfig, and with links to some paths.
+func (h *localHost) writeHome(dir string, linked []string) error {
 	kube := filepath.Join(dir, clientcmd.RecommendedHomeDir)
-	if err := os.MkdirAll(kube, 0o700); err != nil {
+	if err := os.MkdirAll(kube, 0o700); err != nil { // first, so that no link gets its name
 		return err
 	}
-	for _, path := range linked {
+	kubeconfig := filepath.Join(kube, clientcmd.RecommendedFileName)
+	return errors.Join(os.WriteFile(kubeconfig, h.command.Kubeconfig, 0o600), writeLinks(dir, linked))
+}
+
+// writeLinks creates a directory with a link to each path that exists, unless its name is taken.
+func writeLinks(dir string, paths []string) error {
+	errs := []error{os.MkdirAll(dir, 0o700)}
+	for _, path := range paths {
+		if _, missing := os.Stat(path); missing != nil {
+			continue
+		}
 		err := os.Symlink(path, filepath.Join(dir, filepath.Base(path)))
-		if err != nil && !errors.Is(err, os.ErrExist) && runtime.GOOS != "windows" { // where links need a privilege
-			return err
+		if !errors.Is(err, os.ErrExist) && runtime.GOOS != "windows" { // where links need a privilege
+			errs = append(errs, err)
 		}
 	}
-	return os.WriteFile(filepath.Join(kube, clientcmd.RecommendedFileName), kubeconfig, 0o600)
+	return errors.Join(errs...)
 }
 
 // homeVariables returns the variables that name a home directory.
@@ -111,7 +126,7 @@ func toolVariables(userDir string) (variables []string) {
 		paths["GOCACHE"] = filepath.Join(dir, "go-build")
 	}
 	if dir, err := os.UserConfigDir(); err == nil {
-		paths["GOENV"], paths["MISE_CONFIG_DIR"] = filepath.Join(dir, "go", "env"), filepath.Join(dir, "mise")
+		paths["GOENV"] = filepath.Join(dir, "go", "env")
 	}
 	stored, _ := os.ReadFile(cmp.Or(os.Getenv("GOENV"), paths["GOENV"])) // by go env -w, which a variable would override
 	for _, setting := range slices.Concat(os.Environ(), strings.Split(string(stored), "\n")) {

@@ -38,6 +38,8 @@ type Command struct {
 	CA []byte
 	// OnStart, if not nil, gets the command line before the first process starts.
 	OnStart func(words []string)
+	// OnLaunch, if not nil, gets a copy of the server before the process is ready. It can only make connections.
+	OnLaunch func(*Endpoint)
 	// Progress, if not nil, gets a line if the start takes long, and warnings.
 	Progress func(line string)
 	// Debugging, if not nil, gets the output of the process, which then has unlimited time to start.
@@ -127,6 +129,9 @@ func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint
 func (s *Endpoint) launch(ctx context.Context, h host, command Command) (err error) {
 	if s.program, s.IsGo, err = h.start(ctx); err != nil {
 		return err
+	}
+	if command.OnLaunch != nil {
+		command.OnLaunch(new(*s))
 	}
 	if command.Debugging != nil {
 		s.program.CopyOutputTo(command.Debugging)

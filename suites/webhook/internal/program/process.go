@@ -35,6 +35,7 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		Run: *p.project.Config.Run, ConfigDir: p.project.Config.Dir, Kubeconfig: kubeconfig,
 		APIServer: p.proxy.Address(), Authority: p.authority, ServerNames: p.project.Manifests.ServerNames(),
 		CA: p.project.CA, OnStart: func(words []string) { p.info.CommandLine = words }, Progress: p.project.Progress,
+		OnLaunch: p.launched.Store,
 	}
 	if p.project.Debugging != nil {
 		command.Debugging = &lineWriter{project: p.project}

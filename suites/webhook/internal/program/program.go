@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 
@@ -49,7 +50,8 @@ type Program struct {
 	// stopHandler ends the context of the project's Handler. It is nil without one.
 	stopHandler context.CancelFunc
 	// command starts the process. It is nil before the first start.
-	command *deploy.Command
+	command  *deploy.Command
+	launched atomic.Pointer[deploy.Endpoint]
 	// ownSecrets are the Secrets that Gatehouse fills with a serving certificate.
 	ownSecrets []pod.MountedSecret
 	// output returns what the current server has printed since it was ready.
@@ -94,6 +96,10 @@ func New(p *project.Project, api *apiclient.Client, authority *certs.Authority, 
 
 // Endpoint returns the current server, or nil if none has started.
 func (p *Program) Endpoint() *deploy.Endpoint { return p.endpoint }
+
+// Launched returns the server of the last process, which need not be ready, or nil. It is safe for
+// concurrent use.
+func (p *Program) Launched() *deploy.Endpoint { return p.launched.Load() }
 
 // Proxy returns the proxy between the program and the API server, or nil before Start.
 func (p *Program) Proxy() *apiproxy.Proxy { return p.proxy }

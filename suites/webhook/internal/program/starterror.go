@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/stacktrace"
 )
@@ -150,13 +151,13 @@ func (p *Program) describeWithheld() string {
 	run := *p.project.Config.Run
 	withheld := deploy.Withheld(run)
 	if run.Env["HOME"] == "" {
-		withheld = append(withheld, "the files in HOME")
+		withheld = append(withheld, "HOME")
 	}
 	if len(withheld) == 0 {
 		return ""
 	}
-	return "to protect your credentials, Gatehouse withheld " + reports.JoinAnd(withheld) +
-		"; if the program needs one, set it in run.env"
+	return fmt.Sprintf("to protect your credentials, Gatehouse withheld your %s; to pass one, add it to run.env in "+
+		"gatehouse.yaml, as in %s: %s", reports.JoinAnd(withheld), withheld[0], config.Reference(withheld[0]))
 }
 
 // missingKind matches the error of a Go client whose discovery lacks a kind. A log in JSON escapes the quotes.

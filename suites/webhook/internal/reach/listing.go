@@ -7,10 +7,8 @@ type Listing struct {
 	Checklist reports.Checklist
 	// Omitted are the items that are not on the checklist.
 	Omitted []Omission
-	// UnusedSamples are the samples in a directory that no webhook gets. UnusedFiles are the files of
-	// such unlisted samples.
+	// UnusedSamples are the samples in a directory that no webhook gets.
 	UnusedSamples []Omission
-	UnusedFiles   []string
 }
 
 // Omission is a webhook, a resource in its webhook rules or a sample that was not checked, but is

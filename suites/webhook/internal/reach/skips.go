@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
@@ -55,15 +53,11 @@ func (n *Counts) NearestSkip(h *installation.Webhook, object Object) string {
 // nearness is 2 if a webhook rule matches the request, 1 if one has its resource, and otherwise 0.
 func (s skip) nearness(h *installation.Webhook) int {
 	resource := s.request.Resource
-	hasResource := func(entry schema.GroupResource) bool {
-		entry.Resource, _, _ = strings.Cut(entry.Resource, "/")
-		return installation.MatchesEntry(entry, resource.GroupResource())
-	}
 	switch {
 	case h.MatchesResource(resource.GroupVersion().WithResource(path.Join(resource.Resource, s.request.Subresource)),
 		admissionregistrationv1.OperationType(s.request.Operation)):
 		return 2
-	case slices.ContainsFunc(installation.ResourcesIn(h.Rules...), hasResource):
+	case h.NamesResource(resource.GroupResource()):
 		return 1
 	}
 	return 0

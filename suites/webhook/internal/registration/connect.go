@@ -19,7 +19,7 @@ func (m *Manager) Connect(ctx context.Context) error {
 	if m.program.Endpoint().HasExitedOnce { // it may have to wait for the lease of the first process
 		limit = max(limit, m.project.Config.Run.ReadyTimeout())
 	}
-	if err := m.connect(ctx, limit); err != nil {
+	if err := m.connect(ctx, m.program.Endpoint(), limit); err != nil {
 		return err
 	}
 	if m.program.Endpoint().RequiresClientCertificate(ctx) {
@@ -30,18 +30,18 @@ func (m *Manager) Connect(ctx context.Context) error {
 }
 
 // connect passes new clients to the forwarder, after waiting at most for limit until they trust the server.
-func (m *Manager) connect(ctx context.Context, limit time.Duration) (err error) {
+func (m *Manager) connect(ctx context.Context, server *deploy.Endpoint, limit time.Duration) (err error) {
 	var clients map[*installation.Webhook]*deploy.Client
 	m.project.Waits.For(project.ForWebhooks).Until(ctx, limit, func() (isTrusted bool) {
 		var caBundles map[*installation.Webhook][]byte
 		if caBundles, err = m.stored.caBundles(ctx); err != nil {
 			return true
 		}
-		clients, isTrusted = m.newClients(ctx, caBundles)
+		clients, isTrusted = m.newClients(ctx, server, caBundles)
 		return isTrusted || m.project.Config.URL != ""
 	})
 	if err == nil {
-		m.forwarder.Connect(m.program.Endpoint(), clients)
+		m.forwarder.Connect(server, clients)
 	}
 	return err
 }
@@ -49,7 +49,7 @@ func (m *Manager) connect(ctx context.Context, limit time.Duration) (err error) 
 // newClients returns a client for each webhook, and whether all clients trust the CA of the
 // server's certificate.
 func (m *Manager) newClients(
-	ctx context.Context, caBundles map[*installation.Webhook][]byte,
+	ctx context.Context, program *deploy.Endpoint, caBundles map[*installation.Webhook][]byte,
 ) (map[*installation.Webhook]*deploy.Client, bool) {
 	clients, isTrusted := map[*installation.Webhook]*deploy.Client{}, true
 	type server struct{ address, name, caBundle string }
@@ -58,7 +58,7 @@ func (m *Manager) newClients(
 		if !m.project.Serves(h) {
 			continue
 		}
-		endpoint := m.program.Endpoint().AtPort(ctx, m.project.Manifests.PortOf(h))
+		endpoint := program.AtPort(ctx, m.project.Manifests.PortOf(h))
 		identity := server{endpoint.Address, h.ServerName(), string(caBundles[h])}
 		if shared[identity] == nil {
 			client := endpoint.NewClient(ctx, h.ServerName(), caBundles[h])

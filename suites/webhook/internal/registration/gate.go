@@ -13,9 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/project"
 )
 
-// gate delays the writes of the program while the API server cannot call its webhooks for reasons of
-// Gatehouse's own: until the forwarder is connected, and while the webhooks are replaced. The zero value
-// is open. It is safe for concurrent use.
+// gate delays the writes of the program while its webhooks are not registered: while a handler is made, and
+// while Gatehouse replaces them. The API server would store these writes without admission. The zero
+// value is open. It is safe for concurrent use.
 type gate struct{ closed atomic.Pointer[closedGate] }
 
 type closedGate struct {

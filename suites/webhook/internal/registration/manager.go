@@ -105,10 +105,7 @@ func NewManager(
 
 // Install creates the webhook configurations of the manifests, with a match condition that is
 // always false.
-func (m *Manager) Install(ctx context.Context) {
-	m.stored.install(ctx)
-	m.gate.close(m.project)
-}
+func (m *Manager) Install(ctx context.Context) { m.stored.install(ctx) }
 
 // Watch starts to watch the webhook configurations, for [Manager.History].
 func (m *Manager) Watch(ctx context.Context) error { return m.reader.watch(ctx) }

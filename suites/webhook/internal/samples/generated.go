@@ -88,7 +88,7 @@ func (s *Sampler) missingSamples(
 }
 
 // converted returns the first allowed sample of the author that, converted to the version of n, is
-// selected and allowed too. It returns nil if there is none.
+// selected, and is allowed too or shows a bug. It returns nil if there is none.
 func (s *Sampler) converted(ctx context.Context, n need, existing []*check.Sample) *check.Sample {
 	const maxAttempts = 5
 	isOther := func(sample *check.Sample) bool {
@@ -109,7 +109,10 @@ func (s *Sampler) converted(ctx context.Context, n need, existing []*check.Sampl
 			Object: edit.Without(read.Object, "status"), Name: generatedName(n.resource), Source: check.Converted,
 			User: original.User, Setup: original.Setup, Namespaces: original.Namespaces,
 		}
-		if s.selects(ctx, n, sample) && s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)).Allowed() {
+		if !s.selects(ctx, n, sample) {
+			continue
+		}
+		if r := s.sender.Send(ctx, sample.Creation().InMode(check.DryRun)); r.Allowed() || r.MayBeWrong() {
 			return sample
 		}
 	}

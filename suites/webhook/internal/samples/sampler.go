@@ -136,15 +136,15 @@ func (s *Sampler) collect(ctx context.Context) error {
 // it without the webhooks. That rules out most patches.
 func (s *Sampler) placeUnlisted(ctx context.Context, sample *check.Sample, setup []Object) Written {
 	r := s.api.ResourceOf(sample.Object)
-	if r == nil || !s.isNamed(sample.Object) || s.project.GetsOnlyPodsOf(r) {
-		return Written{Sample: sample, Role: Stray}
+	if !s.isNamed(sample.Object) || s.project.GetsOnlyPodsOf(r) {
+		return Written{Sample: sample, Role: Stray, Rejection: errors.New("no webhook rule matches it")}
 	}
 	sample.Object, sample.Setup = s.api.InNamespace(sample.Object, s.project.NamespaceFor(r, sample.Object)), setup
 	s.installNamespace(ctx, sample.Object, nil)
 	control := sample.Creation().InMode(check.DryRun)
 	control.Without = check.AllWebhooks
 	if s.api.Decode(ctx, sample.Object) != nil || !s.sender.Send(ctx, control).Allowed() {
-		return Written{Sample: sample, Role: Stray}
+		return Written{Sample: sample, Role: Stray, Rejection: errors.New("it is invalid without the webhooks")}
 	}
 	return Written{Sample: sample, Role: Usable}
 }

@@ -31,7 +31,7 @@ type Set struct {
 type Written struct {
 	*check.Sample
 	Role Role
-	// Rejection says why the API server does not accept the sample, or is nil.
+	// Rejection says why the run leaves the sample out, or is nil.
 	Rejection error
 	// EarlyRejection is set if the sample is only accepted after a later sample was created. It is
 	// the message with which the sample was first rejected.
@@ -56,7 +56,7 @@ const (
 	// Foreign means that the object belongs to another project, so the run leaves it out: the API
 	// server does not serve its group, and no webhook rule names it.
 	Foreign
-	// Stray is like Rejected, but no webhook would get the object, and the user has not named its file.
+	// Stray means that the run leaves out an object that merely lies in a directory of samples.
 	Stray
 )
 
@@ -76,7 +76,7 @@ func Unprepared(p *project.Project) (set Set) {
 		set.Written = append(set.Written, Written{Sample: sample})
 	}
 	for _, sample := range p.Unlisted {
-		set.Unlisted = append(set.Unlisted, Written{Sample: sample, Role: Stray})
+		set.Unlisted = append(set.Unlisted, Written{Sample: sample})
 	}
 	return set
 }

@@ -19,17 +19,18 @@ import (
 // listSamples puts the author's samples on the checklist, and marks those that reached a webhook as
 // checked. It returns those that no webhook gets, unless the user has named their files: those are gaps.
 func (w *Webhook) listSamples(list *reports.Checklist) (unused []reach.Omission) {
-	for _, s := range w.Samples().Written {
+	skipReason := w.SkipReason(check.NeedWebhook)
+	for _, s := range slices.Concat(w.Samples().Written, w.Samples().Unlisted) {
 		item, gap := s.Item(), w.whyUnmatched(s)
 		item.Requests = w.Counts.RequestsFor(s.Sample)
-		skipReason := w.SkipReason(check.NeedWebhook)
+		isSkipped := skipReason.Reason != "" && !skipReason.IsNote && s.Source != check.Unlisted
 		if s.Role == samples.Usable {
 			gap = w.whyUnsent(s.Sample)
 		}
 		switch {
 		case s.Role == samples.Usable && (item.Requests > 0 || s.IsInvalid):
 			list.Check(item)
-		case s.Role == samples.Usable && skipReason.Reason != "" && !skipReason.IsNote:
+		case s.Role == samples.Usable && isSkipped:
 			skipReason.Key = gap.Key
 			list.Add(item, skipReason)
 		case s.Role == samples.Stray:
@@ -59,21 +60,6 @@ func (w *Webhook) whyUnsent(s *check.Sample) reports.Gap {
 		}
 	}
 	return gap
-}
-
-// listUnlisted marks the unlisted samples that reached a webhook as checked, and returns the files of
-// the others.
-func (w *Webhook) listUnlisted(list *reports.Checklist) (files []string) {
-	for _, s := range w.Samples().Unlisted {
-		item := s.Item()
-		item.Requests = w.Counts.RequestsFor(s.Sample)
-		if item.Requests > 0 {
-			list.Check(item)
-		} else {
-			files = append(files, filepath.ToSlash(s.Position.File))
-		}
-	}
-	return files
 }
 
 // whyUnmatched returns a gap for a sample that no webhook gets, unless another sample needs it, or a
