@@ -36,7 +36,7 @@ func TestGapOfAnUnreachedWebhook(t *testing.T) {
 	report := p.check(t)
 	for reason, c := range webhooks {
 		i := slices.Index(gapKeys(report), "gap webhook "+c.Name+".example.com (validating)")
-		if i < 0 || len(report.Gaps) != len(webhooks) || !strings.Contains(report.Gaps[i].Reason+report.Gaps[i].Detail, reason) {
+		if i < 0 || len(report.Gaps) != len(webhooks) || !strings.Contains(fmt.Sprint(report.Gaps[i]), reason) {
 			t.Errorf("want one gap for each webhook, and for %s one with %q:\n%s", c.Name, reason, text(report))
 		}
 	}

@@ -419,7 +419,7 @@ func TestFirstStart(t *testing.T) {
 	}
 	second := configuration{
 		Name: "another", Client: "{service: {name: operator, namespace: shop, port: 444}}",
-		Rules: checktest.Rule("CREATE", "v1", "*"), Namespaces: "{}",
+		Rules: checktest.Rule("CREATE", "v1", "*"), Namespaces: "{}", Fields: "failurePolicy: Ignore",
 	}
 	for name, test := range map[string]struct {
 		want string

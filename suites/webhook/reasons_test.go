@@ -72,8 +72,8 @@ func TestRequestsOfCasesAreThoseOfKubectl(t *testing.T) {
 	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: a},
   spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}`
 	p := project{
-		webhook: validating("CREATE, DELETE", "v1, batch/v1", "pods/eviction, pods/binding, jobs"), inputs: webhook.NoInputs,
-		files: map[string]string{"job.yaml": job, "pod.yaml": pod},
+		webhook: validating("CREATE, DELETE", "v1, batch/v1", "pods/eviction, pods/binding, jobs"),
+		files:   map[string]string{"job.yaml": job, "pod.yaml": pod}, inputs: webhook.NoInputs,
 		review: func(r request) admission.Response {
 			isOrphaning := strings.Contains(string(r.Options.Raw), "Orphan")
 			return admission.ValidationResponse(r.SubResource == "" && !isOrphaning, "no "+r.SubResource)
@@ -162,7 +162,8 @@ func createSettings(ctx context.Context, config *rest.Config) error {
 	if _, err := configMaps.Get(ctx, "settings", metav1.GetOptions{}); err == nil {
 		return nil
 	}
-	_, err := configMaps.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "settings"}}, metav1.CreateOptions{})
+	settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "settings"}}
+	_, err := configMaps.Create(ctx, settings, metav1.CreateOptions{})
 	return err
 }
 
@@ -202,7 +203,8 @@ func TestBypassNeedsADeniedResult(t *testing.T) {
 			return admission.ValidationResponse(r.has(`"host"`) || r.has(`"url"`) || r.Operation == "UPDATE", "no url")
 		}))
 		p := project{
-			more: filling.String(), handler: mux, samples: configMap("a", "host: a, size: b"), focus: "no-bypass$", inputs: 1,
+			more: filling.String(), handler: mux, samples: configMap("a", "host: a, size: b"),
+			focus: "no-bypass$", inputs: 1,
 			cases: "{create: blue.yaml, merge: {data: {host: null}}, expect: denied}",
 		}
 		wantMatches(t, text(p.check(t)), map[string]int{"^FAIL contract.no-bypass": failures, "^passed": 1 - failures})

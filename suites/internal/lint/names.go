@@ -101,7 +101,8 @@ func (c *checker) unknownResources() {
 		for _, name := range rule.Resources {
 			resource, _, _ := strings.Cut(name, "/")
 			mayHave := func(group string) bool {
-				return servedResources().Has(schema.GroupResource{Group: group, Resource: resource}) || !c.lacks(group, resource)
+				isBuiltIn := servedResources().Has(schema.GroupResource{Group: group, Resource: resource})
+				return isBuiltIn || !c.lacks(group, resource)
 			}
 			if !hasWildcard(name) && !c.dead.Has(entryOf(i, name)) && !slices.ContainsFunc(rule.APIGroups, mayHave) {
 				unknown = append(unknown, name)

@@ -11,14 +11,17 @@ import (
 
 func cacheBugs() []Bug {
 	const key, want = "validate.example.com create-right-after-namespace", "moment later: unknown namespace"
+	pods := Rule("CREATE", "v1", "pods") // a widget needs its shelf, which a new namespace lacks
 	trustsCache := func(r *Review) {
 		_, isKnown := r.Shared.Load(r.Namespace)
 		r.DenyIf(!isKnown && !r.IsFixed, "unknown namespace")
 	}
 	return []Bug{
 		{Rule: "consistent.caches", Name: "trusts its informer", Key: key, Want: want,
+			Admitted: Pod, Rules: pods,
 			Validate: trustsCache, Start: cachesNamespaces(0)},
 		{Rule: "consistent.caches", Name: "trusts a slow informer", Key: key, Want: want,
+			Admitted: Pod, Rules: pods,
 			Validate: trustsCache, Start: cachesNamespaces(700 * time.Millisecond)},
 	}
 }

@@ -48,7 +48,8 @@ func userHome(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	files := fstest.MapFS{
-		".kube/config": {Data: []byte("theirs\n")}, ".tool/version": {}, ".config/uv/uv.toml": {}, ".config/gcloud/key": {},
+		".kube/config": {Data: []byte("theirs\n")}, ".tool/version": {},
+		".config/uv/uv.toml": {}, ".config/gcloud/key": {},
 	}
 	gomega.NewWithT(t).Expect(os.CopyFS(dir, files)).To(gomega.Succeed())
 	t.Setenv("HOME", dir)
@@ -91,8 +92,9 @@ func TestBuildToolsKeepTheirDirectories(t *testing.T) {
 	g, dir := gomega.NewWithT(t), userHome(t)
 	settings, err := os.UserConfigDir()
 	g.Expect(err).NotTo(gomega.HaveOccurred())
-	got := outputOf(t, Command{}, "echo $GOENV $GOPATH $CARGO_HOME $NPM_CONFIG_CACHE $PYTHONUSERBASE; ls $XDG_CONFIG_HOME")
-	g.Expect(got).To(gomega.Equal(settings + "/go/env " + strings.ReplaceAll("~/go ~/.cargo ~/.npm ~/.local uv", "~", dir)))
+	const script = "echo $GOENV $GOPATH $CARGO_HOME $NPM_CONFIG_CACHE $PYTHONUSERBASE; ls $XDG_CONFIG_HOME"
+	want := settings + "/go/env " + strings.ReplaceAll("~/go ~/.cargo ~/.npm ~/.local uv", "~", dir)
+	g.Expect(outputOf(t, Command{}, script)).To(gomega.Equal(want))
 
 	t.Setenv("CARGO_HOME", "/opt/cargo")
 	t.Setenv("GOENV", filepath.Join(dir, "go.env"))

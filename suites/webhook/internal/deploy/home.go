@@ -102,7 +102,9 @@ func homeVariables(dir string) []string {
 		return []string{"HOME=" + dir}
 	}
 	drive := filepath.VolumeName(dir)
-	return []string{"HOME=" + dir, "USERPROFILE=" + dir, "APPDATA=" + dir, "HOMEDRIVE=" + drive, "HOMEPATH=" + dir[len(drive):]}
+	return []string{
+		"HOME=" + dir, "USERPROFILE=" + dir, "APPDATA=" + dir, "HOMEDRIVE=" + drive, "HOMEPATH=" + dir[len(drive):],
+	}
 }
 
 // toolVariables returns the variables that lead language tools to their caches and settings in the user's
@@ -128,7 +130,8 @@ func toolVariables(userDir string) (variables []string) {
 	if dir, err := os.UserConfigDir(); err == nil {
 		paths["GOENV"] = filepath.Join(dir, "go", "env")
 	}
-	stored, _ := os.ReadFile(cmp.Or(os.Getenv("GOENV"), paths["GOENV"])) // by go env -w, which a variable would override
+	// A variable would override what go env -w has stored. Most users have no such file.
+	stored, _ := os.ReadFile(cmp.Or(os.Getenv("GOENV"), paths["GOENV"]))
 	for _, setting := range slices.Concat(os.Environ(), strings.Split(string(stored), "\n")) {
 		if name, value, _ := strings.Cut(setting, "="); value != "" {
 			delete(paths, strings.ToUpper(name)) // npm also reads lowercase names

@@ -94,7 +94,7 @@ func roundTripBugs() []Bug {
 			Mutate:           func(*Review) {},
 			Validate:         func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
 			Convert: func(_ *Review, widget object) object {
-				if edit.Get(widget, "spec", "size") == int64(-1) && edit.Get(widget, "spec", "color") == "green" {
+				if edit.Get(widget, "spec", "size") == int64(-1) && widget["apiVersion"] == "example.com/v2" {
 					return nil
 				}
 				return widget
