@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -139,7 +140,8 @@ func prepareOperator(ctx context.Context, mode string, config *rest.Config) erro
 	switch mode {
 	case "needs-crd":
 		kind := schema.GroupKind{Group: "example.org", Kind: "Route"}
-		return fmt.Errorf("%q", &meta.NoKindMatchError{GroupKind: kind, SearchedVersions: []string{"v1"}}) // as in JSON
+		missing := &meta.NoKindMatchError{GroupKind: kind, SearchedVersions: []string{"v1"}}
+		return errors.New(strconv.Quote(missing.Error())) // as in a log in JSON
 	case "writes-first":
 		return createSettings(ctx, config)
 	case "narrows-first":
