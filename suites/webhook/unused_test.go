@@ -64,7 +64,8 @@ func TestHarmlessFilesAreOneNote(t *testing.T) {
 	}
 	wantMatches(t, text(report), want)
 	wantContains(t, allText(report), slices.Collect(maps.Keys(harmless))...)
-	wantContains(t, allText(report), "ServiceAccount builder)", "Alert full)", "Budget old)", "Secret later)")
+	wantContains(t, allText(report),
+		"listed.yaml (ServiceAccount builder, Alert full, PodDisruptionBudget old, Secret later)")
 	wantMatches(t, strings.Join(reviews, "\n"), map[string]int{"grass": 1, "^CREATE grass$": 1})
 }
 

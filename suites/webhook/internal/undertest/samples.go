@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
@@ -27,6 +29,10 @@ func (w *Webhook) listSamples(list *reports.Checklist) (unused []reach.Omission)
 		if s.Role == samples.Usable {
 			gap = w.whyUnsent(s.Sample)
 		}
+		omit := func(reason string) {
+			item.Name = fmt.Sprint(s.Object["kind"], " ", edit.NameOf(s.Object)) // one line names many
+			unused = append(unused, reach.Omission{Item: item, Reason: reason})
+		}
 		switch {
 		case s.Role == samples.Usable && (item.Requests > 0 || s.IsInvalid):
 			list.Check(item)
@@ -34,12 +40,12 @@ func (w *Webhook) listSamples(list *reports.Checklist) (unused []reach.Omission)
 			skipReason.Key = gap.Key
 			list.Add(item, skipReason)
 		case s.Role == samples.Stray:
-			unused = append(unused, reach.Omission{Item: item, Reason: s.Rejection.Error()})
+			omit(s.Rejection.Error())
 		case gap.Reason == "":
 		case w.NamesSample(s.Position.File):
 			list.Add(item, gap)
 		default:
-			unused = append(unused, reach.Omission{Item: item, Reason: strings.TrimSuffix(gap.Reason+": "+gap.Detail, ": ")})
+			omit(strings.TrimSuffix(gap.Reason+": "+gap.Detail, ": "))
 		}
 	}
 	return unused
