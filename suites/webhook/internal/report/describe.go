@@ -36,9 +36,9 @@ func (b *builder) describe(result *reports.Result) {
 	}
 	if words := b.Program.CommandLine; words != nil {
 		run := b.Project.Config.Run
-		own := len(run.Command) + len(run.Args) // the others come from the manifests
-		if run.Image {
-			own = 0
+		own := len(run.Command) // the other words come from the manifests or the image, unless Args replaces them
+		if run.Args != nil {
+			own = len(words)
 		}
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
 			Title: "the command", Text: output.CommandLine(slices.Concat(WithoutArguments(words[:own]), words[own:])),
