@@ -15,8 +15,8 @@ import (
 )
 
 // This file has the variables of a local program. They lead Kubernetes clients to Gatehouse's API
-// server, and not to a cluster of the user or to the one in which Gatehouse runs. They include none of the
-// user's credentials, because controllers in the program would use them for each test object.
+// server, instead of the user's cluster or the one in which Gatehouse runs. The user's credentials are
+// withheld, because the program's controllers would use them for each test object.
 
 // clusterVariable matches the names of the variables from which clients take the address of an API
 // server, or credentials for it. Several clients prefer them to a kubeconfig.

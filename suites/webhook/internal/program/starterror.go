@@ -106,7 +106,8 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 		}
 		unserved = cmp.Or(request.Unserved(failed.Output), unserved)
 	}
-	if unserved = cmp.Or(p.missingCRD(failed.Output), unserved); unserved != "" {
+	unserved = cmp.Or(p.missingCRD(failed.Output), unserved)
+	if unserved != "" {
 		e.Cause = "it needs " + unserved + ", which the manifests do not define: add its CRD with --manifests"
 	}
 	e.Rejected = e.Rejected[max(len(e.Rejected)-maxRejected, 0):]

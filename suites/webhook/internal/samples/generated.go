@@ -87,8 +87,8 @@ func (s *Sampler) missingSamples(
 	return generated
 }
 
-// converted returns the first allowed sample of the author that, converted to the version of n, is
-// selected, and is allowed too or shows a bug. It returns nil if there is none.
+// converted converts the author's allowed samples to the version of n, and returns the first usable result,
+// or nil. A result is usable if the webhook selects it, and either allows it or reveals a bug.
 func (s *Sampler) converted(ctx context.Context, n need, existing []*check.Sample) *check.Sample {
 	const maxAttempts = 5
 	isOther := func(sample *check.Sample) bool {
