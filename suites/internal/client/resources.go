@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -83,17 +84,18 @@ func Ambiguous(kind schema.GroupVersionKind, parents []Resource) *NotServedError
 	return err
 }
 
-// ResourcesWith returns the resources that have a subresource of a kind, such as pods for the Eviction in
-// eviction. It returns none if discovery fails.
-func (c *Client) ResourcesWith(ctx context.Context, subresource, kind string) (parents []Resource) {
+// ResourcesWith returns the resources of other kinds that have a subresource of a kind, such as pods for
+// the Eviction in eviction. It returns none if discovery fails.
+func (c *Client) ResourcesWith(ctx context.Context, subresource string, kind schema.GroupKind) (parents []Resource) {
 	_, lists, _ := c.discovery.ServerGroupsAndResourcesWithContext(ctx)
 	for _, list := range lists {
 		gv, _ := schema.ParseGroupVersion(list.GroupVersion) // the discovery client has parsed it
 		for _, r := range resourcesIn(gv, list.APIResources) {
 			isWanted := func(entry metav1.APIResource) bool {
-				return entry.Name == r.Resource+"/"+subresource && entry.Kind == kind
+				group := cmp.Or(entry.Group, gv.Group)
+				return entry.Name == r.Resource+"/"+subresource && entry.Kind == kind.Kind && group == kind.Group
 			}
-			if slices.ContainsFunc(list.APIResources, isWanted) {
+			if r.Kind != kind.Kind && slices.ContainsFunc(list.APIResources, isWanted) {
 				parents = append(parents, r)
 			}
 		}

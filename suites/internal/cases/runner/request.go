@@ -177,7 +177,7 @@ func (p *preparation) find(ctx context.Context, apiVersion, kind string) (client
 		return r, err
 	}
 	// The object has the kind of the subresource, such as Eviction.
-	switch parents := p.client.ResourcesWith(ctx, p.step.Subresource, kind); len(parents) {
+	switch parents := p.client.ResourcesWith(ctx, p.step.Subresource, gv.WithKind(kind).GroupKind()); len(parents) {
 	case 0:
 		return r, err
 	case 1:

@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -29,10 +31,21 @@ func discovered(t *testing.T) *client.Client {
 			{Name: "namespaces", Kind: "Namespace"},
 		},
 		"/apis/apps/v1": {{Name: "deployments", Kind: "Deployment", Namespaced: true}},
+		"/apis/other/v1": {
+			{Name: "deployments", Kind: "Deployment"}, {Name: "deployments/status", Kind: "Deployment"},
+			{Name: "things", Kind: "Thing"}, {Name: "things/eviction", Kind: "Eviction"},
+		},
 	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
-			_ = json.NewEncoder(w).Encode(metav1.APIResourceList{APIResources: resources})
+			version := strings.SplitN(path, "/", 3)[2]
+			_ = json.NewEncoder(w).Encode(metav1.APIResourceList{GroupVersion: version, APIResources: resources})
 		})
+	}
+	for path, document := range map[string]string{
+		"/api":  `{"versions": ["v1"]}`,
+		"/apis": `{"groups": [{"name": "other", "versions": [{"groupVersion": "other/v1", "version": "v1"}]}]}`,
+	} {
+		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, document) })
 	}
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
@@ -82,10 +95,16 @@ func TestPrepare(t *testing.T) {
 		},
 		"create a subresource": {
 			format.Step{Create: format.Object{"apiVersion": "policy/v1", "kind": "Eviction",
-				"metadata": map[string]any{"name": "a"}}, Resource: "pods", Subresource: "eviction"},
+				"metadata": map[string]any{"name": "a"}}, Subresource: "eviction"},
 			"POST /api/v1/namespaces/own/pods/a/eviction", "application/json",
 			`{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"a"}}`,
 			true, "/api/v1/namespaces/own/pods/a",
+		},
+		"get a subresource that only a kind of another group has": {
+			format.Step{Get: format.Object{"apiVersion": "apps/v1", "kind": "Deployment",
+				"metadata": map[string]any{"name": "a"}}, Subresource: "status"},
+			"GET /apis/apps/v1/namespaces/own/deployments/a/status", "", "", false,
+			"/apis/apps/v1/namespaces/own/deployments/a",
 		},
 		"update": {format.Step{Update: configMap}, "PUT /api/v1/namespaces/own/configmaps/a", "application/json",
 			body,
