@@ -37,6 +37,8 @@ type Functions struct {
 	Resend func(context.Context, *check.Call) *check.Call
 	// Pause delays the reviews for the program's own API requests, until resume is called.
 	Pause func() (resume func())
+	// Watch returns a function that reports whether the program has worked on a review since.
+	Watch func() (hasReviewed func() bool)
 }
 
 // Detector classifies webhook calls as allowed, denied or crashed. Only Await and InspectCall are
@@ -52,7 +54,7 @@ type Detector struct {
 
 // NewDetector returns a detector for the program of a project.
 func NewDetector(p *project.Project, f Functions) *Detector {
-	t := &stackFinder{waits: p.Waits.For(project.ForStackTraces), follow: f.Follow, resend: f.Resend, pause: f.Pause}
+	t := &stackFinder{waits: p.Waits.For(project.ForStackTraces), Functions: f}
 	return &Detector{
 		isProcess: p.StartsProcess(), expected: newExpectedDenials(p.Tables.Cases),
 		stackFinder: t, late: &lateStackTraces{stackFinder: t},

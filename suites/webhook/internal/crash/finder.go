@@ -18,14 +18,8 @@ import (
 
 // stackFinder finds the stack traces of calls in the output of a process. It is safe for concurrent use.
 type stackFinder struct {
+	Functions
 	waits project.Waits
-	// follow starts to capture the program's output. The returned function returns the output so
-	// far.
-	follow func() func() string
-	// resend sends the review of a call again.
-	resend func(context.Context, *check.Call) *check.Call
-	// pause stops calling the webhooks for the program's own API requests, until resume is called.
-	pause func() (resume func())
 
 	// listening is write-locked while listen watches the idle program, which keeps repeat from
 	// sending a review.
@@ -136,7 +130,7 @@ func (t *stackFinder) attribute(ctx context.Context, c *check.Call, seen stacktr
 	case t.isUsual(c, seen):
 		return attribution{own: seen}
 	}
-	defer t.pause()()
+	defer t.Pause()()
 	first := t.observe(ctx, c)
 	last := first
 	own := check.Confirm(first.printed, 1, func() func(stacktrace.Trace) bool {
@@ -178,7 +172,7 @@ type repetition struct {
 
 // observe sends the review of a call again, and waits up to Waits.StackTrace for its stack traces.
 func (t *stackFinder) observe(ctx context.Context, c *check.Call) repetition {
-	earlier := t.follow()
+	earlier := t.Follow()
 	t.waits.Sleep(ctx, cmp.Or(t.usualDelay(), t.waits.StackTrace)) // for the stack traces of earlier reviews
 	before := t.foregroundIn(earlier())
 	output, isSame := t.repeat(ctx, c)
@@ -203,8 +197,8 @@ func (t *stackFinder) usualDelay() time.Duration { return min(t.known.delay()*3/
 func (t *stackFinder) repeat(ctx context.Context, c *check.Call) (output func() string, isSame bool) {
 	t.listening.RLock()
 	defer t.listening.RUnlock()
-	output = t.follow()
-	second := t.resend(ctx, c)
+	output = t.Follow()
+	second := t.Resend(ctx, c)
 	return output, second.Code == c.Code && second.Status().Code == c.Status().Code
 }
 
@@ -235,10 +229,9 @@ func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times in
 	if !t.known.takePause(seen, times) {
 		return
 	}
-	defer t.pause()()
+	defer t.Pause()()
 	t.listening.Lock()
 	defer t.listening.Unlock()
-	t.waits.Sleep(ctx, t.waits.StackTrace) // for the stack traces of earlier reviews
 	unprompted := t.awaitUnprompted(ctx)
 	if len(unprompted) > 0 && len(seen.Among(unprompted)) == 0 { // an earlier review may have caused them
 		seen, unprompted = unprompted, t.awaitUnprompted(ctx)
@@ -251,8 +244,19 @@ func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times in
 // awaitUnprompted returns the new stack traces that the program prints within five times
 // Waits.StackTrace. That is long enough: a stack trace that recurs less often cannot appear by
 // coincidence after both of the reviews that confirm sends, even if its interval doubles each time.
-func (t *stackFinder) awaitUnprompted(ctx context.Context) stacktrace.List {
-	output := t.follow()
-	t.waits.Sleep(ctx, 5*t.waits.StackTrace)
-	return t.foregroundIn(output())
+//
+// A pause does not hold back each review, and none for long. It waits again if one got through.
+func (t *stackFinder) awaitUnprompted(ctx context.Context) (printed stacktrace.List) {
+	const maxWaits = 3
+	for range maxWaits {
+		hasReviewed := t.Watch()
+		t.waits.Sleep(ctx, t.waits.StackTrace) // for the stack traces of earlier reviews
+		output := t.Follow()
+		t.waits.Sleep(ctx, 5*t.waits.StackTrace)
+		printed = t.foregroundIn(output())
+		if len(printed) == 0 || !hasReviewed() {
+			break
+		}
+	}
+	return printed
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +33,7 @@ type slowLogger struct {
 	output   process.Tail
 	webhook  installation.Webhook
 	detector *Detector
+	reviews  atomic.Int64
 }
 
 // The reviews that a slowLogger knows. It denies the last two with the same message and the code 500.
@@ -47,6 +49,10 @@ func newSlowLogger(t *testing.T, delay time.Duration) *slowLogger {
 	p.detector = NewDetector(described, Functions{
 		Follow: p.output.Follow, Pause: func() func() { return func() {} },
 		Resend: func(_ context.Context, c *check.Call) *check.Call { return p.respond(c.Request.Name) },
+		Watch: func() func() bool {
+			before := p.reviews.Load()
+			return func() bool { return p.reviews.Load() > before }
+		},
 	})
 	return p
 }
@@ -54,6 +60,7 @@ func newSlowLogger(t *testing.T, delay time.Duration) *slowLogger {
 func stackTrace(name string) string { return "panic: a bug\nmain.f()\n\t/a/" + name + ".go:7" }
 
 func (p *slowLogger) respond(review string) *check.Call {
+	p.reviews.Add(1)
 	time.Sleep(2 * time.Millisecond)
 	c := &check.Call{Webhook: &p.webhook, Request: &admissionv1.AdmissionRequest{Name: review}}
 	c.Response.Allowed = review == allowed || review == swallowed
@@ -245,6 +252,20 @@ func TestReconcilerWithBackoffIsNotBlamed(t *testing.T) {
 				if c := p.confirm(review); len(c.StackTraces) > 0 {
 					t.Errorf("first delay %s: the review %q has %q", firstDelay, review, c.StackTraces)
 				}
+			}
+		})
+	}
+}
+
+// TestReviewDuringAPauseIsNotBackground lets one review of a controller crash at any time, as it does when the
+// forwarder cannot delay it any longer.
+func TestReviewDuringAPauseIsNotBackground(t *testing.T) {
+	for after := time.Microsecond; after < 10*time.Second; after += 250 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			p := newSlowLogger(t, 80*time.Millisecond)
+			defer time.AfterFunc(after, func() { p.respond(crashing) }).Stop()
+			if c := p.send(crashing); c.Crash == "" {
+				t.Errorf("got no crash with another review after %s", after)
 			}
 		})
 	}

@@ -86,7 +86,7 @@ func (l *lateStackTraces) find(ctx context.Context, prepare func(check.Step)) []
 		}
 	}
 	l.suspects = nil
-	defer l.stackFinder.pause()()
+	defer l.stackFinder.Pause()()
 	return slices.Concat(l.search(ctx, suspicious, prepare), l.search(ctx, ordinary, prepare))
 }
 
@@ -125,10 +125,10 @@ func (l *lateStackTraces) resendAll(ctx context.Context, calls []pastCall, prepa
 	if len(calls) == 0 {
 		return nil
 	}
-	t, output := l.stackFinder, l.stackFinder.follow()
+	t, output := l.stackFinder, l.stackFinder.Follow()
 	for _, c := range calls {
 		prepare(check.Step{Setup: c.result.Setup})
-		t.resend(ctx, c.Call)
+		t.Resend(ctx, c.Call)
 	}
 	t.waits.Sleep(ctx, t.waits.StackTrace)
 	seen := t.foregroundIn(output())
