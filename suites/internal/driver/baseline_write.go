@@ -72,10 +72,8 @@ func (b *Baseline) Write() error {
 // verify returns an error unless a text has the new entries, and those of current that are not fixed.
 func (b *Baseline) verify(current *Baseline, text []byte) error {
 	edited := &Baseline{path: b.path, text: text, entries: map[string]baselineEntry{}}
-	if !onlyComments.Match(text) {
-		if err := edited.parse(); err != nil {
-			return err
-		}
+	if err := edited.parse(); err != nil {
+		return err
 	}
 	for _, e := range slices.AppendSeq(slices.Clone(b.added), maps.Values(current.entries)) {
 		if !edited.Has(e.Key) && !slices.Contains(b.fixed, e.Key) {

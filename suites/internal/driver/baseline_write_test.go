@@ -93,6 +93,20 @@ func TestUnchangedBaselineKeepsItsBytes(t *testing.T) {
 	}
 }
 
+func TestLastEntryIsRemoved(t *testing.T) {
+	for _, mark := range []string{"", "\ufeff"} {
+		first, second := newResult(reports.LevelFailure), newResult()
+		first.Gaps, second.Gaps = nil, nil
+		path := writeBaseline(t, "\n")
+		apply(t, path, true, first)
+		path = writeBaseline(t, mark+strings.TrimSpace(readBaseline(t, path))+"\n  # about the next one\n")
+		apply(t, path, true, second)
+		if got, want := readBaseline(t, path), mark+"# about the next one\n"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestGapIsAcceptedWithItsCause(t *testing.T) {
 	for baseline, want := range map[string]bool{
 		"[{key: rule failure}, {key: rule warning}]": true, "[{key: rule failure}]": false,
