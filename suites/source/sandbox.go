@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,6 +133,16 @@ func workTreeOf(path string) string {
 		}
 	}
 	return ""
+}
+
+// Top returns the top of the Git work tree that contains a path, or else of the one that contains the
+// working directory, or else the working directory. The result is relative to the working directory.
+func Top(path string) string {
+	// After an error, both are "", which is in no work tree.
+	workDir, _ := filepath.Abs(".")
+	path, _ = filepath.Abs(path)
+	top, _ := filepath.Rel(workDir, cmp.Or(workTreeOf(path), workTreeOf(workDir), workDir))
+	return cmp.Or(top, ".")
 }
 
 // Unconfined returns a Sandbox that reads any path, and builds kustomizations in the child process of s.

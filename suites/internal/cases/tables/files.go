@@ -60,7 +60,7 @@ func (l *loader) read(path string) *tableFile {
 	if file, known := l.files[path]; known {
 		return file
 	}
-	data, err := l.options.Sandbox.ReadFile(path)
+	data, err := l.contentOf(path)
 	var file *tableFile
 	if err == nil {
 		file, err = l.parse(path, data)
@@ -68,6 +68,13 @@ func (l *loader) read(path string) *tableFile {
 	l.fail(err)
 	l.files[path] = file
 	return file
+}
+
+func (l *loader) contentOf(path string) ([]byte, error) {
+	if text, isDraft := l.options.Drafts[path]; isDraft {
+		return []byte(text), nil
+	}
+	return l.options.Sandbox.ReadFile(path)
 }
 
 // fail records an error, unless it is nil.
