@@ -379,7 +379,7 @@ func TestWebhookWithoutADecision(t *testing.T) {
 func TestInit(t *testing.T) {
 	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
-	o := shop(0, project{settings: "samples: [samples]", files: map[string]string{
+	o := shop(0, project{settings: "samples: [samples]\ncacheWait: 10ms", files: map[string]string{
 		"samples/1.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: correct-horse}}",
 		"samples/2.yaml": configMap("top, labels: {secret: db}", ""),
 		"samples/3.yaml": configMap("order", "shelf: top"),
@@ -390,9 +390,11 @@ func TestInit(t *testing.T) {
 	}
 	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
 	for part, isWanted := range map[string]bool{
-		"${namespace}": true, "denied: unknown shelf": true, "name-31-characters": true, "name-30-characters": true,
+		"${namespace}": true, "denied: unknown shelf": true, "name-above-30-characters-denied": true,
+		"name-30-characters-allowed":          true,
 		"create: ../samples/3.yaml\n  merge:": true, "correct-horse": false, "id:": false, "time:": false,
-		"usual order": false,
+		"usual order":                       false,
+		"merge: {data: {shelf: gatehouse}}": true, "setup: [../samples/1.yaml]\n  create: ../samples/3.yaml": false,
 	} {
 		if strings.Contains(string(table), part) != isWanted {
 			t.Errorf("%q: want %t in\n%s", part, isWanted, table)
@@ -421,6 +423,10 @@ func TestInitKeepsTheSamples(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// The cases that only create a sample add no variations.
+	table := filepath.Join(first.Tests[0], "webhook.yaml")
+	further := regexp.MustCompile(`(?m)^- name: .*-(update|delete|jane)-.*\n(  .*\n)+`)
+	writeFiles(t, "", map[string]string{table: further.ReplaceAllString(contentOf(table), "")})
 	o.Focus = "^contract.(no-bypass|samples.admitted)$"
 	withoutTable := o
 	withoutTable.Tests = []string{}
@@ -433,22 +439,6 @@ func TestInitKeepsTheSamples(t *testing.T) {
 
 	writeFiles(t, dir, map[string]string{"samples/5.yaml": configMap("new", "color: red")})
 	wantMatches(t, text(check(t, o)), map[string]int{"^FAIL contract.samples.admitted": 1})
-}
-
-func TestInitKeepsTheTableShort(t *testing.T) {
-	skipIfShort(t, "it sends many inputs")
-	t.Parallel()
-	var samples []string
-	for i := range 32 {
-		samples = append(samples, configMap(fmt.Sprint("sample-", i), ""))
-	}
-	o := project{samples: documents(samples...)}.options(t)
-	o.Tests, o.Inputs = []string{beside(o, "tables")}, 1
-	lines, err := webhook.Init(t.Context(), o)
-	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
-	if strings.Count(string(table), "#sample-") != 30 || !strings.Contains(fmt.Sprint(lines), "left out 2 cases for ConfigMap") {
-		t.Errorf("got the error %v, %q and\n%s", err, lines, table)
-	}
 }
 
 func TestInitWarnsOfAWebhookThatNoCaseReaches(t *testing.T) {

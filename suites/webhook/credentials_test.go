@@ -232,7 +232,7 @@ func TestInitAsksForAVariable(t *testing.T) {
 		}
 	}
 
-	written := webhook.Options{ConfigFile: o.ConfigFile, Inputs: webhook.NoInputs, Focus: "configmap"}
+	written := webhook.Options{ConfigFile: o.ConfigFile, Inputs: webhook.NoInputs, Focus: "webhook/"}
 	written.Tests = []string{filepath.Join(out, "webhook.yaml")}
 	_, err = webhook.Check(t.Context(), written)
 	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), "variable WEBHOOK_API_TOKEN") {

@@ -149,6 +149,8 @@ func (j *job) selectInFocus() error {
 		readsManifests := c.ReadsOnlyManifests() && (hasRequests || j.isFocused())
 		onlyStarts := c.ID == check.StartsRule && j.isFocused()
 		switch {
+		case j.Inputs == NoInputs && c.ID == check.AnswersRule && hasSamples && !j.isFocused():
+			j.run.Checks = append(j.run.Checks, properties.ForShortRun(c))
 		case !focus.MatchString(c.ID), j.Inputs == NoInputs && !createsSamples && !readsManifests && !onlyStarts:
 		case j.webhook.Debugging != nil && !suitsDebugging(c):
 			j.leftOut = append(j.leftOut, c.ID)

@@ -39,7 +39,7 @@ func (j *job) describeWebhook() report.Webhook {
 	w, server := j.webhook, j.webhook.Program.Endpoint()
 	return report.Webhook{
 		Redactor: w.Redactor(), ManifestsFrom: w.Config.ManifestsFrom, IsGo: server != nil && server.IsGo,
-		ResourceOf: w.ResourceOf, SchemaOf: w.SchemaOf, CaseWriter: w.CaseWriter(),
+		ResourceOf: w.ResourceOf, SchemaOf: w.SchemaOf, CaseWriter: w.CaseWriter(""),
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/scaffold"
@@ -30,7 +29,7 @@ type Update struct {
 }
 
 // UpdateTable updates the table that Init has written. It renews the messages of denials and warnings
-// in the cases that no person has changed, and adds cases for the denials that no table in its directory
+// in the cases that no person has changed, and adds the cases of Init that no table in its directory
 // has. It keeps all other cases and all comments, and never changes the outcome that a case expects.
 //
 // The table is webhook.yaml in the first directory that has one: of Tests, or else of the tests in
@@ -47,7 +46,7 @@ func UpdateTable(ctx context.Context, o Options) (Update, error) {
 		return Update{}, &reports.InputError{Err: err}
 	}
 	var update Update
-	i := &initializer{Options: o, dir: filepath.Dir(file)}
+	i := newInitializer(o, filepath.Dir(file))
 	updated, err := tree.EditText(original, func(text string) (_ string, err error) {
 		text, update, err = i.update(ctx, file, text)
 		return text, err
@@ -116,26 +115,28 @@ func (i *initializer) update(ctx context.Context, file, text string) (_ string, 
 	if table.Draft() == "" {
 		return "", update, errNoRequests
 	}
-	shown.Show("running the cases twice")
+	shown.Show("running the cases")
+	earlier, err := i.runText(ctx, file, text)
+	if err != nil {
+		return "", update, err
+	}
 	var updated casetext.Document
 	var last scaffold.Run
-	err = i.withDraft(table.Draft(), func(draft string) error {
-		i.Tests = []string{draft, i.dir}
-		return i.runTwice(ctx, func(j *job, first, second []cases.Result) (err error) {
-			last = j.byTable(second, draft, file)
-			updated, err = table.Update(ctx, j.webhook, casetext.Document(text), j.byTable(first, draft, file), last)
-			if err != nil {
-				return &reports.InputError{Err: fmt.Errorf("%s: %w", file, err)}
-			}
-			return nil
-		})
+	i.Tests, i.drafts[i.draftPath()] = []string{i.draftPath(), i.dir}, table.Draft()
+	err = i.run(ctx, func(j *job) (err error) {
+		last = i.byTable(j.runCases(ctx), file)
+		updated, err = table.Update(ctx, j.webhook, casetext.Document(text), earlier, last)
+		if err != nil {
+			return &reports.InputError{Err: fmt.Errorf("%s: %w", file, err)}
+		}
+		return nil
 	})
 	if err == nil && string(updated) != text {
 		shown.Show("running the updated cases")
-		last.Existing, err = i.runText(ctx, string(updated))
+		last.Existing, err = i.runText(ctx, file, string(updated))
 	}
 	var failures []string
-	hasPassed := func(c cases.Result) bool { return c.Outcome == reports.Pass }
+	hasPassed := func(c scaffold.Case) bool { return c.Outcome == reports.Pass }
 	for _, c := range slices.DeleteFunc(last.Existing, hasPassed) {
 		failures = append(failures, whyKept(c, file, updated))
 	}
@@ -145,36 +146,35 @@ func (i *initializer) update(ctx context.Context, file, text string) (_ string, 
 	return string(updated), Update{Lines: append(table.Remarks, failures...), Failed: len(failures)}, err
 }
 
-// byTable sorts the results of j.cases by their files.
-func (j *job) byTable(results []cases.Result, draft, existing string) (run scaffold.Run) {
-	for i, c := range j.cases {
-		switch filepath.Clean(c.Position.File) {
-		case draft:
-			run.Draft = append(run.Draft, results[i])
+// byTable sorts cases by their files. existing is the table to update.
+func (i *initializer) byTable(all []scaffold.Case, existing string) (run scaffold.Run) {
+	for _, c := range all {
+		switch filepath.Clean(c.Loaded.Position.File) {
+		case i.draftPath():
+			run.Draft = append(run.Draft, c)
 		case existing:
-			run.Existing = append(run.Existing, results[i])
+			run.Existing = append(run.Existing, c)
 		default:
-			run.Others = append(run.Others, results[i])
+			run.Others = append(run.Others, c)
 		}
 	}
 	return run
 }
 
-// runText starts the webhook, and runs the cases of a table.
-func (i *initializer) runText(ctx context.Context, table string) (results []cases.Result, _ error) {
-	err := i.withDraft(table, func(draft string) error {
-		i.Tests = []string{draft}
-		return i.run(ctx, func(j *job) error {
-			results = j.runCases(ctx)
-			return j.webhook.Err()
-		})
+// runText starts the webhook, and runs the cases of a table. Later starts also read this text, whatever
+// happens to the file.
+func (i *initializer) runText(ctx context.Context, file, text string) (results []scaffold.Case, _ error) {
+	i.Tests, i.drafts[file] = []string{file}, text
+	err := i.run(ctx, func(j *job) error {
+		results = j.runCases(ctx)
+		return nil
 	})
 	return results, err
 }
 
 // whyKept describes a case in a file that does not pass, and says why the update has not changed it.
 // table is the text of that file, or "" if it is not the table to update.
-func whyKept(c cases.Result, file string, table casetext.Document) string {
+func whyKept(c scaffold.Case, file string, table casetext.Document) string {
 	name := path.Base(c.ID)
 	head := fmt.Sprintf("FAIL %s (%s:%d)", name, file, c.Line)
 	isGenerated := func(e casetext.Entry) bool { return e.Name == name && table.IsGenerated(e) }

@@ -62,10 +62,11 @@ func TestUpdateTable(t *testing.T) {
 
 	messages = map[string]string{"a": "add an apple", "b": "add a banana", "c": "no cherry", "d": "no date"}
 	update(messages, 0, map[string]int{
-		"^updated .*: add an apple$": 1, "^added .*, which is denied: no date$": 1, "banana|cherry": 0, "^wrote ": 1,
+		"^updated .*: add an apple$": 2, "^added without-d-denied: no date$": 1, "^added": 1,
+		"banana|cherry": 0, "^wrote ": 1,
 	})
 	table := read()
-	wantMatches(t, table, map[string]int{"add an apple": 1, "banana} # any wording": 1, "no date": 1, "[^\r]\n": 0})
+	wantMatches(t, table, map[string]int{"add an apple": 2, "banana} # any wording": 1, "no date": 1, "[^\r]\n": 0})
 
 	table = strings.Replace(table, "no date", "no fig", 1)
 	if err := os.WriteFile(path, []byte(table), 0o600); err != nil {
@@ -82,7 +83,7 @@ func TestUpdateTable(t *testing.T) {
 	update(messages, 3, map[string]int{
 		"^FAIL .* not as init wrote it; .*add a fruit to .*redacted": 1, "madeUp": 0,
 		"^FAIL .*webhook.yaml:.* another outcome": 1,
-		"^FAIL own .*own.yaml:1":                  1, "^found no new denial": 1, "^did not change ": 1,
+		"^FAIL own .*own.yaml:1":                  1, "^found nothing new": 1, "^did not change ": 1,
 	})
 
 	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return nil, errors.New("no start") }

@@ -1,5 +1,17 @@
 package edit
 
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
+)
+
 // Side is the result of a test that divides objects into two classes, such as those that a webhook
 // allows (Inside) and denies (Outside). It is zero for an object in neither class.
 type Side int
@@ -52,11 +64,16 @@ func Approach(inside, outside Object, sideOf func(Object) Side) (Object, Object)
 	}
 }
 
-// scale prepares a binary search between two values. It returns a number for each (an integer
-// itself, or the length of a string or a list), and a function that builds the value for a number
-// between them. Both numbers are 0 if the values do not allow such a search.
+// Order compares two values by the size for which [Approach] searches: a number, a quantity, a duration
+// or a length. It returns 0 for values that have no such order.
+func Order(a, b any) int {
+	first, second, _ := scale(a, b)
+	return cmp.Compare(first, second)
+}
+
+// scale prepares a binary search between two values. It returns a number for each, and a function that
+// builds the value for a number between them. Both numbers are 0 if the values do not allow such a search.
 func scale(a, b any) (int64, int64, func(int64) any) {
-	const minLong = 20 // a shorter string is rarely denied because of its length
 	switch b := b.(type) {
 	case int64:
 		if a, isNumber := a.(int64); isNumber {
@@ -64,14 +81,81 @@ func scale(a, b any) (int64, int64, func(int64) any) {
 		}
 	case string:
 		a, _ := a.(string)
-		if text := []rune(b); len(text) >= max(minLong, 2*len(a)) {
-			last := string(text[len(text)-1]) // many names must not end in a hyphen
-			return int64(len(a)), int64(len(text)), func(n int64) any { return string(text[:n-1]) + last }
-		}
+		return scaleOfTexts(a, b)
 	case []any:
 		if a, _ := a.([]any); len(a) < len(b) {
 			return int64(len(a)), int64(len(b)), func(n int64) any { return b[:n] }
 		}
 	}
 	return 0, 0, nil
+}
+
+func scaleOfTexts(a, b string) (int64, int64, func(int64) any) {
+	const minLong = 20 // a shorter string is rarely denied because of its length
+	quantityA, errA := resource.ParseQuantity(a)
+	quantityB, errB := resource.ParseQuantity(b)
+	if errA == nil && errB == nil {
+		return scaleOfQuantities(quantityA, quantityB)
+	}
+	durationA, errA := time.ParseDuration(a)
+	durationB, errB := time.ParseDuration(b)
+	if errA == nil && errB == nil {
+		return int64(durationA.Seconds()), int64(durationB.Seconds()), func(n int64) any {
+			return (time.Duration(n) * time.Second).String()
+		}
+	}
+	if text := []rune(b); len(text) >= minLong && len(b) > len(a) {
+		last := string(text[len(text)-1]) // many names must not end in a hyphen
+		return int64(len(a)), int64(len(text)), func(n int64) any { return string(text[:n-1]) + last }
+	}
+	return 0, 0, nil
+}
+
+// scaleOfQuantities counts in mebibytes, thousandths or ones, as people write such quantities.
+func scaleOfQuantities(a, b resource.Quantity) (int64, int64, func(int64) any) {
+	const mebibyte, thousand = 1 << 20, 1000
+	switch {
+	case a.Format == resource.BinarySI || b.Format == resource.BinarySI:
+		return a.Value() / mebibyte, b.Value() / mebibyte, func(n int64) any {
+			return resource.NewQuantity(n*mebibyte, resource.BinarySI).String()
+		}
+	case a.MilliValue()%thousand != 0 || b.MilliValue()%thousand != 0:
+		return a.MilliValue(), b.MilliValue(), func(n int64) any {
+			return resource.NewMilliQuantity(n, resource.DecimalSI).String()
+		}
+	}
+	return a.Value(), b.Value(), func(n int64) any { return strconv.FormatInt(n, 10) }
+}
+
+// Extremes returns values that lie far below and above another one in its [Order], but that the schema
+// allows. They are beyond nearly all limits of webhooks, and too small to keep a program busy. For a text or
+// a list, the first result is only one longer.
+func Extremes(value any, schema *Schema) []any {
+	const large, factor, long, many = 1_000_000, 1000, 300, 100
+	switch value := value.(type) {
+	case int64:
+		low, high := ptr.Deref(schema.Minimum, -large), ptr.Deref(schema.Maximum, math.MaxInt32)
+		return []any{int64(max(low, -large)), int64(min(high, max(large, factor*float64(value))))}
+	case []any:
+		if count := int(min(ptr.Deref(schema.MaxItems, many), many)) - len(value); count > 0 && len(value) > 0 {
+			last := value[len(value)-1:]
+			return []any{slices.Concat(value, last), slices.Concat(value, slices.Repeat(last, count))}
+		}
+	case string:
+		if _, err := strconv.Atoi(value); err == nil {
+			return []any{strconv.Itoa(-large), strconv.Itoa(large)}
+		}
+		if quantity, err := resource.ParseQuantity(value); err == nil {
+			quantity.Mul(factor)
+			return []any{"0", quantity.String()}
+		}
+		if duration, err := time.ParseDuration(value); err == nil {
+			return []any{"0s", (duration + factor*time.Hour).String()}
+		}
+		count := int(min(ptr.Deref(schema.MaxLength, long), long)) - len(value)
+		if count > 0 && value != "" && len(schema.Enum) == 0 && schema.Format == "" {
+			return []any{value + "a", value + strings.Repeat("a", count)}
+		}
+	}
+	return nil
 }

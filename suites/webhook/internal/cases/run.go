@@ -99,7 +99,7 @@ func (c *caseRun) OtherCRDCreators(ctx context.Context) []string {
 }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Responses) {
-	r := &check.Result{IsWrittenByUser: !request.IsSetup && !c.runner.project.HasDraftCases}
+	r := &check.Result{IsWrittenByUser: !request.IsSetup && !c.runner.runsDrafts}
 	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks

@@ -49,6 +49,9 @@ type Runner struct {
 	counts       *reach.Counts
 	tables       *runner.UserTables
 
+	// runsDrafts means that Gatehouse has generated the cases, and the author has not seen them yet.
+	runsDrafts bool
+
 	// denials are the steps, from all cases, that expect a denial or an error.
 	denials []format.Step
 
@@ -74,7 +77,7 @@ func NewRunner(
 	return &Runner{
 		project: p, api: api, program: tested, forwarder: forwarder, registration: registration, sender: sender,
 		counts: counts, tables: tables, denials: deniedSteps(p.Tables.Cases), undone: program.Writes{},
-		reactions: map[occasion]reaction{},
+		reactions: map[occasion]reaction{}, runsDrafts: p.Drafts != nil,
 	}
 }
 
@@ -110,6 +113,13 @@ func (r *Runner) Run(ctx context.Context, c *format.LoadedCase) Result {
 	}
 	r.notify(c.ID)
 	return r.ResultOf(c.ID)
+}
+
+// RunDraft runs a case that Gatehouse has generated. The case counts for nothing in the report.
+func (r *Runner) RunDraft(ctx context.Context, c *format.LoadedCase) Result {
+	drafts := *r
+	drafts.runsDrafts, drafts.counts = true, reach.NewCounts()
+	return drafts.runCase(ctx, c)
 }
 
 // RepeatCrash runs a case once more if it has crashed the webhook, only to set Result.IsSporadic.

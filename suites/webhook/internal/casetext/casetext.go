@@ -1,214 +1,198 @@
-// Package casetext formats requests as YAML cases that users can put into their tables. Start
-// reading at [Context.Case].
+// Package casetext writes requests as YAML cases for the user's tables: those of init, and those that
+// are saved with findings. Start reading at [Writer.Case].
 package casetext
 
 import (
-	"fmt"
+	"cmp"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 type object = edit.Object
 
-// Field is a field of a table or of a case.
-type Field struct {
-	Name  string
-	Value any
+// Writer writes cases. They name the user's files, with a merge for what differs, and contain no
+// credential.
+type Writer struct {
+	Redactor secrets.Redactor
+	// User sends the requests that name no user. Controller is the service account of the program.
+	User, Controller *check.User
+	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
+	ResourceOf func(object) *check.Resource
+	// Mutates reports whether a mutating webhook names a resource.
+	Mutates func(*check.Resource) bool
+	// NamespaceFor returns the Namespace with a name, as it is during the steps for a sample.
+	NamespaceFor func(sample *check.Sample, name string) object
+	// AsSample returns the sample from which an object in a setup was created, or else that object.
+	AsSample func(object) object
+	// Files returns the objects that a case can name.
+	Files func() []File
+	// TableNamespace is the Namespace whose labels the table gives to all its cases, or nil.
+	TableNamespace object
 }
 
-// Context holds the information, besides the request itself, that is needed to write a request as a
-// case.
-type Context struct {
-	// Namespace is the Namespace in which the request was made. Each case runs in a new namespace,
-	// so the text has only its labels and annotations, and ${namespace} in place of its name.
-	Namespace object
-	// Setup are objects that a case must create.
-	Setup []object
-	// FileOf, if not nil, returns the file reference that a table can use in place of an object,
-	// such as "pods.yaml#web", or "" if there is none.
-	FileOf func(object) string
-	// Base is the sample from which the created object was derived, or nil. If Base is in a file,
-	// the case names that file and adds a merge patch.
-	Base object
-	// Resource is the resource of a request whose body has another kind, such as pods for an Eviction.
-	Resource string
-	// StoresRaw means that the old object of a request must not pass the mutating webhooks, as a setup
-	// does.
+// Request is what a case sends and expects.
+type Request struct {
+	check.Step
+	Name string
+	// Sample is the sample from which the object of the step was made.
+	Sample *check.Sample
+	// Expect is the field expect, or nil.
+	Expect any
+	// StoresRaw means that the old object does not pass the mutating webhooks, as it would in a setup.
 	StoresRaw bool
+	// IsRoundTrip means that the old object is written back in Version before it is read in its own.
+	IsRoundTrip bool
 }
 
-// Fields returns the "namespace" and "setup" fields of a case, and omits those that would be empty.
-// The objects in more are appended to the setup.
-func (c Context) Fields(more ...object) []Field {
-	var fields []Field
+// The reasons for which a request has no case.
+var (
+	errCredential = errors.New("it would copy a Secret or a credential")
+	errNoName     = errors.New("its object has metadata.generateName")
+)
+
+// Case returns the YAML of a case, as an item of a list.
+func (w Writer) Case(r Request) (string, error) {
+	if r.Old != nil && edit.NameOf(r.Old) == "" {
+		return "", errNoName
+	}
+	c := &caseWriter{Writer: w, Request: r, namespace: check.Namespace}
+	if name := edit.NamespaceOf(r.Subject()); strings.HasPrefix(name, check.Namespace) {
+		c.namespace = name
+	}
+	fields := slices.Concat([]field{{"name", r.Name}}, c.namespaceField(), c.setupField())
+	if steps := c.steps(); len(steps) == 1 {
+		fields = append(fields, steps[0]...)
+	} else {
+		fields = append(fields, field{"steps", steps})
+	}
+	if c.hasCredential {
+		return "", errCredential
+	}
+	item := nodeOf(fields, replacerFor(c.namespace))
+	return string(tree.EncodeShort(&tree.Node{Kind: tree.List, Items: []*tree.Node{item}})), nil
+}
+
+// TableFields returns the YAML of the fields that a table has before its cases.
+func (w Writer) TableFields() string {
+	settings := settingsOf(w.TableNamespace)
+	if len(settings) == 0 {
+		return ""
+	}
+	return string(tree.EncodeShort(nodeOf([]field{{"namespace", settings}}, replacerFor(check.Namespace))))
+}
+
+// field is a field of a table, a case or a step.
+type field struct {
+	name  string
+	value any
+}
+
+// caseWriter is the state of Writer.Case.
+type caseWriter struct {
+	Writer
+	Request
+	// namespace is the one that Gatehouse has chosen for the request. Each case runs in a new one, so
+	// the text has ${namespace} in its place.
+	namespace string
+	// hasCredential means that a value in the text is a credential.
+	hasCredential bool
+}
+
+// settingsOf returns the labels and the annotations of a Namespace, except the label for its name.
+func settingsOf(namespace object) object {
 	settings := object{}
+	namespace = edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)
 	for _, name := range []string{"labels", "annotations"} {
-		if entries, _ := (edit.Path{"metadata", name}).Get(c.Namespace).(object); len(entries) > 0 {
+		if entries, _ := edit.Get(namespace, "metadata", name).(object); len(entries) > 0 {
 			settings[name] = entries
 		}
 	}
-	if len(settings) > 0 {
-		fields = append(fields, Field{"namespace", settings})
-	}
-	var setup []any
-	for _, list := range [][]object{c.Setup, more} {
-		for _, o := range list {
-			setup = append(setup, c.written(o))
-		}
-	}
-	if setup != nil {
-		fields = append(fields, Field{"setup", setup})
-	}
-	return fields
+	return settings
 }
 
-// written returns the form of an object in a case: a file reference if there is one, or else the
-// object itself.
-func (c Context) written(o object) any {
-	if c.FileOf != nil && c.FileOf(o) != "" {
-		return c.FileOf(o)
-	}
-	return c.local(o)
+func (c *caseWriter) namespaceNamed(name string) object {
+	return c.NamespaceFor(&check.Sample{Namespaces: c.Namespaces}, name)
 }
 
-// local removes metadata.namespace from an object that is in c.Namespace, so that a case creates it
-// in the case's own namespace.
-func (c Context) local(o object) object {
-	if (edit.Path{"metadata", "namespace"}).Get(o) == c.name() {
-		return edit.Without(o, "metadata", "namespace")
-	}
-	return o
-}
-
-func (c Context) name() string {
-	name, _ := edit.Path{"metadata", "name"}.Get(c.Namespace).(string)
-	return name
-}
-
-// Case returns the YAML of a case that sends the request of a step, or "" if a table cannot express
-// that request. It omits the "expect" field if expect is nil.
-func (c Context) Case(name string, step check.Step, expect any) string {
-	request := c.request(step)
-	if request == nil || step.IsDeleting {
-		return ""
-	}
-	if expect != nil {
-		request = append(request, Field{"expect", expect})
-	}
-	environment := c.Fields()
-	if step.Old != nil {
-		environment = c.Fields(step.Old)
-	}
-	return c.Item(slices.Concat([]Field{{"name", name}}, environment, request)...)
-}
-
-// Item formats fields as one item of a YAML list.
-func (c Context) Item(fields ...Field) string {
-	return string(tree.EncodeShort(&tree.Node{Kind: tree.List, Items: []*tree.Node{c.node(fields)}}))
-}
-
-// request returns the fields of a step that describe its request, or nil.
-func (c Context) request(step check.Step) (fields []Field) {
-	switch {
-	case step.Verb == check.Create:
-		fields = c.creation(step.Body)
-	case step.Verb == check.Delete:
-		fields = []Field{{"delete", c.identity(step.Old)}}
-	case step.Verb == check.DeleteCollection:
-		all := format.Collection{APIVersion: fmt.Sprint(step.Old["apiVersion"]), Kind: fmt.Sprint(step.Old["kind"])}
-		all.FieldSelector = "metadata.name=" + edit.NameOf(step.Old)
-		fields = []Field{{"deletecollection", all}}
-		if namespace := edit.Get(c.local(step.Old), "metadata", "namespace"); namespace != nil {
-			fields = append(fields, Field{"namespace", namespace})
-		}
-	case step.Verb == check.Get:
-		fields = []Field{{"get", edit.With(c.identity(step.Old), step.Version, "apiVersion")}}
-	case step.Verb == check.Patch:
-		fields = []Field{{"patch", c.identity(step.Old)}, {"merge", step.Body}}
-	case step.Verb == check.Apply:
-		fields = []Field{
-			{"patch", c.identity(step.Old)}, {"apply", c.local(step.Body)}, {"fieldManager", "kubectl"},
-			{"options", object{"force": true}},
-		}
-	case step.Verb == check.Post && step.Body != nil:
-		fields = []Field{{"create", step.Body}, {"resource", c.Resource}}
-	case step.Verb == check.Put:
-		fields = []Field{{"update", step.Body}}
-	default:
+// namespaceField returns the settings for the namespace of the request, unless the table has them.
+func (c *caseWriter) namespaceField() []field {
+	settings := settingsOf(c.namespaceNamed(cmp.Or(edit.NamespaceOf(c.Subject()), c.namespace)))
+	if len(settings) == 0 || reflect.DeepEqual(settings, settingsOf(c.TableNamespace)) {
 		return nil
 	}
-	if step.Subresource != "" {
-		fields = append(fields, Field{"subresource", step.Subresource})
-	}
-	if u := step.User; u != nil {
-		user := format.User{Name: u.Username, UID: u.UID, Groups: u.Groups, Extra: u.Extra}
-		fields = append(fields, Field{"user", user})
-	}
-	return fields
+	return []field{{"namespace", settings}}
 }
 
-// creation returns the fields of a step that creates an object. If possible, they name the file of
-// c.Base and a merge patch instead of the whole object.
-func (c Context) creation(o object) []Field {
-	if file, hasFile := c.written(c.Base).(string); hasFile && c.FileOf(o) == "" {
-		if patch := edit.MergePatch(c.Base, o); reflect.DeepEqual(edit.Merged(c.Base, patch), o) { // o has no null
-			return []Field{{"create", file}, {"merge", patch}}
+// setupField returns the objects that must exist before the first step.
+func (c *caseWriter) setupField() []field {
+	var setup []any
+	for _, o := range slices.Concat(c.otherNamespaces(), c.Setup) {
+		setup = append(setup, c.whole(check.AsWritten(c.AsSample(o))))
+	}
+	if c.Old != nil && !c.StoresRaw {
+		setup = append(setup, c.whole(c.Old))
+	}
+	if setup == nil {
+		return nil
+	}
+	return []field{{"setup", setup}}
+}
+
+// otherNamespaces returns the further namespaces with labels or annotations that any field of the
+// objects names. The runner of tables creates the plain ones.
+func (c *caseWriter) otherNamespaces() (namespaces []object) {
+	objects := append([]object{c.Old, c.Body}, c.Setup...)
+	known := sets.New("", c.namespace, edit.NamespaceOf(c.Subject()))
+	for _, o := range objects {
+		if o["kind"] == "Namespace" {
+			known.Insert(edit.NameOf(o))
 		}
 	}
-	return []Field{{"create", c.written(o)}}
-}
-
-// identity returns the fields by which a step names an object.
-func (c Context) identity(o object) object {
-	metadata, _ := c.local(o)["metadata"].(object)
-	identity := object{"apiVersion": o["apiVersion"], "kind": o["kind"], "metadata": object{"name": metadata["name"]}}
-	if namespace := metadata["namespace"]; namespace != nil {
-		identity = edit.With(identity, namespace, "metadata", "namespace")
-	}
-	return identity
-}
-
-// Format returns fields as YAML. It is empty without fields.
-func (c Context) Format(fields ...Field) string {
-	if len(fields) == 0 {
-		return ""
-	}
-	return string(tree.EncodeShort(c.node(fields)))
-}
-
-// node returns a YAML mapping with the fields. It replaces the name of the namespace with
-// ${namespace}, and escapes each literal "${".
-func (c Context) node(fields []Field) *tree.Node {
-	mapping := &tree.Node{Kind: tree.Map}
-	for _, field := range fields {
-		value, _ := tree.FromValue(field.Value) // no error for plain data
-		if steps, isSteps := field.Value.([][]Field); isSteps {
-			for i, step := range steps {
-				value.Items[i] = c.node(step)
+	for _, o := range objects {
+		for _, path := range edit.Leaves(o) {
+			name, _ := path.Get(o).(string)
+			if namespace := c.namespaceNamed(name); !known.Has(name) && len(settingsOf(namespace)) > 0 {
+				namespaces = append(namespaces, edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName))
 			}
-		} else if field.Name != "name" { // the name of a case cannot contain ${...}
-			replaceIn(value, c.replacer())
+			known.Insert(name)
 		}
-		mapping = mapping.With(field.Name, value)
+	}
+	return namespaces
+}
+
+// nodeOf returns a YAML mapping with the fields. A value can be a list of steps.
+func nodeOf(fields []field, replacer *strings.Replacer) *tree.Node {
+	mapping := &tree.Node{Kind: tree.Map}
+	for _, f := range fields {
+		value, _ := tree.FromValue(f.value) // no error for plain data
+		if steps, isSteps := f.value.([][]field); isSteps {
+			for i, step := range steps {
+				value.Items[i] = nodeOf(step, replacer)
+			}
+		} else if f.name != "name" { // the name of a case cannot contain ${...}
+			replaceIn(value, replacer)
+		}
+		mapping = mapping.With(f.name, value)
 	}
 	return mapping
 }
 
 // Text returns a text as a case must write it.
-func (c Context) Text(text string) string { return c.replacer().Replace(text) }
+func Text(text string) string { return replacerFor(check.Namespace).Replace(text) }
 
-func (c Context) replacer() *strings.Replacer {
-	references := []string{"${", "$${"}
-	if c.name() != "" {
-		references = append(references, c.name(), "${namespace}")
-	}
-	return strings.NewReplacer(references...)
+// replacerFor replaces the name of a namespace with ${namespace}, and escapes each literal "${".
+func replacerFor(namespace string) *strings.Replacer {
+	return strings.NewReplacer("${", "$${", namespace, "${namespace}", check.Namespace, "${namespace}")
 }
 
 // replaceIn changes all strings and keys in a node.

@@ -6,29 +6,76 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/input"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// ReferenceTo returns the reference with which a table in dir names the object m, such as
-// "pod.yaml" or "pods.yaml#web". inFile are all objects in the file of m. It returns "" if there is
-// no unambiguous reference.
-func ReferenceTo(dir string, m manifest.Object, inFile []manifest.Object) string {
-	others := slices.DeleteFunc(slices.Clone(inFile), func(other manifest.Object) bool { return other == m })
-	switch {
-	case !canBeNamed(Relative(dir, m.Position.File) + m.GetName()):
-		return ""
-	case len(others) == 0:
-		return Relative(dir, m.Position.File)
-	case m.GetName() == "",
-		slices.ContainsFunc(others, func(other manifest.Object) bool { return other.GetName() == m.GetName() }):
-		return ""
-	}
-	return Relative(dir, m.Position.File) + "#" + m.GetName()
+// File is an object in a file of the user.
+type File struct {
+	// Path is the path of the file. Reference is how a case names the object, such as "pods.yaml#web".
+	Path, Reference string
+	// Object is the object as a case sends it.
+	Object object
 }
+
+// ReadFiles returns the objects in some files that a table in dir can name. If dir is "", the references
+// start at the top of the work tree, so that the table can be anywhere.
+func ReadFiles(sandbox *source.Sandbox, dir string, paths []string) (files []File) {
+	for _, path := range paths {
+		data, _ := sandbox.ReadFile(path) // a file that is gone has no objects
+		objects := input.Parser().Parse(path, data).Objects
+		for i, o := range objects {
+			reference := referenceTo(dir, path)
+			hasName := func(other manifest.Object) bool { return other.GetName() == o.GetName() }
+			isAmbiguous := slices.ContainsFunc(slices.Concat(objects[:i], objects[i+1:]), hasName)
+			if reference == "" || isAmbiguous || !canBeNamed(reference+o.GetName()) {
+				continue
+			}
+			if len(objects) > 1 {
+				reference += "#" + o.GetName()
+			}
+			files = append(files, File{Path: path, Reference: reference, Object: input.Clean(o).Object})
+		}
+	}
+	return files
+}
+
+// referenceTo returns the path of a file for a table in dir, or "" if there is none; see ReadFiles.
+func referenceTo(dir, file string) string {
+	if dir != "" {
+		return Relative(dir, file)
+	}
+	if inside := Relative(source.Top(file), file); filepath.IsLocal(inside) {
+		return tables.FromTop + inside
+	}
+	return ""
+}
+
+// fileOf returns the file that has an object, or else the first that has one with its kind and its name.
+// It returns nil if there is neither.
+func (w Writer) fileOf(o object) (nearest *File) {
+	for _, file := range slices.Backward(w.Files()) {
+		switch {
+		case file.Object["apiVersion"] != o["apiVersion"], file.Object["kind"] != o["kind"]:
+		case reflect.DeepEqual(file.Object, o):
+			return &file
+		case edit.NameOf(file.Object) == edit.NameOf(o):
+			nearest = &file
+		}
+	}
+	return nearest
+}
+
+// HasFile reports whether a case can write an object as a file, perhaps with a merge.
+func (w Writer) HasFile(o object) bool { return w.fileOf(o) != nil }
 
 // canBeNamed reports whether a table can refer to a path. It cannot if the path contains special
 // characters, such as "#" or "${".

@@ -2,114 +2,102 @@ package casetext
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"reflect"
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// Writer writes the requests of findings as cases for the user's tables.
-type Writer struct {
-	Redactor secrets.Redactor
-	// User sends the requests that name no user. Controller is the service account of the program.
-	User, Controller *check.User
-	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
-	ResourceOf func(object) *check.Resource
-	// Mutates reports whether a mutating webhook names a resource.
-	Mutates func(*check.Resource) bool
-	// NamespaceFor returns the Namespace with a name, as it is during the steps for a sample.
-	NamespaceFor func(sample *check.Sample, name string) object
-}
+// This file turns findings into requests.
 
-// AcceptingCase returns a case that repeats the request of a finding and expects its current outcome.
-// Authors can add it to a table to declare that the behavior is deliberate.
+// AcceptingCase returns a case that repeats the request of a finding and expects its current outcome, or
+// "". Authors can add it to a table to declare that the behavior is deliberate.
 func (w Writer) AcceptingCase(f check.Finding) string {
-	context, step := w.caseContext(f)
-	step.User = f.Input.Sample.User
-	expect := "allowed"
+	r := requestOf(f)
+	r.User, r.Mode, r.Expect = f.Input.Sample.User, check.Auto, "allowed"
 	if f.Result.Denied() {
-		expect = "denied"
+		r.Expect = "denied"
 	} else if !f.Result.HasReached() {
-		expect = "skipped"
+		r.Expect = "skipped"
 	}
-	return context.Case(new(List).NewName(step.ID+" "+f.Field+" is "+expect), step, expect)
-}
-
-// RegressionCase returns a case that fails for the bug of a finding, and passes after its fix. It
-// returns "" if no case can do that, such as one whose request needs a simulated webhook.
-func (w Writer) RegressionCase(f check.Finding) string {
-	r := f.Result
-	if f.Check.Expect == nil || r == nil || f.IsSporadic() || w.ResourceOf(r.Subject()) == nil {
-		return ""
-	}
-	isStaged := len(r.Before)+len(r.After)+len(r.WithoutOperations) > 0 || r.Without != 0 || r.IsDirect
-	expect := f.Check.Expect(f)
-	if isStaged || expect == nil {
-		return ""
-	}
-	if e, _ := expect.(format.Expect); !slices.Equal(w.Redactor.Texts(e.Assert), e.Assert) {
-		return ""
-	}
-	text := w.regression(f, expect)
-	if text != "" && slices.ContainsFunc(append([]object{r.Body, r.Old}, r.Setup...), w.hasSecretValues) {
-		return "# Secret values are redacted. If the bug depends on one, the case fails only with that value.\n" + text
-	}
+	r.Name = new(List).NewName(r.ID, f.Field, "is", fmt.Sprint(r.Expect))
+	text, _ := w.Case(r) // the finding has the request too
 	return text
 }
 
-func (w Writer) hasSecretValues(o object) bool {
-	return !reflect.DeepEqual(w.Redactor.Object(o, nil), o)
+// RegressionCases returns cases that should fail for the bug of a finding, and pass after its fix. The
+// best is the first. There is none for a request that needs a simulated webhook, for example.
+func (w Writer) RegressionCases(f check.Finding) (texts []string) {
+	forms := []check.Finding{f}
+	if f.Unshrunk != nil && w.HasFile(f.Unshrunk.Input.Sample.Object) { // it needs the shorter merge
+		forms = []check.Finding{*f.Unshrunk, f}
+	}
+	for _, form := range forms {
+		if expect := w.expectationOf(form); expect != nil {
+			if text, err := w.Case(w.regression(form, expect)); err == nil {
+				texts = append(texts, text)
+			}
+		}
+	}
+	return texts
 }
 
-// regression returns a case for the request of a finding, or "" if a case cannot send it.
-func (w Writer) regression(f check.Finding, expect any) string {
+// expectationOf returns the field expect of a case that shows the bug of a finding, or nil.
+func (w Writer) expectationOf(f check.Finding) any {
 	r := f.Result
-	context, step := w.caseContext(f)
-	resource := w.ResourceOf(step.Subject())
-	context.StoresRaw = step.Verb != check.Get && (step.IsOlder || (resource.CRD != nil && w.Mutates(resource)))
-	name := new(List).NewName(strings.TrimPrefix(f.Check.ID, "contract."), resource.Kind, step.ID, f.Field)
-	step.Version = path.Join(resource.Group, cmp.Or(f.Version, step.Version))
-	if step.Verb == check.Get && f.Change.Path != nil {
-		return context.RoundTrip(name, step.Old, step.Version, expect)
+	if f.Check.Expect == nil || r == nil || f.IsSporadic() || w.ResourceOf(r.Subject()) == nil {
+		return nil
 	}
-	if r.Circumstance == check.FromProgram {
-		step.User, step.Subresource = w.Controller, r.Calls[0].Request.SubResource
+	isStaged := len(r.Before)+len(r.After)+len(r.WithoutOperations) > 0 || r.Without != 0 || r.IsDirect
+	expect := f.Check.Expect(f)
+	if e, _ := expect.(format.Expect); isStaged || !slices.Equal(w.Redactor.Texts(e.Assert), e.Assert) {
+		return nil
 	}
-	if u := step.User; u != nil && slices.Contains(u.Groups, check.ControllerGroup) {
-		step.User = &check.User{Username: u.Username} // a case grants permissions itself
-	}
-	return context.Regression(name, step, expect)
+	return expect
 }
 
-// caseContext returns the redacted request of a finding, and what a case needs to send it.
-func (w Writer) caseContext(f check.Finding) (Context, check.Step) {
-	step, redactor := f.Result.Step, w.Redactor
-	object := step.Subject()
-	name, _ := edit.Get(object, "metadata", "namespace").(string)
-	namespace := w.NamespaceFor(&check.Sample{Namespaces: step.Namespaces}, name)
-	namespace = edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)
-	if !strings.HasPrefix(name, check.Namespace) { // the user has chosen it, so the case names it
-		namespace = edit.Without(namespace, "metadata", "name")
+// keptFinalizer keeps a deleted object until a step updates it, even if a controller removes its own
+// finalizers first.
+const keptFinalizer = "example.com/keep"
+
+func (w Writer) regression(f check.Finding, expect any) Request {
+	r := requestOf(f)
+	resource := w.ResourceOf(r.Subject())
+	r.Name = new(List).NewName(strings.TrimPrefix(f.Check.ID, "contract."), resource.Kind, r.ID, f.Field)
+	r.Expect, r.Version = expect, path.Join(resource.Group, cmp.Or(f.Version, r.Version))
+	r.IsRoundTrip = r.Verb == check.Get && f.Change.Path != nil
+	if f.Result.Circumstance == check.FromProgram {
+		r.User, r.Subresource = w.Controller, f.Result.Calls[0].Request.SubResource
 	}
-	context := Context{Namespace: namespace, Resource: w.ResourceOf(object).Resource}
-	for _, object := range step.Setup {
-		context.Setup = append(context.Setup, redactor.Object(check.AsWritten(object), nil))
+	if r.IsDeleting && !slices.Contains(check.FinalizersOf(r.Old), check.MadeUpFinalizer) {
+		r.Old, r.Body = withFinalizer(r.Old), withFinalizer(r.Body)
 	}
-	step.Body = redactor.Object(workloads.WithoutToken(step.Body), step.Old)
-	step.Old = redactor.Object(workloads.WithoutToken(step.Old), nil)
+	needsMerge := w.HasFile(r.Sample.Object) && !reflect.DeepEqual(r.Old, r.Sample.Object) // a setup has none
+	r.StoresRaw = r.Verb != check.Get && (r.IsOlder || needsMerge || (resource.CRD != nil && w.Mutates(resource)))
+	return r
+}
+
+// requestOf returns the request of a finding, with its objects as a user would write them.
+func requestOf(f check.Finding) Request {
+	step := f.Result.Step
+	step.Body = workloads.WithoutToken(step.Body)
 	if step.Old != nil {
-		step.Old = check.AsWritten(step.Old)
+		step.Old = check.AsWritten(workloads.WithoutToken(step.Old))
 	}
-	if reflect.DeepEqual(step.User, w.User) {
-		step.User = nil
+	sample := cmp.Or(f.Input.Sample, f.Result.Input.Sample)
+	if sample == nil || sample.Object["kind"] != step.Subject()["kind"] { // the input is in the setup
+		sample = &check.Sample{Object: step.Subject()}
 	}
-	return context, step
+	return Request{Step: step, Sample: sample}
+}
+
+func withFinalizer(o object) object {
+	finalizers, _ := edit.Get(o, "metadata", "finalizers").([]any)
+	return edit.With(o, append(slices.Clone(finalizers), keptFinalizer), "metadata", "finalizers")
 }

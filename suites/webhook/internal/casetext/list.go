@@ -9,8 +9,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // List is the text of the cases of a table. The zero value is empty.
@@ -46,37 +44,3 @@ func (l *List) Reserve(names ...string) { l.names = append(l.names, names...) }
 
 // HasCases reports whether NewName was called.
 func (l *List) HasCases() bool { return len(l.names) > 0 }
-
-// Distinction describes the first field in which two objects differ, with its value in the first
-// object, for use in a case name: for example, "replicas 11" or "without image". It returns "" for
-// equal objects.
-func Distinction(of, other object) string {
-	const maxLength = 24
-	edits := edit.Between(other, of)
-	if len(edits) == 0 {
-		return ""
-	}
-	path := edits[0].Path
-	for _, side := range []object{of, other} {
-		if leaves := edit.Leaves(path.Get(side)); len(leaves) == 1 {
-			path = path.Child(leaves[0]...)
-		}
-	}
-	field := path.Field()
-	name := field[len(field)-1]
-	switch value := path.Get(secrets.OmitIn(of, nil)).(type) {
-	case nil:
-		return "without " + name
-	case object:
-		return "with " + name
-	case []any:
-		return fmt.Sprint(name, " ", reports.Count(len(value), "item"))
-	case string:
-		if len(value) > maxLength {
-			return fmt.Sprint(name, " ", len(value), " characters")
-		}
-		return name + " " + cmp.Or(value, "empty")
-	default:
-		return name + " " + strings.Replace(fmt.Sprint(value), "-", "minus ", 1)
-	}
-}

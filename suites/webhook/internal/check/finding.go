@@ -83,6 +83,10 @@ type Finding struct {
 	Input         Input
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
+	// Unshrunk is the finding before fields were removed from its sample, or nil.
+	Unshrunk *Finding
+	// Case is the YAML of a case that was seen to fail for the bug, or "".
+	Case string
 
 	position tree.Position
 	// isFlaky means that only some repetitions have shown the finding.

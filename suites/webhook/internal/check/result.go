@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -113,6 +114,11 @@ const (
 
 // Allowed reports whether admission has accepted the request.
 func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
+
+// IsConnected reports whether admission has let a CONNECT pass. Without a node, it then fails.
+func (r *Result) IsConnected() bool {
+	return r.HasReached() && r.Calls[0].Request.Operation == admissionv1.Connect && r.Broken == nil && !r.Denied()
+}
 
 // SortedMutated returns r.Mutated for a comparison with the result of another request. The list items
 // that the patches added are sorted, because those from a Go map have a random order.

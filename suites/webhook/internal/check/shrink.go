@@ -38,14 +38,16 @@ func (r *run) shrink(f *Finding) {
 	if f.Input.IsBatch {
 		*f = r.narrow(*f)
 	}
-	s := &shrinker{run: r, finding: *f, smallest: f.Input, triesLeft: maxShrinks}
+	s := &shrinker{run: r, finding: *f, latest: *f, smallest: f.Input, triesLeft: maxShrinks}
 	if f.Result.Defect == EndsProcess {
 		s.triesLeft = maxShrinksWithRestart
 	}
 	s.dropEdits()
+	unshrunk := s.latest
 	s.dropFields()
 	if found := s.find(s.smallest, rerunOptions{awaitsInformers: true, isShort: true}); found != nil {
 		*f = *found
+		f.Unshrunk = &unshrunk
 	}
 	f.Key, f.symptom = original.Key, original.symptom
 	if f.Check.Generalize != nil {
@@ -101,7 +103,9 @@ func (r *run) canShrink(f Finding) bool {
 // shrinker looks for the smallest input that still reproduces a finding.
 type shrinker struct {
 	*run
-	finding   Finding
+	finding Finding
+	// latest is the finding for smallest.
+	latest    Finding
 	smallest  Input
 	triesLeft int
 }
@@ -115,14 +119,21 @@ func (s *shrinker) dropEdits() {
 	}
 }
 
-// dropFields tries the input without each field of its sample that no edit needs.
+// dropFields tries the input without each field of its sample that no edit needs. An object that is
+// valid without the webhooks stays so: the API server does not validate what a patch replaces.
 func (s *shrinker) dropFields() {
+	mayBeInvalid := !s.isValid(s.smallest)
 	edit.Shrink(s.smallest.Sample.Object, func(smaller Object, removed edit.Path) bool {
 		in := s.smallest
 		in.Sample = new(*in.Sample)
 		in.Sample.Object, in.Sample.unshrunk = smaller, s.finding.Input.Sample
-		return !in.Edits.Touch(removed...) && s.try(in)
+		return !in.Edits.Touch(removed...) && s.triesLeft > 0 && (mayBeInvalid || s.isValid(in)) && s.try(in)
 	})
+}
+
+// isValid reports whether the API server accepts an input without the webhooks.
+func (s *shrinker) isValid(in Input) bool {
+	return s.newPass(nil, in, s.newAttempt()).Control(Creation(in.Object()), AllWebhooks).Allowed()
 }
 
 // try reports whether an input still reproduces the finding. If so, it stores the input in
@@ -133,13 +144,14 @@ func (s *shrinker) try(in Input) bool {
 	}
 	s.triesLeft--
 	fast := rerunOptions{isShort: true}
-	if s.find(in, fast) == nil {
+	found := s.find(in, fast)
+	if found == nil {
 		return false
 	}
 	if in.IsEdited() && s.find(Input{Sample: in.Sample}, fast) != nil {
 		return false // the edits are no longer the cause, so this is another bug
 	}
-	s.smallest = in
+	s.smallest, s.latest = in, *found
 	return true
 }
 

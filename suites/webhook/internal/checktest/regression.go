@@ -16,18 +16,19 @@ type regression struct {
 	text string // of the case, or ""
 }
 
-// expectFailure makes the case, and runs it on the faulty webhook.
+// expectFailure makes the case, which runs it on the faulty webhook.
 func (r *regression) expectFailure(w *undertest.Webhook, summaries []check.Summary) {
 	found := summaries[0].Findings
 	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Key == r.bug.Key })
 	if i < 0 || found[i].Check.Expect == nil || found[i].IsSporadic() {
 		return
 	}
-	r.text = w.CaseWriter().RegressionCase(found[i])
+	w.AddCases(r.t.Context(), found[i:i+1], func(check.Finding) bool { return true }, 1)
+	r.text = found[i].Case
 	if (r.text == "") != r.bug.HasNoCase {
-		r.t.Errorf("got the case %q, but HasNoCase is %t", r.text, r.bug.HasNoCase)
+		r.t.Errorf("got the case %q of %q, but HasNoCase is %t", r.text, w.CaseWriter("").RegressionCases(found[i]),
+			r.bug.HasNoCase)
 	}
-	r.expect(w, reports.Fail)
 }
 
 // expectPass runs the case on the fixed webhook.

@@ -86,12 +86,10 @@ func (n *Counts) addToKind(r *check.Result) {
 	}
 	resource := resourceOf(r)
 	k := n.kinds[resource]
-	// Without a node, a CONNECT fails after admission.
-	isConnected := r.Calls[0].Request.Operation == admissionv1.Connect && r.Broken == nil
 	switch {
 	case r.Denied():
 		k.Denied++
-	case r.Allowed() || isConnected:
+	case r.Allowed() || r.IsConnected():
 		k.Allowed++
 		if r.HasEffectivePatch() {
 			k.Changed++

@@ -55,7 +55,7 @@ func evidenceOf(w Webhook, f check.Finding) (evidence []reports.Evidence) {
 		add("if that is deliberate, add this case", w.CaseWriter.AcceptingCase(f))
 	}
 	if f.ShowsRegression {
-		add(regressionTitle, w.CaseWriter.RegressionCase(f))
+		add(regressionTitle, f.Case)
 	}
 	output := cmp.Or(f.StackTraces.String(), stacktrace.Excerpt(cmp.Or(r.LastOutput, r.Output)))
 	add("output of the webhook", stacktrace.WithOwnFrames(output))

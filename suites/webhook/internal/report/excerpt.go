@@ -51,11 +51,11 @@ func excerptOf(w Webhook, f check.Finding, isRepeated bool) []reports.Evidence {
 	default:
 		add(titleOf(f), yamlOf(w, r.Step, brief))
 	}
-	if f.ShowsCase {
+	if f.ShowsCase && w.CaseWriter.AcceptingCase(f) != "" {
 		add("if that is deliberate, add the case that --all shows", "")
 	}
-	if f.ShowsRegression {
-		add(regressionTitle, w.CaseWriter.RegressionCase(f))
+	if f.ShowsRegression && f.Case != "" {
+		add(regressionTitle, f.Case)
 	}
 	if f.IsCrash() && isBypassed(f) {
 		add("with failurePolicy Ignore, a cluster admits the request without the webhook", "")

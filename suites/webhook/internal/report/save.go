@@ -12,27 +12,25 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// maxSaved limits how many findings are saved for each rule.
-const maxSaved = 20
+// MaxSaved limits how many findings are saved for each rule.
+const MaxSaved = 20
 
 // Requests has the requests of the findings in a result.
 type Requests struct {
 	// FirstReviews has the path of the first review that Save has written for each webhook.
 	FirstReviews map[*installation.Webhook]string
 
-	writer casetext.Writer
-	cases  map[string]check.CaseResult
+	cases map[string]check.CaseResult
 	// byFinding has the findings of checks, by their indexes in the result.
 	byFinding map[int]check.Finding
 }
 
 func newRequests(run Run) *Requests {
 	return &Requests{
-		FirstReviews: map[*installation.Webhook]string{}, writer: run.CaseWriter, cases: run.CaseResults,
+		FirstReviews: map[*installation.Webhook]string{}, cases: run.CaseResults,
 		byFinding: map[int]check.Finding{},
 	}
 }
@@ -47,7 +45,7 @@ func (q *Requests) Save(result *reports.Result, root string) (err error) {
 		hasRequests := isOfCheck || finding.Case != ""
 		isRead := finding.Accepted == "" && (finding.Level != reports.LevelNote || finding.Rule == raceRule().ID) &&
 			(finding.Cause == "" || !causes.Has(finding.Rule+finding.Cause))
-		if !hasRequests || !isRead || counts[finding.Rule] == maxSaved {
+		if !hasRequests || !isRead || counts[finding.Rule] == MaxSaved {
 			continue
 		}
 		if root == "" {
@@ -61,10 +59,7 @@ func (q *Requests) Save(result *reports.Result, root string) (err error) {
 		if c := result.Case(finding.Case); c != nil {
 			c.Saved = result.Findings[i].Saved
 		}
-		bundle := output.Bundle{Review: q.reviewOf(result.Findings[i], decidingCall(found))}
-		if isOfCheck {
-			bundle.Case = tableOf(q.writer.RegressionCase(found))
-		}
+		bundle := output.Bundle{Review: q.reviewOf(result.Findings[i], decidingCall(found)), Case: tableOf(found.Case)}
 		err = errors.Join(err, bundle.Save(*result, result.Findings[i]))
 	}
 	return err

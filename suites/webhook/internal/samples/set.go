@@ -1,6 +1,7 @@
 package samples
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -97,12 +98,17 @@ func asLabeledFor(sample *check.Sample, namespace Object) Object {
 	return namespace
 }
 
-// AsSample returns the author's sample from which a setup object was created, without defaults and
-// mutations. If there is no such sample, it returns the object itself.
+// AsSample returns the author's sample from which an object in the setup of another sample was created,
+// without defaults and mutations. It returns any other object itself, also one that a check has changed.
 func (s Set) AsSample(object Object) Object {
 	var written []Object
+	isInSetup := false
 	for _, sample := range s.Written {
 		written = append(written, sample.Object)
+		isInSetup = isInSetup || slices.ContainsFunc(sample.Setup, func(o Object) bool { return reflect.DeepEqual(o, object) })
+	}
+	if !isInSetup {
+		return object
 	}
 	return originalOf(object, written)
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -54,19 +56,29 @@ func (s *Sampler) mayReach(created *check.Result) bool {
 // stopVaryingRepeats turns off the variations of each object of a case that repeats one of the
 // author's samples, or an object of another case.
 func (s *Sampler) stopVaryingRepeats(ctx context.Context, written group, cases []group) {
-	seen := map[string]*check.Sample{}
+	type varied struct {
+		*check.Sample
+		setup sets.Set[string]
+	}
+	seen := map[string][]varied{}
 	for _, sample := range written.variedAmong(s.usable) {
-		seen[written.keyOf(sample, sample.Setup, written.settings)] = sample
-		// A case can also name only the object.
-		seen[written.keyOf(sample, written.madeFor(sample), format.Namespace{})] = sample
+		// A case can also name only the object, without the settings of the namespace.
+		for _, settings := range []format.Namespace{written.settings, {}} {
+			key := written.keyOf(sample, settings)
+			seen[key] = append(seen[key], varied{sample, written.setupOf(sample)})
+		}
 	}
 	for _, g := range cases {
 		for _, sample := range g.variedAmong(s.usable) {
-			key := g.keyOf(sample, sample.Setup, g.settings)
-			if first := seen[key]; first != nil && s.areAdmittedAlike(ctx, first, sample) {
+			key, setup := g.keyOf(sample, g.settings), g.setupOf(sample)
+			isRepeated := func(first varied) bool { // a case may have only the samples that it needs
+				hasSetup := first.setup.Equal(setup) || (!first.IsFromCase && first.setup.IsSuperset(setup))
+				return hasSetup && s.areAdmittedAlike(ctx, first.Sample, sample)
+			}
+			if slices.ContainsFunc(seen[key], isRepeated) {
 				sample.Source = check.Unvaried
 			} else {
-				seen[key] = sample
+				seen[key] = append(seen[key], varied{sample, setup})
 			}
 		}
 	}
@@ -88,31 +100,27 @@ func (g group) variedAmong(all []*check.Sample) []*check.Sample {
 	})
 }
 
-// madeFor returns the objects that Gatehouse added to the setup of a workload's pod: its owners and
-// its claims. It returns nil for other samples.
-func (g group) madeFor(sample *check.Sample) []Object {
-	if sample.Workload == nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
-		isSame := edit.IsSameAs(object)
-		return !isSame(sample.Workload.Object) && slices.ContainsFunc(g.originals, isSame)
-	})
+// keyOf returns a string that is equal for samples with the same object, user and namespace settings.
+func (g group) keyOf(sample *check.Sample, settings format.Namespace) string {
+	return g.textOf([]any{sample.Object, sample.User, sample.Namespaces, settings})
 }
 
-// keyOf returns a string that is equal for samples with the same object, user, setup and namespace
-// settings. It does not depend on the name that Gatehouse chose for the group's namespace.
-func (g group) keyOf(sample *check.Sample, setup []Object, settings format.Namespace) string {
-	originals := g.originals
+// setupOf returns a string for each object in the setup of a sample.
+func (g group) setupOf(sample *check.Sample) sets.Set[string] {
+	originals, texts := g.originals, sets.New[string]()
 	if sample.Workload != nil {
 		originals = slices.Concat([]Object{sample.Workload.Object}, originals)
 	}
-	parts := []any{sample.Object, sample.User, sample.Namespaces, settings}
-	for _, object := range setup {
+	for _, object := range sample.Setup {
 		if !isNamespace(object) { // those of the cases exist for all samples
-			parts = append(parts, originalOf(object, originals)) // a patch may add a timestamp
+			texts.Insert(g.textOf(originalOf(object, originals))) // a patch may add a timestamp
 		}
 	}
-	key, _ := json.Marshal(parts) // no error for plain data
-	return strings.ReplaceAll(string(key), g.namespace, check.Namespace)
+	return texts
+}
+
+// textOf returns a value as a text that does not depend on the name of the group's namespace.
+func (g group) textOf(value any) string {
+	text, _ := json.Marshal(value) // no error for plain data
+	return strings.ReplaceAll(string(text), g.namespace, check.Namespace)
 }

@@ -1,19 +1,20 @@
-// Package scaffold writes the first table for a webhook. [Search] finds its requests, and
-// [Table.Text] writes them as cases. A case expects only the results that were the same in two
-// runs.
+// Package scaffold writes a table with a case for each thing that a webhook does.
+//
+// [Search] sends the variations of the webhook check, and keeps the traits of the responses: denials,
+// changes, warnings and so on. It picks the simplest request for each distinct trait, and finds the
+// limits and the setup of these requests. [Table.Text] writes them as cases, which expect only the
+// results that another start of the webhook has too.
 package scaffold
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"reflect"
+	"path"
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/reports"
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -23,82 +24,69 @@ import (
 
 type object = check.Object
 
-// request is a request that becomes a case of the table.
-type request struct {
-	check.Step
-	name string
-	// isForSample means that the request creates one of the author's samples, or its pod.
-	isForSample bool
-	// base is the object from which the request's variation was derived, or nil.
-	base     object
-	isDenied bool // in the search
-	// isNeighbor means that the request is the allowed one that is most similar to the previous request.
-	isNeighbor bool
-	// varying are the patched fields whose values differ when the same review is sent again, such
-	// as timestamps.
-	varying        []edit.Change
-	hasVaryingText bool // the message of the denial differs too
-	// problem says why a repetition of the review got no valid response, or is "".
-	problem string
-}
-
 // searcher finds the requests of a table.
 type searcher struct {
-	ctx      context.Context
-	webhook  *undertest.Webhook
-	table    *Table
-	requests []request
-	// cases and omitted count, for each kind, the cases that were added and those that were left
-	// out because of maxCases.
-	cases, omitted map[string]int
-	// denials has the smallest input for each distinct denial, and order has their keys.
-	denials map[string]denial
-	order   []string
+	ctx     context.Context
+	webhook *undertest.Webhook
+	writer  casetext.Writer
+	// limit is the approximate number of variations of an object.
+	limit int
+
+	// samples has the samples that get cases, and bases the result of the creation of each.
+	samples []*check.Sample
+	bases   map[*check.Sample]base
+	// findings has the traits of all responses.
+	findings []finding
+	// created has the allowed creations, except batches. allowed has each of their edits alone, also those
+	// of batches. updates has the allowed updates.
+	created, allowed, updates []example
+	// repaired maps the id of a denied example to one that a further edit makes allowed.
+	repaired map[string]example
+	// small has the last result of smallSampleFor for each sample.
+	small map[*check.Sample]*check.Sample
 }
 
-// denial is an input that is denied, although its sample is allowed.
-type denial struct {
-	check.Input
-	isUpdate bool
+// base is the creation of an unedited sample.
+type base struct {
+	*check.Result
+	variance
 }
 
 // Search sends the samples and about o.Inputs variations of each to a running webhook, and returns
 // a table of the requests that are worth a case. dir is the directory of the table.
 func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Options) (*Table, error) {
 	s := &searcher{
-		ctx: ctx, webhook: w, table: &Table{dir: dir, webhook: w},
-		cases: map[string]int{}, omitted: map[string]int{}, denials: map[string]denial{},
+		ctx: ctx, webhook: w, limit: o.Inputs,
+		bases: map[*check.Sample]base{}, repaired: map[string]example{}, small: map[*check.Sample]*check.Sample{},
 	}
+	t := &Table{}
 	o.Checks, o.OmitsStatistics = []*check.Check{{Scope: check.Inputs, Run: s.visit}}, true
-	if err := s.run(o); err != nil {
+	if err := t.check(ctx, w, o); err != nil {
 		return nil, err
 	}
-	for _, key := range s.order {
-		s.addDenial(s.denials[key])
-	}
-	s.addUnmatched()
-	if err := s.run(check.Options{}); err != nil { // reports the calls that failed during addDenial
+	t.writer = w.CaseWriter(dir)
+	t.writer.TableNamespace = w.NewNamespace(check.Namespace)
+	s.writer = t.writer
+	s.dropVarying()
+	o.Progress("updating and deleting")
+	s.updateAndDelete()
+	o.Progress("looking for limits and for rules about two fields")
+	s.explore()
+	requests, remarks := shortened(s.requests())
+	o.Progress("looking for the setup of each case")
+	s.trimSetups(requests)
+	if err := t.check(ctx, w, check.Options{}); err != nil { // reports the calls that have failed since
 		return nil, err
 	}
-	s.table.setRequests(s.requests)
-	for _, invalid := range w.Unreadable {
-		s.table.Remarks = append(s.table.Remarks, "left out "+invalid.Error())
-	}
-	for _, sample := range w.Samples().Written {
-		if sample.Rejection != nil {
-			s.table.Remarks = append(s.table.Remarks, fmt.Sprintf("left out %s: %v", sample.Position, sample.Rejection))
-		}
-	}
-	for _, kind := range slices.Sorted(maps.Keys(s.omitted)) {
-		s.table.Remarks = append(s.table.Remarks, fmt.Sprintf("left out %s for %s, to keep the table short",
-			reports.Count(s.omitted[kind], "case"), kind))
-	}
-	return s.table, cmp.Or(ctx.Err(), w.Err())
+	t.writer.Redactor = w.Redactor() // it has heard further responses
+	t.setRequests(requests)
+	t.Remarks = slices.Concat(t.Remarks, unusedSamples(w), remarks)
+	return t, cmp.Or(ctx.Err(), w.Err())
 }
 
-// run runs the checks in o, and adds a remark for each finding about a failed webhook call.
-func (s *searcher) run(o check.Options) error {
-	summaries, _, err := s.webhook.Check(s.ctx, o)
+// check runs the checks in o, and adds a remark for each finding about a failed webhook call.
+func (t *Table) check(ctx context.Context, w *undertest.Webhook, o check.Options) error {
+	summaries, _, err := w.Check(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -108,187 +96,152 @@ func (s *searcher) run(o check.Options) error {
 		}
 		request := f.Result.Title
 		if f.Input.Sample != nil {
-			request += " (" + s.webhook.Redactor().OwnText(f.Input.String()) + ")"
+			request += " (" + w.Redactor().OwnText(f.Input.String()) + ")"
 		}
-		s.table.Remarks = append(s.table.Remarks,
-			fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, s.failureOf(f.Result)))
+		t.Remarks = append(t.Remarks, fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, failureOf(w, f.Result)))
 	}
 	return nil
 }
 
-// visit adds the requests for a sample, or remembers a variation that is denied.
+// failureOf returns why a request has failed, for a remark.
+func failureOf(w *undertest.Webhook, r *check.Result) string {
+	return check.NewRedaction(w.Redactor()).Result(r).Failure()
+}
+
+// unusedSamples returns a remark for each sample that is invalid.
+func unusedSamples(w *undertest.Webhook) (remarks []string) {
+	for _, invalid := range w.Unreadable {
+		remarks = append(remarks, "left out "+invalid.Error())
+	}
+	for _, sample := range w.Samples().Written {
+		if sample.Rejection != nil {
+			remarks = append(remarks, fmt.Sprintf("left out %s: %v", sample.Position, sample.Rejection))
+		}
+	}
+	return remarks
+}
+
+// visit sends the requests for a sample, or for one of its variations.
 func (s *searcher) visit(p *check.Pass) check.Outcome {
 	switch {
 	case !p.IsEdited():
-		s.addSample(p)
-	case !p.Base().Allowed(), p.Edits.Touch("status"), p.IsBatch:
+		s.visitSample(p)
+	case s.bases[p.Sample].Result == nil, !p.Base().Allowed(), p.Edits.Touch("status"):
 	case p.Edits.Touch("metadata", "namespace") && len(p.Sample.Setup) > 0: // the setup is in the old namespace
-	case p.Created().Denied():
-		s.remember(p.Created(), denial{Input: p.Input})
-	case p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE"):
-		s.remember(p.Do(p.Editing()), denial{Input: p.Input, isUpdate: true})
+	default:
+		s.visitVariation(p)
 	}
 	return check.Passed()
 }
 
-// addSample adds requests that create a sample, read it in other versions if it has a conversion
-// webhook, and delete it if a webhook receives the deletion.
-func (s *searcher) addSample(p *check.Pass) {
-	sample, created := p.Sample, p.Created()
-	resource := p.ResourceOf(sample.Object)
-	isWritten := sample.Source == check.Admitted || sample.Source == check.WorkloadPod
-	if !isWritten && (!sample.IsVaried() || created.Rejected()) {
+func isWritten(sample *check.Sample) bool {
+	return sample.Source == check.Admitted || sample.Source == check.WorkloadPod
+}
+
+func (s *searcher) visitSample(p *check.Pass) {
+	created := p.Created()
+	if !isWritten(p.Sample) && (!p.Sample.IsVaried() || created.Rejected()) {
 		return
 	}
-	name := "generated " + resource.Kind
-	if isWritten {
-		written := cmp.Or(sample.Workload, sample).Object
-		name = resource.Kind + " " + format.Object(written).Unstructured().GetName()
-	}
-	if p.Matches(resource, "", "CREATE") || !created.Allowed() {
-		s.add(request{Step: sample.Creation(), name: name, isForSample: isWritten})
-	}
+	e, resource := example{Input: p.Input}, p.ResourceOf(p.Sample.Object)
+	isFirst := !slices.ContainsFunc(s.samples, func(other *check.Sample) bool { return p.ResourceOf(other.Object) == resource })
+	s.samples, s.bases[p.Sample] = append(s.samples, p.Sample), base{Result: created}
+	s.observe(e, created)
 	if !created.Allowed() {
 		return
 	}
-	for _, version := range resource.Versions() {
-		step := sample.Creation()
-		step.Version = resource.Group + "/" + version
-		if resource.HasConversionWebhook() {
-			s.add(request{Step: step, name: name + " in " + version, isForSample: isWritten})
-		}
-	}
-	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(created.Stored())).HasReached() {
-		s.add(request{Step: sample.Complete(properties.Deleting(sample.Object)), name: "delete " + name})
-	}
-}
-
-// addUnmatched adds a request for each kind of samples that no webhook gets. Its case will expect that.
-func (s *searcher) addUnmatched() {
-	for _, kind := range s.webhook.Samples().Unmatched() {
-		object := kind[0].Object
-		if s.webhook.OtherWebhookFor(s.webhook.ResourceOf(object)) == nil {
-			name := fmt.Sprint(object["kind"], " ", edit.NameOf(object))
-			s.add(request{Step: check.Creation(object), name: name, isForSample: true})
-		}
-	}
-}
-
-// add adds a request, unless the table has it.
-func (s *searcher) add(added request) {
-	if slices.ContainsFunc(s.requests, func(r request) bool { return reflect.DeepEqual(r.Step, added.Step) }) {
+	s.created = append(s.created, e)
+	if !isFirst { // the other requests hardly depend on the object
 		return
 	}
-	if kind := fmt.Sprint(cmp.Or(added.Old["kind"], added.Body["kind"])); s.hasRoom(kind, 1) {
-		s.findVariance(&added)
-		s.requests = append(s.requests, added)
-		s.cases[kind]++
-	}
-}
-
-// findVariance finds the parts of a denial or a patch that vary, so that the case does not expect
-// them. It repeats the review many times, because two runs would often miss a dependency on Go's
-// map order: a small map has the same order seven times out of eight.
-func (s *searcher) findVariance(r *request) {
-	const repetitions = 40
-	step := r.Step
-	step.Mode = check.DryRun
-	result := s.webhook.Send(s.ctx, step)
-	first := cmp.Or(result.Denial, result.Patcher())
-	for i := 0; i < repetitions && first != nil && result.Broken == nil; i++ {
-		again := s.webhook.Forwarder.Post(s.ctx, first, first.Review)
-		if r.problem == "" && again.Problem() != "" {
-			r.problem = s.failureOf(&check.Result{Calls: []*check.Call{again}, Problem: again.Problem()})
-		}
-		r.hasVaryingText = r.hasVaryingText || again.Reason() != first.Reason()
-		if !bytes.Equal(again.Response.Patch, first.Response.Patch) {
-			r.varying = append(r.varying, edit.Diff(nil, first.Patched(), again.Patched())...)
+	for _, step := range properties.OtherRequests(p, created.Stored()) {
+		if step.Mode == check.Auto && step.Verb != check.Apply && !step.IsOlder {
+			s.observe(example{Input: p.Input, other: step}, p.Do(step))
 		}
 	}
 }
 
-// failureOf returns why a request has failed, for a remark.
-func (s *searcher) failureOf(r *check.Result) string {
-	return check.NewRedaction(s.webhook.Redactor()).Result(r).Failure()
-}
-
-// maxCases is the largest number of cases for a kind. People must read each of them.
-const maxCases = 30
-
-// hasRoom reports whether a kind can have some more cases. If not, it counts them as omitted.
-func (s *searcher) hasRoom(kind string, cases int) bool {
-	if s.cases[kind]+cases > maxCases {
-		s.omitted[kind] += cases
-		return false
-	}
-	return true
-}
-
-func (s *searcher) remember(r *check.Result, d denial) {
-	if !r.Denied() {
+func (s *searcher) visitVariation(p *check.Pass) {
+	created := p.Created()
+	s.observe(example{Input: p.Input}, created)
+	if !created.Allowed() {
 		return
 	}
-	key := denialKey(r)
-	size := func(d denial) int { return len(fmt.Sprint(d.Edits.Paths(), d.Object())) }
-	known, isKnown := s.denials[key]
-	if !isKnown {
-		s.order = append(s.order, key)
+	for _, e := range p.Edits {
+		s.allowed = append(s.allowed, example{Input: check.Input{Sample: p.Sample, Edits: edit.Edits{e}}})
 	}
-	if !isKnown || (d.isUpdate == known.isUpdate && size(d) < size(known)) {
-		s.denials[key] = d
+	if !p.IsBatch {
+		s.created = append(s.created, example{Input: p.Input})
 	}
 }
 
-// denialKey returns a key that is equal for the denials of one webhook for the same reason. It is
-// derived from the message, because nothing else in a response identifies the reason.
-func denialKey(r *check.Result) string {
-	return r.Denial.Webhook.String() + " " + r.Denial.DenialKey()
+// updateAndDelete updates each sample to its allowed variations, and deletes these, if a webhook gets
+// that. An update after each creation would have to store the sample each time.
+func (s *searcher) updateAndDelete() {
+	sent := sets.New[string]()
+	for _, verb := range []check.Verb{check.Patch, check.Delete} {
+		for _, e := range s.created {
+			e.verb = verb
+			if sent.Has(e.id()) || !s.isMatched(e) {
+				continue
+			}
+			sent.Insert(e.id())
+			if s.try(e).Allowed() && verb == check.Patch {
+				s.updates = append(s.updates, e)
+			}
+		}
+	}
 }
 
-// addDenial adds a denied request and the most similar allowed one, such as 11 and 10 replicas.
-func (s *searcher) addDenial(d denial) {
-	if !s.hasRoom(fmt.Sprint(d.Sample.Object["kind"]), 2) {
-		return
+// isMatched reports whether a webhook rule matches an update or a deletion.
+func (s *searcher) isMatched(e example) bool {
+	resource := s.webhook.ResourceOf(e.Sample.Object)
+	if e.verb == check.Delete {
+		return edit.NameOf(e.Object()) != "" && s.webhook.Matches(resource, "", "DELETE")
 	}
-	stepFor := func(base, o object) check.Step {
-		if d.isUpdate {
-			return d.Sample.Complete(check.Update("", "", base, o))
-		}
-		return d.Sample.Complete(check.Creation(o))
-	}
-	send := func(base, o object) *check.Result {
-		step := stepFor(base, o)
-		if d.isUpdate { // the setup of a case passes through the mutating webhooks
-			step.Old = s.webhook.Send(s.ctx, d.Sample.Complete(check.Creation(base))).Stored()
-		}
-		return s.webhook.Send(s.ctx, step)
-	}
-	first := send(d.Sample.Object, d.Object())
-	sideOf := func(base, o object) edit.Side {
-		switch r := send(base, o); {
-		case r.Allowed() && r.HasReached():
-			return edit.Inside
-		case r.Denied() && first.Denied() && denialKey(r) == denialKey(first):
-			return edit.Outside
-		}
-		return 0
-	}
-	base := d.Sample.Object
-	if s.table.fileOf(base) == "" { // the table must have the whole object
-		base = edit.Shrink(base, func(smaller object, removed edit.Path) bool {
-			return !d.Edits.Touch(removed...) && sideOf(smaller, d.Edits.Apply(smaller)) == edit.Outside &&
-				sideOf(smaller, smaller) == edit.Inside
-		})
-	}
-	allowed, denied := edit.Approach(base, d.Edits.Apply(base), func(o object) edit.Side { return sideOf(base, o) })
-	prefix := fmt.Sprint(base["kind"], " ")
-	if d.isUpdate {
-		prefix = "update " + prefix
-	}
-	s.add(request{
-		Step: stepFor(base, denied), name: prefix + casetext.Distinction(denied, allowed), base: base, isDenied: true,
+	return e.IsEdited() && !e.IsMoved() && s.webhook.Matches(resource, "", "UPDATE")
+}
+
+// observe keeps the traits of a response, and returns them.
+func (s *searcher) observe(e example, r *check.Result) []trait {
+	traits := s.traitsOf(e, r)
+	s.findings = append(s.findings, findingsOf(e, traits)...)
+	return traits
+}
+
+// traitsOf is like the function traitsOf, but leaves out those that no case can show.
+func (s *searcher) traitsOf(e example, r *check.Result) []trait {
+	base := s.bases[e.Sample]
+	return slices.DeleteFunc(traitsOf(r, base.Result), func(t trait) bool {
+		// The labels that a table gives to namespaces would select the other one too.
+		isOfNamespace := t.class == skips && e.Edits.Touch("metadata", "namespace")
+		return isOfNamespace || base.hides(t)
 	})
-	s.add(request{
-		Step: stepFor(base, allowed), name: prefix + casetext.Distinction(allowed, denied), base: base, isNeighbor: true,
-	})
+}
+
+// asStored returns a step in which the old object has passed the mutating webhooks, as the setup of a
+// case does.
+func (s *searcher) asStored(e example, step check.Step) check.Step {
+	if step.Old != nil && !e.storesRaw() {
+		step.Old = s.bases[e.Sample].Stored()
+	}
+	return step
+}
+
+func (s *searcher) sendStep(e example, step check.Step) *check.Result {
+	if step.Version != "" { // a case creates the object, and reads it in that version
+		reading := check.Reading(s.bases[e.Sample].Stored(), path.Base(step.Version))
+		reading.Setup, reading.Namespaces = step.Setup, step.Namespaces
+		return s.webhook.Send(s.ctx, reading)
+	}
+	return s.webhook.Send(s.ctx, s.asStored(e, step))
+}
+
+func (s *searcher) send(e example) *check.Result { return s.sendStep(e, e.step()) }
+
+// try sends an example, and keeps its traits.
+func (s *searcher) try(e example) *check.Result {
+	r := s.send(e)
+	s.observe(e, r)
+	return r
 }

@@ -3,28 +3,15 @@ package scaffold
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
-	"net/http"
-	"reflect"
 	"slices"
-	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
-	"k8s.io/apimachinery/pkg/util/sets"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/compare"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -34,144 +21,92 @@ type Table struct {
 	// Remarks are messages for the author, such as why a request was left out.
 	Remarks []string
 
-	dir      string
-	webhook  *undertest.Webhook // the instance that Search used
-	requests []request
+	writer   casetext.Writer
+	requests []*request
+	// hasKinds means that the requests are for several kinds, so that each name begins with one.
+	hasKinds bool
 }
 
 // Redactor returns the redactor for the input of the webhook.
-func (t *Table) Redactor() secrets.Redactor { return t.webhook.Redactor() }
+func (t *Table) Redactor() secrets.Redactor { return t.writer.Redactor }
 
-// setRequests gives the requests unique names, and leaves out those that would copy a Secret into
-// the table, or that a case cannot express.
-func (t *Table) setRequests(requests []request) {
-	var names casetext.List
-	for _, r := range requests {
-		r.name = names.NewName(t.webhook.Redactor().OwnText(r.name))
-		switch {
-		case r.Old != nil && edit.NameOf(r.Old) == "":
-			t.Remarks = append(t.Remarks, r.name+" is left out, because its object has metadata.generateName")
-		case t.wouldCopySecret(r):
-			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret or a credential")
-		default:
+// setRequests keeps the requests for which there can be a case.
+func (t *Table) setRequests(all []*request) {
+	t.hasKinds = slices.ContainsFunc(all, func(r *request) bool { return r.kind() != all[0].kind() })
+	for _, r := range all {
+		if _, err := t.writer.Case(r.asCase("", nil)); err != nil {
+			t.Remarks = append(t.Remarks, t.newName(&casetext.List{}, r)+" is left out, because "+err.Error())
+		} else {
 			t.requests = append(t.requests, r)
 		}
 	}
 }
 
-// wouldCopySecret reports whether the case for a request would contain a credential or the
-// value of a Secret.
-func (t *Table) wouldCopySecret(r request) bool {
-	redactor, text := t.webhook.Redactor(), t.caseOf(r, nil)
-	isWrittenSecret := func(s *check.Sample) bool { return secrets.Is(s.Object) }
-	hasValue := func(o object) bool {
-		if secrets.Is(o) {
-			return t.fileOf(o) == "" && slices.ContainsFunc(t.webhook.Written, isWrittenSecret)
-		}
-		hasCopy := !reflect.DeepEqual(redactor.Object(o, nil), o)
-		return hasCopy && t.fileOf(o) == "" && redactor.OwnText(text) != text // a case may have only what differs
-	}
-	patchesSecret := secrets.Is(r.Old) && r.Body != nil
-	return patchesSecret || slices.ContainsFunc(append([]object{r.Old, r.Body}, r.Setup...), hasValue)
+func (r *request) asCase(name string, expect any) casetext.Request {
+	return casetext.Request{Step: r.step, Name: name, Sample: r.Sample, Expect: expect, StoresRaw: r.storesRaw()}
 }
 
-// fileOf returns how the table can name the file of a sample, or "" if no file has the object as it is.
-func (t *Table) fileOf(o object) string {
-	written := t.webhook.Samples().Written
-	i := slices.IndexFunc(written, func(s samples.Written) bool { return reflect.DeepEqual(s.Object, o) })
-	if i < 0 || written[i].Position.IsGenerated() {
-		return ""
+// newName returns a name for the case of a request that is new in a list.
+func (t *Table) newName(list *casetext.List, r *request) string {
+	name := inWords(t.Redactor().OwnText(r.name()))
+	if t.hasKinds {
+		name = r.kind() + " " + name
 	}
-	if namespaceOf(o) == check.Namespace {
-		o = edit.Without(o, "metadata", "namespace")
-	}
-	// A kustomization may have changed the object.
-	inFile, _ := t.webhook.Sandbox.Read(nil, written[i].Position.File)
-	for _, m := range inFile {
-		if reflect.DeepEqual(m.Object, o) {
-			return casetext.ReferenceTo(t.dir, m, inFile)
-		}
-	}
-	return ""
-}
-
-func namespaceOf(o object) string { return format.Object(o).Unstructured().GetNamespace() }
-
-// header returns the fields of the table before its cases.
-func (t *Table) header() string {
-	namespace := t.webhook.NewNamespace(check.Namespace)
-	shared := casetext.Context{Namespace: edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)}
-	return "# What the webhook did when gatehouse webhook init ran. Correct each case in which that is wrong.\n" +
-		"# init --update renews the message of a case only while the checksum beside its name fits the case.\n" +
-		shared.Format(shared.Fields()...) + "cases:\n"
+	return list.NewName(name)
 }
 
 // caseOf returns the text of a case.
-func (t *Table) caseOf(r request, expect any) string {
-	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf, Base: r.base}
-	set, known := t.webhook.Samples(), sets.New("", check.Namespace)
-	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
-		if o["kind"] == "Namespace" {
-			known.Insert(format.Object(o).Unstructured().GetName())
-		}
-	}
-	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
-		for _, path := range edit.Leaves(o) { // any field can refer to a namespace
-			name, _ := path.Get(o).(string)
-			namespace := edit.Without(set.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
-			// A namespace without labels or annotations needs no setup: the table runner creates
-			// it.
-			isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"])
-			if !known.Has(name) && !isPlain {
-				c.Setup = append(c.Setup, namespace)
-			}
-			known.Insert(name)
-		}
-	}
-	for _, o := range r.Setup {
-		c.Setup = append(c.Setup, set.AsSample(o))
-	}
-	return c.Case(r.name, r.Step, expect)
+func (t *Table) caseOf(r *request, name string, expect any) string {
+	text, _ := t.writer.Case(r.asCase(name, expect)) // setRequests has seen that there is no error
+	return text
+}
+
+// header returns the fields of the table before its cases.
+func (t *Table) header() string {
+	return "# What the webhook did when gatehouse webhook init ran. Correct each case in which that is wrong.\n" +
+		"# init --update renews the message of a case only while the checksum beside its name fits the case.\n" +
+		t.writer.TableFields() + "cases:\n"
 }
 
 // Draft returns a preliminary table, or "" if it has no case. Its cases expect little more than
 // allowed or denied. Running them gives the results that [Table.Text] needs.
 func (t *Table) Draft() string {
-	var cases string
+	var list casetext.List
 	for _, r := range t.requests {
 		var expect any
-		if r.isDenied {
+		if r.has(denies) {
 			expect = "denied"
 		}
-		if r.Version != "" {
-			expect = object{"stored": object{"apiVersion": r.Version}}
+		if r.step.Version != "" {
+			expect = object{"stored": object{"apiVersion": r.step.Version}}
 		}
-		cases += t.caseOf(r, expect)
+		list.WriteString(t.caseOf(r, t.newName(&list, r), expect))
 	}
-	if cases == "" {
+	if !list.HasCases() {
 		return ""
 	}
-	return t.header() + cases
+	return t.header() + list.String()
 }
 
-// Text returns the final table as YAML, or "" if it has no case. first and second are the results
-// of two runs of the cases in Draft. server is the webhook of the second run, which must still be
-// running.
-func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, second []cases.Result) string {
-	var list casetext.List
+// Text returns the final table as YAML, or "" if it has no case. draft has the results of the cases in
+// Draft. server is another start of the webhook than that of the search, and must still be running.
+func (t *Table) Text(ctx context.Context, server *undertest.Webhook, draft []Case) string {
+	var list, names casetext.List
+	var written []*request
 	isDenied := map[string]bool{} // by the kinds that reach a webhook
-	for _, c := range t.finish(ctx, server, first, second) {
+	for i, r := range t.requests {
+		c, name := t.finish(ctx, server, r, draft[i].Result), t.newName(&names, r)
 		if c.remark != "" {
-			list.Comment("%s %s", c.name, c.remark)
-			t.Remarks = append(t.Remarks, c.name+" "+c.remark)
+			list.Comment("%s %s", name, c.remark)
+			t.Remarks = append(t.Remarks, name+" "+c.remark)
 		}
-		if c.expect == nil {
+		if c.expect == nil || (c.hasNoTrait && slices.ContainsFunc(written, r.actsLike)) {
 			continue
 		}
-		list.NewName(c.name)
-		list.WriteString(t.caseOf(c.request, c.expect))
-		if kind := fmt.Sprint(c.Subject()["kind"]); c.response.HasReached() && c.Version == "" {
-			isDenied[kind] = isDenied[kind] || (c.response.Denied() && !c.isForSample)
+		written = append(written, r)
+		list.WriteString(t.caseOf(r, name, c.expect))
+		if c.response.HasReached() && r.step.Version == "" {
+			isDenied[r.kind()] = isDenied[r.kind()] || (c.response.Denied() && !r.has(admits))
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(isDenied)) {
@@ -180,131 +115,58 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 				"denied; if the webhook must deny some, add these cases yourself")
 		}
 	}
-	for _, h := range server.Served() {
-		if !h.IsConversion && !server.Reached(h) {
-			t.Remarks = append(t.Remarks, "warning: no case reaches the webhook "+h.Title()+
-				"; check its rules, selectors and match conditions, or give a sample that it matches")
-		}
-	}
-	if !list.HasCases() {
+	t.Remarks = append(t.Remarks, unusedWebhooks(server)...)
+	if written == nil {
 		return ""
 	}
 	return string(casetext.Document(t.header() + list.String()).WithChecksums())
 }
 
-// finishedCase is a request with the results of its two runs.
+// unusedWebhooks returns a remark for each webhook that the cases have not reached, or not made act.
+func unusedWebhooks(server *undertest.Webhook) (remarks []string) {
+	for _, h := range server.Served() {
+		if !h.IsConversion && !server.Reached(h) {
+			remarks = append(remarks, "warning: no case reaches the webhook "+h.Title()+
+				"; check its rules, selectors and match conditions, or give a sample that it matches")
+		}
+		if gap := server.WhyIdle(h); gap.Reason != "" {
+			entry, _ := tree.Marshal([]object{{"key": reports.GapRule().ID + " " + gap.Key}}) // no error for a string
+			remarks = append(remarks, "warning: the webhook "+h.Title()+" did nothing for any request, so the check "+
+				"will report a gap. Remove the webhook if it is empty, add a case that makes it act, or accept the gap "+
+				"with this entry in a baseline:\n"+string(entry))
+		}
+	}
+	return remarks
+}
+
+// finishedCase is what the search and the draft have shown about a request.
 type finishedCase struct {
-	request
 	response response
 	// expect is nil if the case is left out. remark says why, or what the author should know.
 	expect any
 	remark string
+	// hasNoTrait means that the case can expect none of its traits, because their values vary or are secret.
+	hasNoTrait bool
 }
 
-// finish decides what each request should expect. Its arguments are those of Text.
-func (t *Table) finish(ctx context.Context, server *undertest.Webhook, first, second []cases.Result) []finishedCase {
-	all := make([]finishedCase, len(t.requests))
-	for i, r := range t.requests {
-		a, b := responseOf(first[i]), responseOf(second[i])
-		c := finishedCase{request: r, response: a}
-		switch {
-		case cmp.Or(a.problem, b.problem, r.problem) != "":
-			c.remark = "is left out: " + cmp.Or(a.problem, b.problem, r.problem)
-		case r.Verb == check.Delete && a.Denied() && a.Denial.IsBadRequest():
-			c.remark = "is left out, because the webhook probably cannot decode it (code 400): " + a.shownReason
-		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
-			c.remark = "is left out, because its outcome differed between two runs"
-		case a.Denied() && r.isForSample:
-			c.remark = "is a sample, but it is denied: " + cmp.Or(a.reason, a.shownReason)
-			c.expect = expectation(ctx, server, r, a, b)
-		default:
-			c.expect = expectation(ctx, server, r, a, b)
-		}
-		all[i] = c
-	}
-	return all
-}
-
-// response is the result of the last request of a case. The generated name of the case's namespace
-// is replaced with check.Namespace, so that two runs can be compared.
-type response struct {
-	check.Result
-	// reason is the message of a webhook's denial, and warning is one of its warnings. Each is
-	// empty if it contains the value of a Secret.
-	reason, warning string
-	// shownReason is the redacted message of a denial, for remarks.
-	shownReason string
-	// problem says why no case should expect the result, or is "".
-	problem string
-}
-
-func responseOf(c cases.Result) response {
-	shown := c.Redacted().Last()
-	a := response{Result: *c.Last(), shownReason: shown.Reason()}
-	if (!a.Denied() && a.Code/100 != 2) || c.Outcome == reports.Error {
-		a.problem = cmp.Or(c.Finding().Message, c.Reason)
-		return a
-	}
-	names := strings.NewReplacer(c.Namespace, check.Namespace)
-	for _, o := range []*object{&a.Sent, &a.Mutated, &a.Object} {
-		data, _ := json.Marshal(workloads.WithoutToken(*o)) // no error for decoded JSON
-		*o = nil
-		_ = utiljson.Unmarshal([]byte(names.Replace(string(data))), o)
-	}
-	for _, call := range a.Calls {
-		if call == a.Denial && call.Reason() == a.shownReason {
-			a.reason = names.Replace(call.TextForCases())
-		}
-		for _, warning := range call.Response.Warnings {
-			if slices.Contains(shown.Warnings, warning) {
-				a.warning = max(a.warning, names.Replace(warning)) // the calls are in any order
-			}
-		}
-	}
-	return a
-}
-
-// expectation returns the "expect" field of a case. It contains only what is equal in a and b, the
-// responses from two runs.
-func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b response) any {
+// finish decides what a request should expect. ofDraft is the result of its case in the draft.
+func (t *Table) finish(ctx context.Context, server *undertest.Webhook, r *request, ofDraft cases.Result) finishedCase {
+	a, b := responseOfCase(ofDraft), responseOf(r.result, t.Redactor(), "")
+	c := finishedCase{response: a}
 	switch {
-	case a.Denied() && a.reason == b.reason && a.reason != "" && !r.hasVaryingText:
-		return object{"denied": a.reason}
-	case a.Denied() && a.Code >= http.StatusInternalServerError:
-		return object{"error": object{"code": a.Code}}
-	case a.Denied():
-		return "denied"
-	case !a.HasReached() && r.Version == "":
-		return "skipped"
+	case cmp.Or(a.problem, r.problem) != "":
+		c.remark = "is left out: " + cmp.Or(a.problem, r.problem)
+	case r.verb == check.Delete && !r.IsEdited() && a.Denied() && a.Denial.IsBadRequest():
+		c.remark = "is left out, because the webhook probably cannot decode it (code 400): " + a.shownReason
+	case a.Denied() && b.Denied() && r.has(admits):
+		c.remark = "is a sample, but it is denied: " + cmp.Or(a.reason, a.shownReason)
+		c.expect = expectation(ctx, server, r, a, b)
+	case a.Denied() != b.Denied(), a.Denied() != r.has(denies), a.HasReached() != b.HasReached():
+		c.remark = "is left out, because its outcome differed between two runs"
+	default:
+		c.expect = expectation(ctx, server, r, a, b)
+		needsNoValue := func(t trait) bool { return !slices.Contains([]class{changes, keeps, warns}, t.class) }
+		c.hasNoTrait = c.expect == "allowed" && !r.isNeighbor && !slices.ContainsFunc(r.traits, needsNoValue)
 	}
-	isStable := func(path edit.Path, value any) bool {
-		if slices.ContainsFunc(r.varying, func(c edit.Change) bool { return path.HasPrefix(c.Path) }) {
-			return false
-		}
-		if pointer := path.Pointer(); server.Redactor().OwnText(pointer) != pointer { // a value is used as a key
-			return false
-		}
-		shown := server.Redactor().Field(a.Object, path, value)
-		return reflect.DeepEqual([]any{shown, path.Get(a.Object), path.Get(b.Object)}, []any{value, value, value})
-	}
-	if r.Version != "" { // controllers write the metadata and the status
-		converted := edit.Without(edit.Without(a.Object, "metadata"), "status")
-		pins := func(path edit.Path, _ bool) bool { return isStable(path, path.Get(converted)) }
-		return object{"stored": casetext.Changes(nil, converted, pins)}
-	}
-	expect := object{}
-	pins := func(path edit.Path, isAdded bool) bool {
-		inDefault := edit.Without(a.Mutated, "metadata", "namespace")
-		return isStable(path, path.Get(a.Mutated)) && !(isAdded && casetext.IsDefault(ctx, server, inDefault, path))
-	}
-	if fields := casetext.Changes(a.Sent, a.Mutated, pins); len(fields) > 0 && compare.IsSubset(fields, b.Object) {
-		expect["object"] = fields
-	}
-	if a.warning == b.warning && a.warning != "" {
-		expect["warned"] = a.warning
-	}
-	if len(expect) == 0 {
-		return "allowed"
-	}
-	return expect
+	return c
 }

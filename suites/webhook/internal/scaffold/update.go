@@ -3,11 +3,15 @@ package scaffold
 import (
 	"context"
 	"path"
+	"reflect"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/cases"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -16,46 +20,122 @@ import (
 
 // This file brings a table up to date that an earlier search has written.
 
+// Case is a case that has run.
+type Case struct {
+	cases.Result
+	Loaded *format.LoadedCase
+}
+
 // Run has the results of one run of the cases.
 type Run struct {
 	// Draft are those of [Table.Draft], Existing those of the table to update, and Others those of the
 	// author's other tables.
-	Draft, Existing, Others []cases.Result
+	Draft, Existing, Others []Case
 }
 
 // Update returns an existing table with the current messages in its generated cases, and with cases
-// for the denials that no case has. Remarks name each change. server is as for [Table.Text].
+// for the traits that no case has. Remarks name each change. server is that of run, as for [Table.Text].
+// earlier has the results of the existing cases with another start of the webhook.
 func (t *Table) Update(
-	ctx context.Context, server *undertest.Webhook, existing casetext.Document, first, second Run,
+	ctx context.Context, server *undertest.Webhook, existing casetext.Document, earlier []Case, run Run,
 ) (casetext.Document, error) {
-	generated := t.finish(ctx, server, first.Draft, second.Draft)
-	updated := t.renewMessages(existing, first.Existing, second.Existing)
-	known := sets.New[string]()
-	for _, c := range slices.Concat(first.Existing, first.Others) {
-		for _, r := range c.Requests {
-			if r.Denied() {
-				known.Insert(denialKey(r))
-			}
-		}
+	updated := t.renewMessages(existing, earlier, run.Existing)
+	var list casetext.List
+	for _, e := range updated.Entries() {
+		list.Reserve(e.Name)
 	}
-	added := t.newDenials(updated, generated, known)
-	if added == "" {
-		t.Remarks = append(t.Remarks, "found no new denial; if you have added one, write its case yourself")
+	known, added := slices.Concat(run.Existing, run.Others), sets.New[*request]()
+	for i, r := range t.requests {
+		r.traits = slices.DeleteFunc(r.traits, func(t trait) bool {
+			return slices.ContainsFunc(known, func(c Case) bool { return r.hasCaseIn(c, t) })
+		})
+		if len(r.traits) == 0 && !added.Has(r) {
+			continue
+		}
+		c := t.finish(ctx, server, r, run.Draft[i].Result)
+		if c.hasNoTrait {
+			continue
+		}
+		name := t.newName(&list, r)
+		if c.expect == nil {
+			t.Remarks = append(t.Remarks, name+" "+c.remark)
+			continue
+		}
+		list.WriteString(t.caseOf(r, name, c.expect))
+		added.Insert(r.neighbor)
+		t.Remarks = append(t.Remarks, strings.TrimSuffix("added "+name+": "+c.response.deniedFor(), ": "))
+	}
+	if list.Len() == 0 {
+		t.Remarks = append(t.Remarks, "found nothing new; if you have added a rule or a default, write its case yourself")
 		return updated, nil
 	}
 	const head = "cases:\n"
-	return updated.WithCases(string(casetext.Document(head + added).WithChecksums()[len(head):]))
+	return updated.WithCases(string(casetext.Document(head + list.String()).WithChecksums()[len(head):]))
+}
+
+// deniedFor returns the redacted message of a denial, or "".
+func (a response) deniedFor() string {
+	if !a.Denied() {
+		return ""
+	}
+	return a.shownReason
+}
+
+// hasCaseIn reports whether another case checks a trait of the request. That case need not pass: the
+// author must then decide which of them is right.
+func (r *request) hasCaseIn(c Case, t trait) bool {
+	steps := c.Loaded.KnownSteps()
+	switch {
+	case t.class == admits:
+		return slices.ContainsFunc(steps, r.isCreatedBy)
+	case !slices.ContainsFunc(steps, t.isExpectedBy):
+		return false
+	}
+	return slices.ContainsFunc(c.Requests, func(result *check.Result) bool {
+		shown := slices.Concat(traitsOf(result, r.base), permissionsOf(result))
+		return slices.ContainsFunc(shown, t.isLike) && (t.class != denies || r.isAtSameLimit(result))
+	})
+}
+
+// isCreatedBy reports whether a step creates the sample of the request, and reads it in the same version.
+func (r *request) isCreatedBy(step format.Step) bool {
+	stored, _ := step.Expect.Stored.(object)
+	return step.Create["kind"] == r.kind() && edit.NameOf(step.Create) == edit.NameOf(r.Sample.Object) &&
+		(r.step.Version == "" || stored["apiVersion"] == r.step.Version)
+}
+
+// isExpectedBy reports whether a step would fail without a trait that its response has.
+func (t trait) isExpectedBy(step format.Step) bool {
+	switch t.class {
+	case changes, keeps:
+		return slices.ContainsFunc(edit.Leaves(step.Expect.Object), func(path edit.Path) bool {
+			return overlaps(t.field.Field())(path.Field())
+		})
+	case skips:
+		return step.Expect.Skipped != nil
+	case warns:
+		return step.Expect.Warned != ""
+	default:
+		return true
+	}
+}
+
+// isAtSameLimit reports whether another denial has the value of the request, if that is the end of a range.
+func (r *request) isAtSameLimit(other *check.Result) bool {
+	_, denied := other.Denial.Objects()
+	field := r.boundary.field
+	return r.boundary.direction == 0 || reflect.DeepEqual(field.Get(denied), field.Get(r.Object()))
 }
 
 // renewMessages replaces the message of each generated case that fails with another one in both runs.
-func (t *Table) renewMessages(table casetext.Document, first, second []cases.Result) casetext.Document {
+func (t *Table) renewMessages(table casetext.Document, first, second []Case) casetext.Document {
 	for _, e := range table.Entries() {
-		i := slices.IndexFunc(first, func(c cases.Result) bool { return path.Base(c.ID) == e.Name })
+		i := slices.IndexFunc(first, func(c Case) bool { return path.Base(c.ID) == e.Name })
 		if i < 0 || first[i].Outcome != reports.Fail || !table.IsGenerated(e) {
 			continue
 		}
-		message := messageOf(responseOf(first[i]), e.MessageField)
-		if message == "" || message == e.Message || message != messageOf(responseOf(second[i]), e.MessageField) {
+		message := messageFor(responseOfCase(first[i].Result), e)
+		if message == "" || message == e.Message || message != messageFor(responseOfCase(second[i].Result), e) {
 			continue
 		}
 		if updated, isReplaced := table.WithMessage(e, message); isReplaced {
@@ -66,41 +146,15 @@ func (t *Table) renewMessages(table casetext.Document, first, second []cases.Res
 	return table
 }
 
-// messageOf returns what a case must write into a field of expect for a response, or "".
-func messageOf(r response, field string) string {
-	inTable := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}}.Text
+// messageFor returns the message that a case must expect for a response, or "". Of several warnings, that
+// is the one that has the most words of the old message.
+func messageFor(r response, e casetext.Entry) string {
 	switch {
-	case field == "denied" && r.Denied():
-		return inTable(r.reason)
-	case field == "warned" && r.Allowed():
-		return inTable(r.warning)
+	case e.MessageField == "denied" && r.Denied():
+		return casetext.Text(r.reason)
+	case e.MessageField == "warned" && r.Allowed() && len(r.warnings) > 0:
+		shared := func(t trait) int { return len(t.words.Intersection(wordsIn(e.Message))) }
+		return casetext.Text(slices.MaxFunc(r.warnings, func(a, b trait) int { return shared(a) - shared(b) }).text)
 	}
 	return ""
-}
-
-// newDenials returns the text of the generated cases whose denials are not known, each with the most
-// similar allowed request. known has results of denialKey.
-func (t *Table) newDenials(table casetext.Document, generated []finishedCase, known sets.Set[string]) string {
-	var list casetext.List
-	for _, e := range table.Entries() {
-		list.Reserve(e.Name)
-	}
-	add := func(c finishedCase, why string) {
-		c.name = list.NewName(c.name)
-		list.WriteString(t.caseOf(c.request, c.expect))
-		t.Remarks = append(t.Remarks, "added "+c.name+why)
-	}
-	for i, c := range generated {
-		switch {
-		case !c.isDenied, c.response.Denied() && known.Has(denialKey(&c.response.Result)):
-		case c.expect == nil:
-			t.Remarks = append(t.Remarks, c.name+" "+c.remark)
-		case c.response.Denied():
-			add(c, ", which is denied: "+c.response.shownReason)
-			if next := i + 1; next < len(generated) && generated[next].isNeighbor && generated[next].expect != nil {
-				add(generated[next], ", the most similar request that is allowed")
-			}
-		}
-	}
-	return list.String()
 }

@@ -57,7 +57,7 @@ func (w *Webhook) whyUnsent(s *check.Sample) reports.Gap {
 		Key:    s.Item().String() + " " + filepath.ToSlash(s.Position.File),
 		Reason: "no request for the sample reaches a webhook", Detail: s.String(),
 		Fix: "Correct the sample or the webhook configuration. If the namespace needs labels, add the Namespace " +
-			"to the samples. If the webhook gets only other operations, add a case, or leave out --inputs 0.",
+			"to the samples. If the webhook gets only other requests, add a case.",
 	}
 	for _, h := range w.Served() {
 		if skip := w.Counts.NearestSkip(h, s.Object); skip != "" {

@@ -1,0 +1,261 @@
+package scaffold
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file turns the findings of a search into the requests of a table.
+
+// request is a request that becomes a case.
+type request struct {
+	example
+	// step is that of the example, with only the setup that it needs.
+	step check.Step
+	// traits are those for which the table has the case.
+	traits []trait
+	// boundary is that of the first trait. neighbor is its request without the trait, if that is allowed
+	// and needs a case.
+	boundary boundary
+	neighbor *request
+	// isNeighbor means that the request is the neighbor of another one, and has no traits.
+	isNeighbor bool
+	// result is that of the request in the search, and shown has all its traits. base is the creation of
+	// its sample.
+	result, base *check.Result
+	shown        []trait
+	variance
+}
+
+func (r *request) has(c class) bool {
+	return slices.ContainsFunc(r.traits, func(t trait) bool { return t.class == c })
+}
+
+// actsLike reports whether another request makes the webhook of the first trait act too.
+func (r *request) actsLike(other *request) bool {
+	return slices.ContainsFunc(other.result.Calls, func(c *check.Call) bool {
+		return c.Webhook.Title() == r.traits[0].webhook && len(c.Changes())+len(c.Response.Warnings) > 0
+	})
+}
+
+// requests returns a request for each distinct trait, each followed by its neighbor.
+func (s *searcher) requests() []*request {
+	updates := s.permittedUpdates() // first, because it can find denials
+	best := inSetupOrder(distinct(s.findings))
+	var all []*request
+	for _, f := range slices.Concat(best, s.deniedUpdates(best)) {
+		if f.class <= warns {
+			all = s.withRequestsFor(all, f)
+		}
+	}
+	for _, r := range updates {
+		all = s.with(all, r)
+	}
+	for _, r := range s.sampleRequests(all) {
+		all = s.with(all, r)
+	}
+	for _, f := range best { // each webhook must get a case, and act in one
+		isShown := func(t trait) bool {
+			return t.key == f.key || (f.class == rewrites && t.acts() && t.webhook == f.webhook)
+		}
+		if f.class > warns && !slices.ContainsFunc(all, func(r *request) bool { return slices.ContainsFunc(r.shown, isShown) }) {
+			all = s.withRequestsFor(all, f)
+		}
+	}
+	return s.inTableOrder(all)
+}
+
+// deniedUpdates returns one update for each validator that denies it as it would deny a creation. Without
+// such a case, nothing would show that updates are validated.
+func (s *searcher) deniedUpdates(best []finding) (found []finding) {
+	done := sets.New[key]()
+	for _, f := range best {
+		isCreation := f.class == denies && f.verb == check.Create
+		update := example{Input: f.Input, verb: check.Patch}
+		if !isCreation || done.Has(f.key) || !s.isMatched(update) {
+			continue
+		}
+		if r := s.send(update); r.Denied() {
+			done.Insert(f.key)
+			found = append(found, finding{trait: denialOf(r.Denial, s.bases[f.Sample].Result), example: update, isRepeated: true})
+		}
+	}
+	return found
+}
+
+// withRequestsFor adds the requests for a finding.
+func (s *searcher) withRequestsFor(all []*request, f finding) []*request {
+	for _, b := range s.boundariesOf(f) {
+		r := &request{example: b.with, traits: []trait{f.trait}, boundary: b}
+		if repaired, has := s.repaired[f.id()]; has && !b.without.IsEdited() {
+			b.without = repaired
+		}
+		if f.class == denies && b.without.IsEdited() {
+			r.neighbor = &request{example: b.without, boundary: b, isNeighbor: true}
+		}
+		all = s.with(all, r)
+	}
+	return all
+}
+
+// with adds a request and its neighbor. If the table has that request, its case gets the traits.
+func (s *searcher) with(all []*request, added *request) []*request {
+	added.step = added.example.step()
+	for _, r := range all {
+		hasRoom := !(r.has(warns) && added.has(warns)) // a case expects one warning
+		if reflect.DeepEqual(r.step, added.step) && hasRoom {
+			r.traits = append(r.traits, added.traits...)
+			return all
+		}
+	}
+	s.complete(added)
+	if n := added.neighbor; n != nil {
+		s.complete(n)
+		if !n.result.Allowed() {
+			added.neighbor = nil
+		}
+	}
+	return append(all, added)
+}
+
+// complete sends a request, and sets the fields that follow from its example.
+func (s *searcher) complete(r *request) {
+	r.step, r.result, r.base = r.example.step(), s.send(r.example), s.bases[r.Sample].Result
+	r.shown = s.traitsOf(r.example, r.result)
+	if slices.ContainsFunc(r.traits, trait.acts) { // its case has a message or a value
+		r.variance = s.varianceOf(r.result)
+	}
+}
+
+// sampleRequests returns requests that read each sample in its other versions, and that create some
+// samples of the author: the denied ones, those that other requests vary, and at least one of each kind.
+// The check creates all samples anyway.
+func (s *searcher) sampleRequests(others []*request) (all []*request) {
+	kinds := sets.New[string]()
+	for _, r := range others {
+		if isWritten(r.Sample) {
+			kinds.Insert(r.kind())
+		}
+	}
+	add := func(e example) {
+		subject := fmt.Sprint(e.kind(), " ", edit.NameOf(e.Sample.Object), " ", e.other.Version)
+		all = append(all, &request{example: e, traits: []trait{{key: key{class: admits, subject: subject}}}})
+	}
+	for _, sample := range s.samples {
+		e, resource := example{Input: check.Input{Sample: sample}}, s.webhook.ResourceOf(sample.Object)
+		isAllowed := s.bases[sample].Allowed()
+		isVaried := slices.ContainsFunc(others, func(r *request) bool {
+			return r.Sample == sample || r.Sample == s.small[sample]
+		})
+		isNeeded := (isVaried || !kinds.Has(e.kind())) && s.webhook.Matches(resource, "", "CREATE")
+		if isWritten(sample) && (isNeeded || !isAllowed) {
+			kinds.Insert(e.kind())
+			add(e)
+		}
+		for _, version := range resource.Versions() {
+			e.other = check.Creation(sample.Object)
+			e.other.Version = resource.Group + "/" + version
+			if isAllowed && resource.HasConversionWebhook() {
+				add(e)
+			}
+		}
+	}
+	for _, kind := range s.webhook.Samples().Unmatched() { // their cases expect that no webhook gets them
+		if sample := kind[0].Sample; s.webhook.OtherWebhookFor(s.webhook.ResourceOf(sample.Object)) == nil {
+			s.bases[sample] = base{Result: &check.Result{}}
+			add(example{Input: check.Input{Sample: sample}})
+		}
+	}
+	return all
+}
+
+// inTableOrder sorts requests by their kinds, operations, classes and fields, and puts each neighbor after
+// its request, unless the table has it.
+func (s *searcher) inTableOrder(all []*request) (sorted []*request) {
+	classOf := func(r *request) class {
+		return slices.MinFunc(r.traits, func(a, b trait) int { return cmp.Compare(a.class, b.class) }).class
+	}
+	slices.SortStableFunc(all, func(a, b *request) int {
+		return cmp.Or(cmp.Compare(a.kind(), b.kind()), cmp.Compare(a.step.Verb, b.step.Verb),
+			cmp.Compare(classOf(a), classOf(b)), cmp.Compare(strings.TrimPrefix(a.Edits.Paths(), "-"), strings.TrimPrefix(b.Edits.Paths(), "-")),
+			cmp.Compare(a.boundary.direction, b.boundary.direction))
+	})
+	for _, r := range all {
+		sorted = append(sorted, r)
+		isNeighbor := func(other *request) bool { return reflect.DeepEqual(other.step, r.neighbor.step) }
+		if r.neighbor != nil && !slices.ContainsFunc(slices.Concat(all, sorted), isNeighbor) {
+			sorted = append(sorted, r.neighbor)
+		}
+	}
+	return sorted
+}
+
+// maxCases is the largest number of cases for a kind. People must read each of them.
+const maxCases = 100
+
+// shortened returns the requests within that limit, and remarks about the others.
+func shortened(all []*request) (kept []*request, remarks []string) {
+	cases, omitted := map[string]int{}, map[string]int{}
+	for _, r := range all {
+		if cases[r.kind()] == maxCases {
+			omitted[r.kind()]++
+		} else {
+			kept = append(kept, r)
+			cases[r.kind()]++
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(omitted)) {
+		remarks = append(remarks, fmt.Sprintf("left out %s for %s, to keep the table short",
+			reports.Count(omitted[kind], "case"), kind))
+	}
+	return kept, remarks
+}
+
+// trimSetups removes the objects from the setup of each request on which its result does not depend.
+func (s *searcher) trimSetups(all []*request) {
+	s.leaveOut(all, func(object) bool { return true })
+	var objects []object
+	for _, r := range all {
+		for _, o := range r.step.Setup {
+			if len(r.step.Setup) > 1 && !slices.ContainsFunc(objects, edit.IsSameAs(o)) {
+				objects = append(objects, o)
+			}
+		}
+	}
+	for _, o := range slices.Backward(objects) { // a later one may need an earlier one
+		s.leaveOut(all, edit.IsSameAs(o))
+	}
+}
+
+// leaveOut removes some objects from the setup of each request that has the same traits without them.
+func (s *searcher) leaveOut(all []*request, isLeftOut func(object) bool) {
+	without := func(r *request) check.Step {
+		step := r.step
+		step.Setup = slices.DeleteFunc(slices.Clone(step.Setup), isLeftOut)
+		return step
+	}
+	for _, r := range check.BySetup(all, without) { // the caches need time for each other setup
+		step := without(r)
+		if len(step.Setup) == len(r.step.Setup) {
+			continue
+		}
+		s.webhook.Sender.Prepare(s.ctx, check.Step{Setup: step.Setup, Namespaces: step.Namespaces})
+		result := s.sendStep(r.example, step)
+		isSame := func(a, b trait) bool {
+			return a.isLike(b) && (a.class != changes || a.words.Equal(b.words) || r.varies(a.field))
+		}
+		if (result.Allowed() || result.Denied()) && slices.EqualFunc(s.traitsOf(r.example, result), r.shown, isSame) {
+			r.step = step
+		}
+	}
+}
