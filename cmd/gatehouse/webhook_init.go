@@ -19,17 +19,17 @@ func webhookInitCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "init [-- PROGRAM [ARGUMENT...]]",
 		Short: "Generate gatehouse.yaml and a first table of test cases",
-		Long: `Starts the webhook as gatehouse webhook does, and writes a table of what it does now: a case for each sample, with
-the fields that the webhook sets, and the smallest request for each distinct denial, together with the most similar
-allowed request. The cases expect only results that were the same in two runs, and contain no values of Secrets.
+		Long: `Starts the webhook as gatehouse webhook does, and writes a table of what it does now. The table has a case for each
+default and each distinct denial or warning, for both ends of each limit, and for the fields that an update can and
+cannot change. The cases expect only results that were the same in two runs, and contain no credentials.
 
 The command also writes the paths and the program to gatehouse.yaml. In place of a credential in the program's
 arguments, it writes ${env:NAME}, and tells you which environment variable to set. It knows a credential by the
 name of its flag or by its look. It replaces no file.
 
-With --update, it updates that table instead: it renews the messages in the generated cases, and adds cases for
-new denials. It keeps each comment, and each case that you have written or changed. It names each change, and each
-case that still fails; the exit status is then 1.`,
+With --update, it updates that table instead: it renews the messages in the generated cases, and adds cases for new
+rules and defaults. It keeps each comment, and each case that you have written or changed. It names each change, and
+each case that still fails; the exit status is then 1.`,
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager --leader-elect=false
   gatehouse webhook
   gatehouse webhook init --update`,
@@ -49,7 +49,7 @@ case that still fails; the exit status is then 1.`,
 	confined.addFlags(command)
 	addWebhookFlags(command, &o)
 	o.Tests = []string{"test/admission"}
-	command.Flags().BoolVar(&updates, "update", false, "update the messages and the denials in the existing table")
+	command.Flags().BoolVar(&updates, "update", false, "renew the messages in the existing table, and add new cases")
 	command.Flags().Lookup("config").Usage = "the configuration `FILE` to write; if it exists, it is read"
 	command.Flags().Lookup("tests").Usage = "the `DIR` for the table; default: test/admission"
 	return command
