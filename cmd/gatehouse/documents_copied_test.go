@@ -105,7 +105,7 @@ func walks() []pageWalk {
 			{block: "name: source-is-immutable", file: "test/admission/cases.yaml"},
 			{block: "--out out", want: "passed: "},
 			{block: "--write-baseline", want: "passed: "},
-			{block: "--inputs 0 --baseline", want: "passed: "},
+			{block: "--inputs 0 --strict", want: "passed: "},
 			{command: `cp -R "$COPIED"/v1.4 test/admission`},
 			{block: "raw: v1.4/nightly.yaml", file: "test/admission/upgrade.yaml"},
 			{block: "init --update"}, // it fails if a case in the directory fails

@@ -1,13 +1,13 @@
 package webhook_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -148,7 +148,7 @@ func TestInitExpectsNoBug(t *testing.T) {
 	o.Tests = []string{beside(o, "tables")}
 	lines, err := webhook.Init(t.Context(), o)
 	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
-	if err != nil || bytes.Contains(table, []byte("denied:")) || bytes.Contains(table, []byte(": denied")) || bytes.Contains(table, []byte("error")) {
+	if err != nil || regexp.MustCompile("expect: .*(denied|error)").Match(table) {
 		t.Errorf("got the error %v and the table\n%s", err, table)
 	}
 	for _, want := range []string{"probably cannot decode it", "the webhook panics: no shape"} {

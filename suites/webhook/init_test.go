@@ -82,7 +82,8 @@ func (b backupRules) review(r request) admission.Response {
 	}
 	copies, _ := spec["copies"].(float64)
 	days, _ := spec["days"].(float64)
-	deny(int(copies) < b.minCopies || int(copies) > b.maxCopies, "%s has %v copies, which is out of range", r.Name, copies)
+	isInRange := b.minCopies <= int(copies) && int(copies) <= b.maxCopies
+	deny(!isInRange, "%s has %v copies, which is out of range", r.Name, copies)
 	deny(int(days) > b.maxDays, "days: %v is too long", days)
 	deny(spec["source"] == nil, "source is missing")
 	deny(spec["mode"] == "partial" && spec["filter"] == nil, "mode partial needs a filter")
@@ -100,7 +101,8 @@ func backupProject(t *testing.T, rules backupRules) webhook.Options {
 	const backup = "{apiVersion: example.com/v1, kind: Backup, metadata: {name: %s}, spec: {copies: %d, source: db, target: s3}}"
 	o := project{
 		webhook: mutating("CREATE, UPDATE", "example.com/v1", "backups"), more: backups, review: rules.review,
-		samples: documents(fmt.Sprintf(backup, "nightly", rules.minCopies+2), fmt.Sprintf(backup, "weekly", rules.minCopies+1),
+		samples: documents(fmt.Sprintf(backup, "nightly", rules.minCopies+2),
+			fmt.Sprintf(backup, "weekly", rules.minCopies+1),
 			"{apiVersion: v1, kind: Secret, metadata: {name: unused}}"),
 	}.options(t)
 	o.Tests = []string{beside(o, "tables")}
@@ -131,8 +133,10 @@ func TestTableCatchesEachChangeOfTheWebhook(t *testing.T) {
 	wantPassed(t, o)
 	o.Focus = "webhook/"
 	for name, change := range map[string]func(*backupRules){
-		"a lower minimum": func(b *backupRules) { b.minCopies-- }, "a higher minimum": func(b *backupRules) { b.minCopies++ },
-		"a lower maximum": func(b *backupRules) { b.maxCopies-- }, "a higher maximum": func(b *backupRules) { b.maxCopies++ },
+		"a lower minimum":                func(b *backupRules) { b.minCopies-- },
+		"a higher minimum":               func(b *backupRules) { b.minCopies++ },
+		"a lower maximum":                func(b *backupRules) { b.maxCopies-- },
+		"a higher maximum":               func(b *backupRules) { b.maxCopies++ },
 		"the maximum of an absent field": func(b *backupRules) { b.maxDays++ },
 		"a rule about two fields":        func(b *backupRules) { b.allowsNote = true },
 		"another default":                func(b *backupRules) { b.defaults = map[string]any{"target": "tape", "mode": "full"} },
@@ -150,7 +154,7 @@ func TestTableCatchesEachChangeOfTheWebhook(t *testing.T) {
 	}
 }
 
-func TestUpdateAddsADefault(t *testing.T) {
+func TestUpdateAddsADefaultAndAnImmutableField(t *testing.T) {
 	parallelAndSlow(t)
 	rules := backupRules{minCopies: 1, maxCopies: 9, maxDays: 9, defaults: map[string]any{"target": "disk"}}
 	o := backupProject(t, rules)
@@ -161,7 +165,7 @@ func TestUpdateAddsADefault(t *testing.T) {
 	before := contentOf(filepath.Join(o.Tests[0], "webhook.yaml"))
 
 	// Each start finds one more case in another table, and no draft that a later check could run.
-	rules.defaults["mode"] = "full"
+	rules.defaults["mode"], rules.immutable = "full", []string{"source"}
 	own, serve := "cases:\n", project{review: rules.review}.serve
 	o.Handler = func(ctx context.Context, config *rest.Config) (http.Handler, error) {
 		own += fmt.Sprintf("- {name: own-%d, create: ../blue.yaml#weekly}\n", len(own))
@@ -174,10 +178,12 @@ func TestUpdateAddsADefault(t *testing.T) {
 	update, err := webhook.UpdateTable(t.Context(), o)
 	checktest.NoError(t, err)
 	added, isKept := strings.CutPrefix(contentOf(filepath.Join(o.Tests[0], "webhook.yaml")), before)
-	if !isKept || update.Failed > 0 {
+	if !isKept || update.Failed != 1 {
 		t.Errorf("got %+v, and the table\n%s", update, added)
 	}
-	wantMatches(t, added, map[string]int{"name: backup-mode-defaulted": 1, "mode: full": 1, "disk|copies": 0})
+	wantMatches(t, added, map[string]int{
+		"name: backup-mode-defaulted": 1, "name: backup-update-of-source-denied": 1, "disk|copies-": 0,
+	})
 }
 
 // TestShortRunNeedsNoFurtherEntry has webhooks that act only for a variation or for another operation,

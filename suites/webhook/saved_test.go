@@ -32,7 +32,8 @@ func savedCase(t *testing.T, o webhook.Options) string {
 func TestSavedCaseFailsUntilTheFix(t *testing.T) {
 	var isFixed atomic.Bool
 	crashes := project{
-		samples: configMap("sky", "shape: round, size: s, password: Correct-h0rse"), focus: "contract.answers", inputs: 20,
+		samples: configMap("sky", "shape: round, size: s, password: Correct-h0rse"),
+		focus:   "contract.answers", inputs: 20,
 		bug: func(c corev1.ConfigMap) {
 			panicIf(c.Data["password"] == "Correct-h0rse" && c.Data["shape"] == "" && !isFixed.Load(), "no shape")
 		},

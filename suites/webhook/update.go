@@ -181,7 +181,7 @@ func whyKept(c scaffold.Case, file string, table casetext.Document) string {
 	said := c.Redacted().Last().Reason()
 	switch {
 	case !c.HasOtherMessage():
-		return head + " has another outcome than it expects: " + cmp.Or(c.Finding().Message, c.Reason)
+		return head + " does not get the outcome that it expects: " + cmp.Or(c.Finding().Message, c.Reason)
 	case slices.ContainsFunc(table.Entries(), isGenerated):
 		return head + " keeps its message, because the new one varies or has a secret value: " + said
 	}

@@ -82,8 +82,8 @@ func TestUpdateTable(t *testing.T) {
 	}
 	update(messages, 3, map[string]int{
 		"^FAIL .* not as init wrote it; .*add a fruit to .*redacted": 1, "madeUp": 0,
-		"^FAIL .*webhook.yaml:.* another outcome": 1,
-		"^FAIL own .*own.yaml:1":                  1, "^found nothing new": 1, "^did not change ": 1,
+		"^FAIL .*webhook.yaml:.* not get the outcome": 1,
+		"^FAIL own .*own.yaml:1":                      1, "^found nothing new": 1, "^did not change ": 1,
 	})
 
 	o.Handler = func(context.Context, *rest.Config) (http.Handler, error) { return nil, errors.New("no start") }

@@ -41,7 +41,7 @@ func TestShortForms(t *testing.T) {
 			`p/t.yaml:3:3 p/t/i [{"create":` + good + `,"expect":{"invalid":""}}]`,
 			`p/t.yaml:4:3 p/t/d [{"create":` + good + `,"expect":{"denied":"bad"}}]`,
 		}},
-		{"a path from the top, and raw with merge", "cases:\n- {name: a, raw: //p/good.yaml, merge: {data: null}}\n", []string{
+		{"raw from the top", "cases:\n- {name: a, raw: //p/good.yaml, merge: {data: null}}\n", []string{
 			`p/t.yaml:2:3 p/t/a [{"raw":{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"good"}},"expect":{}}]`,
 		}},
 		{"one of several objects", "cases:\n- {create: several.yaml#bad}\n", []string{

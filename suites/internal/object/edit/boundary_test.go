@@ -36,8 +36,8 @@ func TestApproachFindsEachLimit(t *testing.T) {
 				}
 				return Inside
 			})
-			if got, want := fmt.Sprint(test.size(inside["a"]), test.size(outside["a"])), fmt.Sprint(limit, limit+1); got != want {
-				t.Errorf("%v: got %v and %v, want the sizes %s", test.start, inside, outside, want)
+			if test.size(inside["a"]) != limit || test.size(outside["a"]) != limit+1 {
+				t.Errorf("%v: got %v and %v for the limit %d", test.start, inside, outside, limit)
 			}
 		}
 	}

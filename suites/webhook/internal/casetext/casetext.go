@@ -56,8 +56,8 @@ type Request struct {
 
 // The reasons for which a request has no case.
 var (
-	errCredential = errors.New("it would copy a Secret or a credential")
-	errNoName     = errors.New("its object has metadata.generateName")
+	errCredential = errors.New("the case would copy a Secret or a credential")
+	errNoName     = errors.New("the object has metadata.generateName")
 )
 
 // Case returns the YAML of a case, as an item of a list.
@@ -66,7 +66,7 @@ func (w Writer) Case(r Request) (string, error) {
 		return "", errNoName
 	}
 	c := &caseWriter{Writer: w, Request: r, namespace: check.Namespace}
-	if name := edit.NamespaceOf(r.Subject()); strings.HasPrefix(name, check.Namespace) {
+	if name := namespaceOf(r.Subject()); strings.HasPrefix(name, check.Namespace) {
 		c.namespace = name
 	}
 	fields := slices.Concat([]field{{"name", r.Name}}, c.namespaceField(), c.setupField())
@@ -126,7 +126,7 @@ func (c *caseWriter) namespaceNamed(name string) object {
 
 // namespaceField returns the settings for the namespace of the request, unless the table has them.
 func (c *caseWriter) namespaceField() []field {
-	settings := settingsOf(c.namespaceNamed(cmp.Or(edit.NamespaceOf(c.Subject()), c.namespace)))
+	settings := settingsOf(c.namespaceNamed(cmp.Or(namespaceOf(c.Subject()), c.namespace)))
 	if len(settings) == 0 || reflect.DeepEqual(settings, settingsOf(c.TableNamespace)) {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (c *caseWriter) setupField() []field {
 // objects names. The runner of tables creates the plain ones.
 func (c *caseWriter) otherNamespaces() (namespaces []object) {
 	objects := append([]object{c.Old, c.Body}, c.Setup...)
-	known := sets.New("", c.namespace, edit.NamespaceOf(c.Subject()))
+	known := sets.New("", c.namespace, namespaceOf(c.Subject()))
 	for _, o := range objects {
 		if o["kind"] == "Namespace" {
 			known.Insert(edit.NameOf(o))

@@ -31,13 +31,9 @@ func (w Writer) AcceptingCase(f check.Finding) string {
 	return text
 }
 
-// RegressionCases returns cases that should fail for the bug of a finding, and pass after its fix. The
-// best is the first. There is none for a request that needs a simulated webhook, for example.
-func (w Writer) RegressionCases(f check.Finding) (texts []string) {
-	forms := []check.Finding{f}
-	if f.Unshrunk != nil && w.HasFile(f.Unshrunk.Input.Sample.Object) { // it needs the shorter merge
-		forms = []check.Finding{*f.Unshrunk, f}
-	}
+// RegressionCases returns cases that should fail for the bug of some findings, and pass after its fix.
+// The shortest is the first. There is none for a request that needs a simulated webhook, for example.
+func (w Writer) RegressionCases(forms []check.Finding) (texts []string) {
 	for _, form := range forms {
 		if expect := w.expectationOf(form); expect != nil {
 			if text, err := w.Case(w.regression(form, expect)); err == nil {
@@ -45,7 +41,8 @@ func (w Writer) RegressionCases(f check.Finding) (texts []string) {
 			}
 		}
 	}
-	return texts
+	slices.SortStableFunc(texts, func(a, b string) int { return len(a) - len(b) })
+	return slices.Compact(texts)
 }
 
 // expectationOf returns the field expect of a case that shows the bug of a finding, or nil.

@@ -62,7 +62,7 @@ func (c *caseWriter) deleteCollection() []field {
 	all := format.Collection{APIVersion: fmt.Sprint(c.Old["apiVersion"]), Kind: fmt.Sprint(c.Old["kind"])}
 	all.FieldSelector = "metadata.name=" + edit.NameOf(c.Old)
 	fields := []field{{"deletecollection", all}}
-	if namespace := edit.NamespaceOf(c.local(c.Old)); namespace != "" {
+	if namespace := namespaceOf(c.local(c.Old)); namespace != "" {
 		fields = append(fields, field{"namespace", namespace})
 	}
 	return fields
@@ -134,7 +134,7 @@ func (c *caseWriter) inText(value, patched object) object {
 
 // local removes metadata.namespace from an object that the case creates in its own namespace.
 func (c *caseWriter) local(o object) object {
-	if edit.NamespaceOf(o) == c.namespace {
+	if namespaceOf(o) == c.namespace {
 		return edit.Without(o, "metadata", "namespace")
 	}
 	return o
@@ -143,7 +143,7 @@ func (c *caseWriter) local(o object) object {
 // identity returns how a step names an object: by its file, or by some of its fields.
 func (c *caseWriter) identity(o object) any {
 	o = c.local(o)
-	if file := c.fileOf(o); file != nil && edit.NamespaceOf(file.Object) == edit.NamespaceOf(o) {
+	if file := c.fileOf(o); file != nil && namespaceOf(file.Object) == namespaceOf(o) {
 		return file.Reference
 	}
 	return identityOf(o)
@@ -156,8 +156,14 @@ func (c *caseWriter) identityIn(apiVersion string) object {
 
 func identityOf(o object) object {
 	metadata := object{"name": edit.NameOf(o)}
-	if namespace := edit.NamespaceOf(o); namespace != "" {
+	if namespace := namespaceOf(o); namespace != "" {
 		metadata["namespace"] = namespace
 	}
 	return object{"apiVersion": o["apiVersion"], "kind": o["kind"], "metadata": metadata}
+}
+
+// namespaceOf returns metadata.namespace. Unlike edit.NamespaceOf, it returns "" if that is absent.
+func namespaceOf(o object) string {
+	namespace, _ := edit.Get(o, "metadata", "namespace").(string)
+	return namespace
 }

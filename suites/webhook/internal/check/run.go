@@ -155,7 +155,8 @@ func (r *run) runInputs() {
 		}
 	}
 	r.runUnlisted(checks)
-	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs }) {
+	takesVariations := slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs })
+	if !takesVariations || r.Inputs+len(r.ExtraInputs) == 0 {
 		return
 	}
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))

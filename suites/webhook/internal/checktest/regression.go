@@ -26,7 +26,7 @@ func (r *regression) expectFailure(w *undertest.Webhook, summaries []check.Summa
 	w.AddCases(r.t.Context(), found[i:i+1], func(check.Finding) bool { return true }, 1)
 	r.text = found[i].Case
 	if (r.text == "") != r.bug.HasNoCase {
-		r.t.Errorf("got the case %q of %q, but HasNoCase is %t", r.text, w.CaseWriter("").RegressionCases(found[i]),
+		r.t.Errorf("got the case %q of %q, but HasNoCase is %t", r.text, w.CaseWriter("").RegressionCases(found[i:i+1]),
 			r.bug.HasNoCase)
 	}
 }

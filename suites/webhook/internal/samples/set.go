@@ -101,13 +101,11 @@ func asLabeledFor(sample *check.Sample, namespace Object) Object {
 // AsSample returns the author's sample from which an object in the setup of another sample was created,
 // without defaults and mutations. It returns any other object itself, also one that a check has changed.
 func (s Set) AsSample(object Object) Object {
-	var written []Object
-	isInSetup := false
+	var written, setups []Object
 	for _, sample := range s.Written {
-		written = append(written, sample.Object)
-		isInSetup = isInSetup || slices.ContainsFunc(sample.Setup, func(o Object) bool { return reflect.DeepEqual(o, object) })
+		written, setups = append(written, sample.Object), append(setups, sample.Setup...)
 	}
-	if !isInSetup {
+	if !slices.ContainsFunc(setups, func(other Object) bool { return reflect.DeepEqual(other, object) }) {
 		return object
 	}
 	return originalOf(object, written)

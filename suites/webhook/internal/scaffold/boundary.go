@@ -25,7 +25,7 @@ func (s *searcher) boundariesOf(f finding) []boundary {
 		f.Sample = s.smallSampleFor(f)
 	}
 	hasLimits := f.class == denies || f.class == warns
-	if !f.IsEdited() || f.verb == check.Delete || !hasLimits || f.isRepeated {
+	if f.rank.leaves == 0 || f.verb == check.Delete || !hasLimits {
 		return []boundary{{with: f.example, without: f.with(f.Sample.Object)}}
 	}
 	first := s.approach(f, s.nearestStart(f), f.Object())
@@ -33,12 +33,20 @@ func (s *searcher) boundariesOf(f finding) []boundary {
 		return []boundary{first}
 	}
 	inside := first.without.Object()
-	for _, extreme := range edit.Extremes(first.field.Get(inside), s.schemaAt(f.example, first.field)) {
-		outside := edit.With(inside, extreme, first.field...)
-		isOpposite := edit.Order(first.field.Get(inside), extreme) == first.direction
-		if isOpposite && s.sideOf(f, outside) == edit.Outside {
-			return []boundary{first, s.approach(f, inside, outside)}
+	limit := first.field.Get(inside)
+	values := edit.Extremes(limit, s.schemaAt(f.example, first.field))
+	if number, isNumber := limit.(int64); isNumber { // another rule may deny the extremes
+		values = slices.Insert(values, 0, any(number-int64(first.direction)))
+	}
+	for _, value := range values {
+		outside := edit.With(inside, value, first.field...)
+		if edit.Order(limit, value) != first.direction || s.sideOf(f, outside) != edit.Outside {
+			continue
 		}
+		if f.verb == check.Patch && !first.without.IsEdited() { // the field is immutable
+			return []boundary{{with: first.with, without: first.without}}
+		}
+		return []boundary{first, s.approach(f, inside, outside)}
 	}
 	return []boundary{first}
 }
@@ -60,6 +68,9 @@ func (s *searcher) sideOf(f finding, o object) edit.Side {
 // lacks the edited field: a search for its limit needs an allowed value.
 func (s *searcher) nearestStart(f finding) object {
 	edits := edit.Between(f.Sample.Object, f.Object())
+	if len(edits) == 0 {
+		return f.Sample.Object
+	}
 	field := edits[len(edits)-1].Path
 	field = field.Leaves(field.Get(f.Object()))[0]
 	for _, e := range s.allowed {

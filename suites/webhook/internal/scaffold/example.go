@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -63,8 +62,6 @@ type finding struct {
 	trait
 	example
 	rank rank
-	// isRepeated means that the example is an update for a rule that has a case with a creation.
-	isRepeated bool
 }
 
 // rank says how good an example is for a trait. In each field, the lower value is better, and an earlier
@@ -104,7 +101,10 @@ func findingsOf(e example, traits []trait) (all []finding) {
 // formOf ranks edits. A number can show a limit, a removal shows a default or a required field, and an
 // update should change a value.
 func formOf(edits edit.Edits, c class, verb check.Verb) int {
-	setsNumber := slices.ContainsFunc(edits, func(e edit.Edit) bool { return reflect.TypeOf(e.Value) == reflect.TypeFor[int64]() })
+	setsNumber := slices.ContainsFunc(edits, func(e edit.Edit) bool {
+		_, isNumber := e.Value.(int64)
+		return isNumber
+	})
 	removes := slices.ContainsFunc(edits, func(e edit.Edit) bool { return e.Op == edit.Remove })
 	setsZero := slices.ContainsFunc(edits, func(e edit.Edit) bool { return edit.IsZero(e.Value) })
 	switch {

@@ -30,12 +30,14 @@ func (r *request) name() string {
 		return r.other.ID + " " + outcome
 	case r.verb == check.Delete:
 		return "delete " + r.distinction() + " " + outcome
+	case r.has(denies) && r.boundary.with.verb == check.Patch && r.boundary.direction == 0:
+		return "update of " + listed(r.editedFields()) + " denied"
 	case r.verb == check.Patch:
 		return "update " + r.cause() + " " + outcome
-	case !r.IsEdited() && (r.has(admits) || !r.has(changes)):
-		return sampleName(r.Sample) + " " + outcome
-	case r.has(changes) && r.onlyLacks(r.fieldsOf(changes)):
+	case r.getsDefaults():
 		return listed(r.fieldsOf(changes)) + " defaulted"
+	case !r.IsEdited():
+		return sampleName(r.Sample) + " " + outcome
 	}
 	return r.cause() + " " + outcome
 }
@@ -50,12 +52,13 @@ func sampleName(s *check.Sample) string {
 
 // outcome says what the webhook does with the request.
 func (r *request) outcome() string {
+	isEdited := func(field edit.Path) bool { return r.Edits.Touch(field...) }
 	switch {
 	case r.has(denies):
 		return "denied"
 	case r.has(changes):
 		return "changes " + listed(r.fieldsOf(changes))
-	case r.has(keeps) && slices.ContainsFunc(r.fieldsOf(keeps), func(field edit.Path) bool { return r.Edits.Touch(field...) }):
+	case slices.ContainsFunc(r.fieldsOf(keeps), isEdited):
 		return "kept"
 	case r.has(keeps):
 		return "leaves " + listed(r.fieldsOf(keeps))
@@ -80,11 +83,24 @@ func (r *request) cause() string {
 	return lastName(b.field) + side + describe(b.without.Object(), b.field)
 }
 
-// onlyLacks reports whether the request only removes or empties some of the fields from its sample.
-func (r *request) onlyLacks(fields []edit.Path) bool {
-	return !slices.ContainsFunc(r.Edits, func(e edit.Edit) bool {
+// getsDefaults reports whether the request is only about fields that its object lacks, and a patch sets.
+func (r *request) getsDefaults() bool {
+	fields := r.fieldsOf(changes)
+	isOtherEdit := func(e edit.Edit) bool {
 		return !edit.IsZero(e.Value) || !slices.ContainsFunc(fields, overlaps(e.Path))
-	})
+	}
+	isNoDefault := func(field edit.Path) bool {
+		isNewItem := edit.IsIndex(field[len(field)-1])
+		return isNewItem || !edit.IsZero(field.Get(r.result.Sent)) || field.Get(r.result.Mutated) == nil
+	}
+	return fields != nil && !slices.ContainsFunc(r.Edits, isOtherEdit) && !slices.ContainsFunc(fields, isNoDefault)
+}
+
+func (r *request) editedFields() (fields []edit.Path) {
+	for _, e := range r.Edits {
+		fields = append(fields, e.Path)
+	}
+	return fields
 }
 
 // fieldsOf returns the fields of the traits of a class.

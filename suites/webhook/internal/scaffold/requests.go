@@ -53,12 +53,12 @@ func (s *searcher) requests() []*request {
 	updates := s.permittedUpdates() // first, because it can find denials
 	best := inSetupOrder(distinct(s.findings))
 	var all []*request
-	for _, f := range slices.Concat(best, s.deniedUpdates(best)) {
+	for _, f := range best {
 		if f.class <= warns {
 			all = s.withRequestsFor(all, f)
 		}
 	}
-	for _, r := range updates {
+	for _, r := range slices.Concat(s.deniedUpdates(all), updates) {
 		all = s.with(all, r)
 	}
 	for _, r := range s.sampleRequests(all) {
@@ -68,29 +68,29 @@ func (s *searcher) requests() []*request {
 		isShown := func(t trait) bool {
 			return t.key == f.key || (f.class == rewrites && t.acts() && t.webhook == f.webhook)
 		}
-		if f.class > warns && !slices.ContainsFunc(all, func(r *request) bool { return slices.ContainsFunc(r.shown, isShown) }) {
+		hasCase := slices.ContainsFunc(all, func(r *request) bool { return slices.ContainsFunc(r.shown, isShown) })
+		if f.class > warns && !hasCase {
 			all = s.withRequestsFor(all, f)
 		}
 	}
-	return s.inTableOrder(all)
+	return inTableOrder(all)
 }
 
 // deniedUpdates returns one update for each validator that denies it as it would deny a creation. Without
 // such a case, nothing would show that updates are validated.
-func (s *searcher) deniedUpdates(best []finding) (found []finding) {
+func (s *searcher) deniedUpdates(all []*request) (updates []*request) {
 	done := sets.New[key]()
-	for _, f := range best {
-		isCreation := f.class == denies && f.verb == check.Create
-		update := example{Input: f.Input, verb: check.Patch}
-		if !isCreation || done.Has(f.key) || !s.isMatched(update) {
+	for _, r := range all {
+		update, denial := example{Input: r.Input, verb: check.Patch}, r.traits[0]
+		if denial.class != denies || r.verb != check.Create || done.Has(denial.key) || !s.isMatched(update) {
 			continue
 		}
-		if r := s.send(update); r.Denied() {
-			done.Insert(f.key)
-			found = append(found, finding{trait: denialOf(r.Denial, s.bases[f.Sample].Result), example: update, isRepeated: true})
+		if result := s.send(update); result.Denied() {
+			done.Insert(denial.key)
+			updates = append(updates, &request{example: update, traits: traitsOf(result, r.base), boundary: r.boundary})
 		}
 	}
-	return found
+	return updates
 }
 
 // withRequestsFor adds the requests for a finding.
@@ -112,7 +112,7 @@ func (s *searcher) withRequestsFor(all []*request, f finding) []*request {
 func (s *searcher) with(all []*request, added *request) []*request {
 	added.step = added.example.step()
 	for _, r := range all {
-		hasRoom := !(r.has(warns) && added.has(warns)) // a case expects one warning
+		hasRoom := !r.has(warns) || !added.has(warns) // a case expects one warning
 		if reflect.DeepEqual(r.step, added.step) && hasRoom {
 			r.traits = append(r.traits, added.traits...)
 			return all
@@ -181,13 +181,14 @@ func (s *searcher) sampleRequests(others []*request) (all []*request) {
 
 // inTableOrder sorts requests by their kinds, operations, classes and fields, and puts each neighbor after
 // its request, unless the table has it.
-func (s *searcher) inTableOrder(all []*request) (sorted []*request) {
+func inTableOrder(all []*request) (sorted []*request) {
 	classOf := func(r *request) class {
 		return slices.MinFunc(r.traits, func(a, b trait) int { return cmp.Compare(a.class, b.class) }).class
 	}
+	fieldsOf := func(r *request) string { return strings.TrimPrefix(r.Edits.Paths(), "-") }
 	slices.SortStableFunc(all, func(a, b *request) int {
 		return cmp.Or(cmp.Compare(a.kind(), b.kind()), cmp.Compare(a.step.Verb, b.step.Verb),
-			cmp.Compare(classOf(a), classOf(b)), cmp.Compare(strings.TrimPrefix(a.Edits.Paths(), "-"), strings.TrimPrefix(b.Edits.Paths(), "-")),
+			cmp.Compare(classOf(a), classOf(b)), cmp.Compare(fieldsOf(a), fieldsOf(b)),
 			cmp.Compare(a.boundary.direction, b.boundary.direction))
 	})
 	for _, r := range all {
@@ -219,43 +220,4 @@ func shortened(all []*request) (kept []*request, remarks []string) {
 			reports.Count(omitted[kind], "case"), kind))
 	}
 	return kept, remarks
-}
-
-// trimSetups removes the objects from the setup of each request on which its result does not depend.
-func (s *searcher) trimSetups(all []*request) {
-	s.leaveOut(all, func(object) bool { return true })
-	var objects []object
-	for _, r := range all {
-		for _, o := range r.step.Setup {
-			if len(r.step.Setup) > 1 && !slices.ContainsFunc(objects, edit.IsSameAs(o)) {
-				objects = append(objects, o)
-			}
-		}
-	}
-	for _, o := range slices.Backward(objects) { // a later one may need an earlier one
-		s.leaveOut(all, edit.IsSameAs(o))
-	}
-}
-
-// leaveOut removes some objects from the setup of each request that has the same traits without them.
-func (s *searcher) leaveOut(all []*request, isLeftOut func(object) bool) {
-	without := func(r *request) check.Step {
-		step := r.step
-		step.Setup = slices.DeleteFunc(slices.Clone(step.Setup), isLeftOut)
-		return step
-	}
-	for _, r := range check.BySetup(all, without) { // the caches need time for each other setup
-		step := without(r)
-		if len(step.Setup) == len(r.step.Setup) {
-			continue
-		}
-		s.webhook.Sender.Prepare(s.ctx, check.Step{Setup: step.Setup, Namespaces: step.Namespaces})
-		result := s.sendStep(r.example, step)
-		isSame := func(a, b trait) bool {
-			return a.isLike(b) && (a.class != changes || a.words.Equal(b.words) || r.varies(a.field))
-		}
-		if (result.Allowed() || result.Denied()) && slices.EqualFunc(s.traitsOf(r.example, result), r.shown, isSame) {
-			r.step = step
-		}
-	}
 }

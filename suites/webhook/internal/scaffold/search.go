@@ -44,6 +44,8 @@ type searcher struct {
 	repaired map[string]example
 	// small has the last result of smallSampleFor for each sample.
 	small map[*check.Sample]*check.Sample
+	// remarks say what the search has left out.
+	remarks sets.Set[string]
 }
 
 // base is the creation of an unedited sample.
@@ -56,7 +58,7 @@ type base struct {
 // a table of the requests that are worth a case. dir is the directory of the table.
 func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Options) (*Table, error) {
 	s := &searcher{
-		ctx: ctx, webhook: w, limit: o.Inputs,
+		ctx: ctx, webhook: w, limit: o.Inputs, remarks: sets.New[string](),
 		bases: map[*check.Sample]base{}, repaired: map[string]example{}, small: map[*check.Sample]*check.Sample{},
 	}
 	t := &Table{}
@@ -80,7 +82,7 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	}
 	t.writer.Redactor = w.Redactor() // it has heard further responses
 	t.setRequests(requests)
-	t.Remarks = slices.Concat(t.Remarks, unusedSamples(w), remarks)
+	t.Remarks = slices.Concat(t.Remarks, unusedSamples(w), sets.List(s.remarks), remarks)
 	return t, cmp.Or(ctx.Err(), w.Err())
 }
 
@@ -98,7 +100,8 @@ func (t *Table) check(ctx context.Context, w *undertest.Webhook, o check.Options
 		if f.Input.Sample != nil {
 			request += " (" + w.Redactor().OwnText(f.Input.String()) + ")"
 		}
-		t.Remarks = append(t.Remarks, fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, failureOf(w, f.Result)))
+		t.Remarks = append(t.Remarks,
+			fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, failureOf(w, f.Result)))
 	}
 	return nil
 }
@@ -144,7 +147,8 @@ func (s *searcher) visitSample(p *check.Pass) {
 		return
 	}
 	e, resource := example{Input: p.Input}, p.ResourceOf(p.Sample.Object)
-	isFirst := !slices.ContainsFunc(s.samples, func(other *check.Sample) bool { return p.ResourceOf(other.Object) == resource })
+	isSameKind := func(other *check.Sample) bool { return p.ResourceOf(other.Object) == resource }
+	isFirst := !slices.ContainsFunc(s.samples, isSameKind)
 	s.samples, s.bases[p.Sample] = append(s.samples, p.Sample), base{Result: created}
 	s.observe(e, created)
 	if !created.Allowed() {

@@ -248,8 +248,8 @@ func omissionsOf(r, base *check.Result) (all []trait) {
 			outer := t.field.OutsideLists()
 			usual, own := outer.Get(workloads.WithoutToken(base.Mutated)), outer.Get(r.Mutated)
 			hasParent := t.field[:len(t.field)-1].Get(r.Mutated) != nil || t.field[0] == "metadata"
-			isKept := reflect.DeepEqual(own, outer.Get(r.Sent)) && !reflect.DeepEqual(t.field.Get(r.Mutated), t.field.Get(base.Mutated))
-			if t.class == changes && hasParent && isKept {
+			isUsual := reflect.DeepEqual(t.field.Get(r.Mutated), t.field.Get(base.Mutated))
+			if t.class == changes && hasParent && !isUsual && reflect.DeepEqual(own, outer.Get(r.Sent)) {
 				all = append(all, trait{key: key{keeps, t.webhook, t.subject}, field: t.field, before: usual})
 			}
 		}

@@ -111,6 +111,8 @@ func (t trait) isExpectedBy(step format.Step) bool {
 		return slices.ContainsFunc(edit.Leaves(step.Expect.Object), func(path edit.Path) bool {
 			return overlaps(t.field.Field())(path.Field())
 		})
+	case denies:
+		return step.Expect.Fails()
 	case skips:
 		return step.Expect.Skipped != nil
 	case warns:

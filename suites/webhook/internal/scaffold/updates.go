@@ -138,6 +138,7 @@ func (s *searcher) combine(update example, changes []example) (_ example, denied
 // isPermitted reports whether the webhooks allow an update, and a case can have it.
 func (s *searcher) isPermitted(update example) bool {
 	if _, err := s.writer.Case(casetext.Request{Step: update.step(), Sample: update.Sample}); err != nil {
+		s.remarks.Insert("some updates of " + update.kind() + " are left out, because " + err.Error())
 		return false
 	}
 	r := s.send(update)
@@ -157,7 +158,8 @@ func permissionsOf(r *check.Result) (all []trait) {
 	}
 	for _, e := range edit.Between(old, last.Patched()) {
 		for _, leaf := range slices.Concat(e.Path.Leaves(e.Value), e.Path.Leaves(e.Path.Get(old))) {
-			t := trait{key: key{class: permits, subject: fmt.Sprint(last.Request.Kind.Kind, " ", unitOf(leaf))}, field: unitOf(leaf)}
+			t := trait{key: key{class: permits}, field: unitOf(leaf)}
+			t.subject = fmt.Sprint(last.Request.Kind.Kind, " ", t.field)
 			if isContent(leaf) && !slices.ContainsFunc(all, t.isLike) {
 				all = append(all, t)
 			}

@@ -40,19 +40,32 @@ func (w *Webhook) objectFiles() []string {
 
 // AddCases sets Finding.Case in up to limit wanted findings of a check, one for each cause. It runs each
 // case, because one that passes with its bug would test nothing.
-func (w *Webhook) AddCases(ctx context.Context, findings []check.Finding, isWanted func(check.Finding) bool, limit int) {
+func (w *Webhook) AddCases(
+	ctx context.Context, findings []check.Finding, isWanted func(check.Finding) bool, limit int,
+) {
 	writer, causes := w.CaseWriter(""), sets.New[string]()
 	for i, f := range check.Numbered(findings) {
 		if !isWanted(f) || causes.Has(f.Cause()) || len(causes) == limit {
 			continue
 		}
 		causes.Insert(f.Cause())
-		texts := writer.RegressionCases(f)
+		texts := writer.RegressionCases(w.formsOf(ctx, f, writer))
 		failsForBug := func(text string) bool { return w.failsLike(ctx, f.Result, writer, text) }
 		if best := slices.IndexFunc(texts, failsForBug); best >= 0 {
 			findings[i].Case = texts[best]
 		}
 	}
+}
+
+// formsOf returns a finding, and also the one before shrinking if its sample has a file: that may need a
+// shorter merge.
+func (w *Webhook) formsOf(ctx context.Context, f check.Finding, writer casetext.Writer) []check.Finding {
+	if f.Unshrunk == nil || f.Check.Expect == nil || !writer.HasFile(f.Unshrunk.Input.Sample.Object) {
+		return []check.Finding{f}
+	}
+	unshrunk := *f.Unshrunk
+	unshrunk.Result = w.Sender.WithoutDefaults(ctx, *unshrunk.Result, unshrunk.Input)
+	return []check.Finding{f, unshrunk}
 }
 
 // failsLike reports whether a case fails, and its last request has the outcome of another request.
