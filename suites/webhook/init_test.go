@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
@@ -51,11 +52,12 @@ spec:
               target: {type: string}
               note: {type: string}
               mode: {type: string, enum: [full, partial]}
-              filter: {type: string}`
+              filter: {type: string}
+              tags: {type: array, items: {type: string}}`
 
 // backupRules are the defaulter and the validator of backups.
 type backupRules struct {
-	minCopies, maxCopies, maxDays int
+	minCopies, maxCopies, maxDays, maxTags int
 	// defaults has the values of absent fields.
 	defaults  map[string]any
 	immutable []string
@@ -85,6 +87,8 @@ func (b backupRules) review(r request) admission.Response {
 	isInRange := b.minCopies <= int(copies) && int(copies) <= b.maxCopies
 	deny(!isInRange, "%s has %v copies, which is out of range", r.Name, copies)
 	deny(int(days) > b.maxDays, "days: %v is too long", days)
+	tags, _ := spec["tags"].([]any)
+	deny(len(tags) > b.maxTags, "too many tags")
 	deny(spec["source"] == nil, "source is missing")
 	deny(spec["mode"] == "partial" && spec["filter"] == nil, "mode partial needs a filter")
 	deny(spec["mode"] == "partial" && spec["note"] != nil && !b.allowsNote, "only a full backup has a note")
@@ -98,7 +102,7 @@ func (b backupRules) review(r request) admission.Response {
 
 // backupProject returns the options for a project with two backups, and a Secret that nothing reads.
 func backupProject(t *testing.T, rules backupRules) webhook.Options {
-	const backup = "{apiVersion: example.com/v1, kind: Backup, metadata: {name: %s}, spec: {copies: %d, source: db, target: s3}}"
+	const backup = "{apiVersion: example.com/v1, kind: Backup, metadata: {name: %s}, spec: {copies: %d, source: db, target: s3, tags: [a]}}"
 	o := project{
 		webhook: mutating("CREATE, UPDATE", "example.com/v1", "backups"), more: backups, review: rules.review,
 		samples: documents(fmt.Sprintf(backup, "nightly", rules.minCopies+2),
@@ -114,6 +118,7 @@ func TestTableCatchesEachChangeOfTheWebhook(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	rules := backupRules{
 		minCopies: 2 + random.IntN(5), maxCopies: 600 + random.IntN(5000), maxDays: 200 + random.IntN(5000),
+		maxTags:  5 + random.IntN(50),
 		defaults: map[string]any{"target": "disk", "mode": "full"}, immutable: []string{"source", "days"},
 	}
 	o := backupProject(t, rules)
@@ -138,6 +143,7 @@ func TestTableCatchesEachChangeOfTheWebhook(t *testing.T) {
 		"a lower maximum":                func(b *backupRules) { b.maxCopies-- },
 		"a higher maximum":               func(b *backupRules) { b.maxCopies++ },
 		"the maximum of an absent field": func(b *backupRules) { b.maxDays++ },
+		"a longer list":                  func(b *backupRules) { b.maxTags++ },
 		"a rule about two fields":        func(b *backupRules) { b.allowsNote = true },
 		"another default":                func(b *backupRules) { b.defaults = map[string]any{"target": "tape", "mode": "full"} },
 		"no default":                     func(b *backupRules) { b.defaults = map[string]any{"target": "disk"} },
@@ -156,7 +162,7 @@ func TestTableCatchesEachChangeOfTheWebhook(t *testing.T) {
 
 func TestUpdateAddsADefaultAndAnImmutableField(t *testing.T) {
 	parallelAndSlow(t)
-	rules := backupRules{minCopies: 1, maxCopies: 9, maxDays: 9, defaults: map[string]any{"target": "disk"}}
+	rules := backupRules{minCopies: 1, maxCopies: 9, maxDays: 9, maxTags: 4, defaults: map[string]any{"target": "disk"}}
 	o := backupProject(t, rules)
 	o.Inputs = 20
 	if _, err := webhook.Init(t.Context(), o); err != nil {
@@ -182,7 +188,7 @@ func TestUpdateAddsADefaultAndAnImmutableField(t *testing.T) {
 		t.Errorf("got %+v, and the table\n%s", update, added)
 	}
 	wantMatches(t, added, map[string]int{
-		"name: backup-mode-defaulted": 1, "name: backup-update-of-source-denied": 1, "disk|copies-": 0,
+		"name: backup-mode-defaulted": 1, "name: backup-update-of-source-denied": 1, "disk|copies-|tags-": 0,
 	})
 }
 
@@ -233,4 +239,23 @@ func TestShortRunUpdatesAndDeletesEachSample(t *testing.T) {
 	wantMatches(t, strings.Join(keys(report, reports.LevelFailure), "\n"), map[string]int{
 		"^contract.answers colors.example.com update-annotation": 1, "^contract.answers colors.example.com delete": 1,
 	})
+}
+
+// TestInitLeavesOnlyTheCredentialsOut has an injector for a Deployment. Both have a password.
+func TestInitLeavesOnlyTheCredentialsOut(t *testing.T) {
+	parallelAndSlow(t)
+	const sample = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {a: b}},
+  template: {metadata: {labels: {a: b}},
+    spec: {containers: [{name: a, image: a, env: [{name: DB_PASSWORD, value: Correct-h0rse}]}]}}}}`
+	sidecar := checktest.Object(t, checktest.With(pod,
+		"{spec: {containers: [{name: mesh, image: 'mesh:v1', env: [{name: API_TOKEN, value: Battery-st4ple}]}]}}"))
+	o := project{
+		webhook: mutating("CREATE", "v1", "pods"), samples: sample, inputs: 5,
+		review: adding("/spec/containers/-", edit.Get(sidecar, "spec", "containers", edit.Index(0))),
+	}.options(t)
+	o.Tests = []string{beside(o, "tables")}
+	_, err := webhook.Init(t.Context(), o)
+	checktest.NoError(t, err)
+	table := contentOf(beside(o, "tables/webhook.yaml"))
+	wantMatches(t, table, map[string]int{"h0rse|st4ple": 0, "image: .?mesh:v1": 1, "name: API_TOKEN": 1})
 }

@@ -71,13 +71,26 @@ func Order(a, b any) int {
 	return cmp.Compare(first, second)
 }
 
+// hundred is the number of steps in which a search divides a fraction.
+const hundred = 100
+
 // scale prepares a binary search between two values. It returns a number for each, and a function that
 // builds the value for a number between them. Both numbers are 0 if the values do not allow such a search.
 func scale(a, b any) (int64, int64, func(int64) any) {
 	switch b := b.(type) {
 	case int64:
-		if a, isNumber := a.(int64); isNumber {
+		if a, isInteger := a.(int64); isInteger {
 			return a, b, func(n int64) any { return n }
+		}
+		return scale(a, float64(b))
+	case float64:
+		if integer, isInteger := a.(int64); isInteger {
+			a = float64(integer)
+		}
+		if a, isNumber := a.(float64); isNumber {
+			return int64(math.Round(a * hundred)), int64(math.Round(b * hundred)), func(n int64) any {
+				return float64(n) / hundred
+			}
 		}
 	case string:
 		a, _ := a.(string)
@@ -127,34 +140,59 @@ func scaleOfQuantities(a, b resource.Quantity) (int64, int64, func(int64) any) {
 	return a.Value(), b.Value(), func(n int64) any { return strconv.FormatInt(n, 10) }
 }
 
-// Extremes returns values that lie far below and above another one in its [Order], but that the schema
-// allows. They are beyond nearly all limits of webhooks, and too small to keep a program busy. For a text or
-// a list, the first result is only one longer.
-func Extremes(value any, schema *Schema) []any {
-	const large, factor, long, many = 1_000_000, 1000, 300, 100
+// HasLength reports whether the [Order] of a value is its length.
+func HasLength(value any) bool {
+	text, isText := value.(string)
+	_, isList := value.([]any)
+	_, quantityErr := resource.ParseQuantity(text)
+	_, durationErr := time.ParseDuration(text)
+	return isList || (isText && quantityErr != nil && durationErr != nil)
+}
+
+// Next returns a slightly larger value in the [Order] of another one, or else that value.
+func Next(value any) any { return grown(value, 1) }
+
+// grown returns a value that is larger by some units, such as characters, items or seconds.
+func grown(value any, units int) any {
 	switch value := value.(type) {
 	case int64:
-		low, high := ptr.Deref(schema.Minimum, -large), ptr.Deref(schema.Maximum, math.MaxInt32)
-		return []any{int64(max(low, -large)), int64(min(high, max(large, factor*float64(value))))}
+		return value + int64(units)
+	case float64:
+		return value + float64(units)/hundred
 	case []any:
-		if count := int(min(ptr.Deref(schema.MaxItems, many), many)) - len(value); count > 0 && len(value) > 0 {
-			last := value[len(value)-1:]
-			return []any{slices.Concat(value, last), slices.Concat(value, slices.Repeat(last, count))}
+		return slices.Concat(value, slices.Repeat(value[max(len(value)-1, 0):], units))
+	case string:
+		if HasLength(value) {
+			return value + strings.Repeat("a", units)
+		}
+		position, _, valueAt := scaleOfTexts(value, value)
+		return valueAt(position + int64(units))
+	}
+	return value
+}
+
+// Extremes returns values that lie far below and above another one in its [Order], but that the schema
+// allows. They are beyond nearly all limits of webhooks, and too small to keep a program busy.
+func Extremes(value any, schema *Schema) []any {
+	const large, factor, long, many = 1_000_000, 100, 300, 100
+	low, high := max(ptr.Deref(schema.Minimum, -large), -large), ptr.Deref(schema.Maximum, math.MaxInt32)
+	switch typed := value.(type) {
+	case int64:
+		return []any{int64(low), int64(min(high, large+factor*math.Abs(float64(typed))))}
+	case float64:
+		return []any{low, min(high, large+typed)}
+	case []any:
+		if count := int(min(ptr.Deref(schema.MaxItems, many), many)) - len(typed); count > 0 && len(typed) > 0 {
+			return []any{grown(value, count)}
 		}
 	case string:
-		if _, err := strconv.Atoi(value); err == nil {
-			return []any{strconv.Itoa(-large), strconv.Itoa(large)}
+		if !HasLength(value) {
+			position, _, valueAt := scaleOfTexts(typed, typed)
+			return []any{valueAt(0), valueAt(large + factor*position)}
 		}
-		if quantity, err := resource.ParseQuantity(value); err == nil {
-			quantity.Mul(factor)
-			return []any{"0", quantity.String()}
-		}
-		if duration, err := time.ParseDuration(value); err == nil {
-			return []any{"0s", (duration + factor*time.Hour).String()}
-		}
-		count := int(min(ptr.Deref(schema.MaxLength, long), long)) - len(value)
-		if count > 0 && value != "" && len(schema.Enum) == 0 && schema.Format == "" {
-			return []any{value + "a", value + strings.Repeat("a", count)}
+		count := int(min(ptr.Deref(schema.MaxLength, long), long)) - len(typed)
+		if count > 0 && typed != "" && len(schema.Enum) == 0 && schema.Format == "" {
+			return []any{grown(value, count)}
 		}
 	}
 	return nil

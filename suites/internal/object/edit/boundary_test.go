@@ -2,6 +2,7 @@ package edit
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ func TestApproachFindsEachLimit(t *testing.T) {
 		size  func(any) int64
 	}{
 		{int64(3), func(value any) int64 { return value.(int64) }},
+		{0.03, func(value any) int64 { return int64(math.Round(100 * value.(float64))) }},
 		{"3", func(value any) int64 { return quantity(value).Value() }},
 		{"3Mi", func(value any) int64 { return quantity(value).Value() >> 20 }},
 		{"3m", func(value any) int64 { return quantity(value).MilliValue() }},
@@ -28,9 +30,12 @@ func TestApproachFindsEachLimit(t *testing.T) {
 		{"web", func(value any) int64 { return int64(len(value.(string))) }},
 		{[]any{"a", "b", "c"}, func(value any) int64 { return int64(len(value.([]any))) }},
 	} {
+		if next := Next(test.start); test.size(next) != 4 {
+			t.Errorf("got %v after %v", next, test.start)
+		}
 		for range 20 {
 			limit, extremes := 3+random.Int64N(90), Extremes(test.start, &Schema{})
-			inside, outside := Approach(Object{"a": test.start}, Object{"a": extremes[1]}, func(o Object) Side {
+			inside, outside := Approach(Object{"a": test.start}, Object{"a": extremes[len(extremes)-1]}, func(o Object) Side {
 				if test.size(o["a"]) > limit {
 					return Outside
 				}
@@ -46,7 +51,7 @@ func TestApproachFindsEachLimit(t *testing.T) {
 func TestExtremesFitTheSchema(t *testing.T) {
 	schema := &Schema{Minimum: new(1.0), Maximum: new(9.0), MaxLength: new(int64(3)), MaxItems: new(int64(1))}
 	got := fmt.Sprint(Extremes(int64(5), schema), Extremes("a", schema), Extremes([]any{"a"}, schema))
-	if want := "[1 9] [aa aaa] []"; got != want {
+	if want := "[1 9] [aaa] []"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -21,7 +21,7 @@ type boundary struct {
 
 // boundariesOf returns one boundary for a finding, or two for a range.
 func (s *searcher) boundariesOf(f finding) []boundary {
-	if f.IsEdited() && !s.writer.HasFile(f.Sample.Object) {
+	if (f.IsEdited() && !s.writer.HasFile(f.Sample.Object)) || s.whyNoCase(f.example) != nil {
 		f.Sample = s.smallSampleFor(f)
 	}
 	hasLimits := f.class == denies || f.class == warns
@@ -96,29 +96,30 @@ func (s *searcher) approach(f finding, start, end object) boundary {
 	}
 	field := edits[0].Path
 	near, far := field.Get(inside), field.Get(outside)
-	number, isNumber := far.(int64)
 	direction := -edit.Order(near, far)
+	number, isNumber := far.(int64)
 	switch {
 	case isNumber && s.sideOf(f, edit.With(outside, number+int64(direction), field...)) == edit.Inside:
 		// Not a limit, but a rule such as that the number must be odd.
 		return boundary{with: f.with(end), without: f.with(start)}
-	case !isNumber && reflect.DeepEqual(near, field.Get(start)):
-		// Any other text or further item has the trait.
-	default:
+	case !edit.HasLength(near):
 		b.field, b.direction = field, direction
+	case reflect.DeepEqual(near, field.Get(start)): // perhaps any other text or further item has the trait
+	case s.sideOf(f, edit.With(inside, edit.Next(near), field...)) == edit.Outside:
+		b.field, b.direction = field, 1
 	}
 	return b
 }
 
 // smallSampleFor returns the sample of a finding without the fields that do not matter, for a case that
-// must contain the whole object.
+// must contain the whole object, or would copy a credential.
 func (s *searcher) smallSampleFor(f finding) *check.Sample {
 	original := f.Sample
 	shows := func(small *check.Sample) bool {
 		f.Sample = small
 		created := s.bases[small].Result
-		return created.Allowed() && created.HasReached() && s.sideOf(f, f.Object()) == edit.Outside &&
-			!slices.ContainsFunc(traitsOf(created, created), f.isLike)
+		hasOtherCause := f.IsEdited() && slices.ContainsFunc(traitsOf(created, created), f.isLike)
+		return created.Allowed() && created.HasReached() && !hasOtherCause && s.sideOf(f, f.Object()) == edit.Outside
 	}
 	if last := s.small[original]; last != nil && shows(last) {
 		return last

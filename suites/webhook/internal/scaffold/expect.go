@@ -82,12 +82,14 @@ func expectation(ctx context.Context, server *undertest.Webhook, r *request, a, 
 	case !a.HasReached() && r.step.Version == "":
 		return "skipped"
 	}
+	redacted := server.Redactor().Object(a.Object, nil) // only the item of a list shows that its value is secret
 	isStable := func(path edit.Path, value any) bool {
 		if pointer := path.Pointer(); r.varies(path) || server.Redactor().OwnText(pointer) != pointer {
 			return false // the second means that a secret value is a key
 		}
 		shown := server.Redactor().Field(a.Object, path, value)
-		return reflect.DeepEqual([]any{shown, path.Get(a.Object), path.Get(b.Object)}, []any{value, value, value})
+		others := []any{shown, path.Get(redacted), path.Get(a.Object), path.Get(b.Object)}
+		return !slices.ContainsFunc(others, func(other any) bool { return !reflect.DeepEqual(other, value) })
 	}
 	if r.step.Version != "" { // controllers write the metadata and the status
 		converted := edit.Without(edit.Without(a.Object, "metadata"), "status")

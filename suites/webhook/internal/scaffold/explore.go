@@ -17,7 +17,6 @@ import (
 // explore sends further requests for the findings so far.
 func (s *searcher) explore() {
 	const rounds, inputsPerMode = 2, 20
-	s.tryExtremes()
 	s.reduceAll()
 	varied := sets.New[string]()
 	for range rounds {
@@ -87,23 +86,27 @@ func (s *searcher) vary(e example) (allowed *example) {
 	return allowed
 }
 
-// tryExtremes gives very small and very large values to the fields of the samples, and to those that
-// variations have added.
+// tryExtremes gives slightly larger, very small and very large values to the fields of the samples, and to
+// those that variations have added.
 func (s *searcher) tryExtremes() {
 	tried, counts := sets.New[string](), map[string]int{}
 	try := func(e example, path edit.Path) {
-		id := fmt.Sprint(e.kind(), path.Field())
-		extremes := edit.Extremes(path.Get(e.Object()), s.schemaAt(e, path))
+		value := path.Get(e.Object())
+		id := fmt.Sprintf("%s %s %T", e.kind(), path.Field(), value) // a list has the field of its items
+		extremes := edit.Extremes(value, s.schemaAt(e, path))
 		if !isContent(path) || tried.Has(id) || extremes == nil || counts[e.kind()] == s.limit {
 			return
 		}
 		tried.Insert(id)
 		counts[e.kind()]++
-		for _, value := range extremes {
-			isAllowed := s.try(e.with(edit.With(e.Object(), value, path...))).Allowed()
-			if !isAllowed && edit.Order(path.Get(e.Object()), value) <= 0 {
-				break // a much longer text would not show a limit either
-			}
+		next := e.with(edit.With(e.Object(), edit.Next(value), path...))
+		if s.try(next).Allowed() {
+			s.created = append(s.created, next)
+		} else if edit.HasLength(value) { // a much longer one would not show a limit either
+			return
+		}
+		for _, extreme := range extremes {
+			s.try(e.with(edit.With(e.Object(), extreme, path...)))
 		}
 	}
 	for _, sample := range s.samples {

@@ -73,14 +73,19 @@ func (r *request) outcome() string {
 // cause says how the object of the request differs from its sample, or from that of its neighbor.
 func (r *request) cause() string {
 	b := r.boundary
-	if b.direction == 0 || r.isNeighbor {
+	if b.direction == 0 {
 		return r.distinction()
 	}
-	side := " above "
-	if b.direction < 0 {
+	side, limit := " above ", describe(b.without.Object(), b.field)
+	if r.isNeighbor {
+		side = " "
+	} else if b.direction < 0 {
 		side = " below "
 	}
-	return lastName(b.field) + side + describe(b.without.Object(), b.field)
+	if text, isText := b.field.Get(b.without.Object()).(string); isText && edit.HasLength(text) {
+		limit = fmt.Sprint(len(text), " characters")
+	}
+	return lastName(b.field) + side + limit
 }
 
 // getsDefaults reports whether the request is only about fields that its object lacks, and a patch sets.
@@ -134,7 +139,7 @@ var (
 	// keyPrefix matches the prefix of a label or an annotation.
 	keyPrefix = regexp.MustCompile(`\S+\.\w+/`)
 	// capital matches the places between the words of a name such as customPDBConfig.
-	capital = regexp.MustCompile(`([a-z\d])([A-Z])|([A-Z])([A-Z][a-z]{2})`)
+	capital = regexp.MustCompile(`([a-z])([A-Z])|([A-Z])([A-Z][a-z]{2})`)
 )
 
 // inWords separates the words in the fields and the values of a name.
@@ -178,7 +183,10 @@ func (r *request) distinction() string {
 // describe returns the value of a field, or its length.
 func describe(o object, field edit.Path) string {
 	const maxLength = 24
-	switch value := field.Get(secrets.OmitIn(o, nil)).(type) {
+	if value := field.Get(o); value != "" && !reflect.DeepEqual(value, field.Get(secrets.OmitIn(o, nil))) {
+		return "changed"
+	}
+	switch value := field.Get(o).(type) {
 	case object:
 		return "empty"
 	case []any:

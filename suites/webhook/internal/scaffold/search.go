@@ -70,9 +70,11 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	t.writer.TableNamespace = w.NewNamespace(check.Namespace)
 	s.writer = t.writer
 	s.dropVarying()
+	o.Progress("looking for limits")
+	s.tryExtremes()
 	o.Progress("updating and deleting")
 	s.updateAndDelete()
-	o.Progress("looking for limits and for rules about two fields")
+	o.Progress("looking for rules about two fields")
 	s.explore()
 	requests, remarks := shortened(s.requests())
 	o.Progress("looking for the setup of each case")
@@ -242,6 +244,14 @@ func (s *searcher) sendStep(e example, step check.Step) *check.Result {
 }
 
 func (s *searcher) send(e example) *check.Result { return s.sendStep(e, e.step()) }
+
+// whyNoCase returns the reason for which an example cannot be written, even if it needs no setup.
+func (s *searcher) whyNoCase(e example) error {
+	step := e.step()
+	step.Setup = nil
+	_, err := s.writer.Case(casetext.Request{Step: step, Sample: e.Sample, StoresRaw: e.storesRaw()})
+	return err
+}
 
 // try sends an example, and keeps its traits.
 func (s *searcher) try(e example) *check.Result {

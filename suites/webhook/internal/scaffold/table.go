@@ -3,8 +3,9 @@ package scaffold
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -21,8 +22,9 @@ type Table struct {
 	// Remarks are messages for the author, such as why a request was left out.
 	Remarks []string
 
-	writer   casetext.Writer
-	requests []*request
+	writer casetext.Writer
+	// requests are those of the search for which there can be a case, and found are all.
+	requests, found []*request
 	// hasKinds means that the requests are for several kinds, so that each name begins with one.
 	hasKinds bool
 }
@@ -32,6 +34,7 @@ func (t *Table) Redactor() secrets.Redactor { return t.writer.Redactor }
 
 // setRequests keeps the requests for which there can be a case.
 func (t *Table) setRequests(all []*request) {
+	t.found = all
 	t.hasKinds = slices.ContainsFunc(all, func(r *request) bool { return r.kind() != all[0].kind() })
 	for _, r := range all {
 		if _, err := t.writer.Case(r.asCase("", nil)); err != nil {
@@ -93,43 +96,66 @@ func (t *Table) Draft() string {
 func (t *Table) Text(ctx context.Context, server *undertest.Webhook, draft []Case) string {
 	var list, names casetext.List
 	var written []*request
-	isDenied := map[string]bool{} // by the kinds that reach a webhook
 	for i, r := range t.requests {
-		c, name := t.finish(ctx, server, r, draft[i].Result), t.newName(&names, r)
+		c := t.finish(ctx, server, r, draft[i].Result)
+		if c.hasNoTrait {
+			if slices.ContainsFunc(written, r.actsLike) {
+				continue
+			}
+			r.traits = nil // for its name
+		}
+		name := t.newName(&names, r)
 		if c.remark != "" {
 			list.Comment("%s %s", name, c.remark)
 			t.Remarks = append(t.Remarks, name+" "+c.remark)
 		}
-		if c.expect == nil || (c.hasNoTrait && slices.ContainsFunc(written, r.actsLike)) {
+		if c.expect == nil {
 			continue
 		}
 		written = append(written, r)
 		list.WriteString(t.caseOf(r, name, c.expect))
-		if c.response.HasReached() && r.step.Version == "" {
-			isDenied[r.kind()] = isDenied[r.kind()] || (c.response.Denied() && !r.has(admits))
-		}
 	}
-	for _, kind := range slices.Sorted(maps.Keys(isDenied)) {
-		if !isDenied[kind] {
-			t.Remarks = append(t.Remarks, "wrote no denial for "+kind+", because Gatehouse found no variation that is "+
-				"denied; if the webhook must deny some, add these cases yourself")
-		}
-	}
-	t.Remarks = append(t.Remarks, unusedWebhooks(server)...)
+	t.Remarks = slices.Concat(t.Remarks, t.kindsWithoutDenial(), t.unusedWebhooks(server))
 	if written == nil {
 		return ""
 	}
 	return string(casetext.Document(t.header() + list.String()).WithChecksums())
 }
 
+// kindsWithoutDenial returns a remark for each kind that webhooks get, and of which they deny no variation.
+func (t *Table) kindsWithoutDenial() (remarks []string) {
+	reached, denied := sets.New[string](), sets.New[string]()
+	for _, r := range t.found {
+		if len(reviewsOf(r.result)) > 0 {
+			reached.Insert(r.kind())
+		}
+		if r.has(denies) && !r.has(admits) {
+			denied.Insert(r.kind())
+		}
+	}
+	for _, kind := range sets.List(reached.Difference(denied)) {
+		remarks = append(remarks, "wrote no denial for "+kind+", because Gatehouse found no variation that is "+
+			"denied; if the webhook must deny some, add these cases yourself")
+	}
+	return remarks
+}
+
 // unusedWebhooks returns a remark for each webhook that the cases have not reached, or not made act.
-func unusedWebhooks(server *undertest.Webhook) (remarks []string) {
+func (t *Table) unusedWebhooks(server *undertest.Webhook) (remarks []string) {
 	for _, h := range server.Served() {
 		if !h.IsConversion && !server.Reached(h) {
 			remarks = append(remarks, "warning: no case reaches the webhook "+h.Title()+
 				"; check its rules, selectors and match conditions, or give a sample that it matches")
 		}
-		if gap := server.WhyIdle(h); gap.Reason != "" {
+		acts := func(r *request) bool {
+			return slices.ContainsFunc(r.shown, func(t trait) bool { return t.acts() && t.webhook == h.Title() })
+		}
+		switch gap := server.WhyIdle(h); {
+		case gap.Reason == "":
+		case slices.ContainsFunc(t.found, acts):
+			remarks = append(remarks, "warning: the webhook "+h.Title()+" acts only in cases that are left out, so "+
+				"--inputs 0 will report a gap; add such a case yourself")
+		default:
 			entry, _ := tree.Marshal([]object{{"key": reports.GapRule().ID + " " + gap.Key}}) // no error for a string
 			remarks = append(remarks, "warning: the webhook "+h.Title()+" did nothing for any request, so the check "+
 				"will report a gap. Remove the webhook if it is empty, add a case that makes it act, or accept the gap "+

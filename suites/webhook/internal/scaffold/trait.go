@@ -113,7 +113,9 @@ var (
 	particular = regexp.MustCompile(`[\w.*&]*\{.*\}|\b[0-9a-f-]{36}\b|\w*\d\w*`)
 )
 
-func wordsIn(text string) sets.Set[string] { return sets.New(token.FindAllString(text, -1)...) }
+func wordsIn(text string) sets.Set[string] {
+	return sets.New(token.FindAllString(strings.ToLower(text), -1)...)
+}
 
 // valuesOf returns the words in the values of a review.
 func valuesOf(c *check.Call) sets.Set[string] {
@@ -123,7 +125,7 @@ func valuesOf(c *check.Call) sets.Set[string] {
 // traitsOf returns what a result shows. base is the creation of the sample from which it was made.
 func traitsOf(r, base *check.Result) (all []trait) {
 	if r.Denied() {
-		return []trait{denialOf(r.Denial, base)}
+		return []trait{denialOf(r, base)}
 	}
 	if !r.Allowed() && !r.IsConnected() {
 		return nil
@@ -157,18 +159,16 @@ func messageOf(class class, c *check.Call, text string) trait {
 	}
 }
 
-func denialOf(c *check.Call, base *check.Result) trait {
-	t := messageOf(denies, c, c.Reason())
-	t.subject = operationOf(c)
-	before, after := c.Objects()
+func denialOf(r, base *check.Result) trait {
+	t := messageOf(denies, r.Denial, r.Denial.Reason())
+	t.subject = operationOf(r.Denial)
+	before, after := reviewsOf(r)[0].Objects() // no webhook has changed them yet
 	isCreation := before == nil
-	for _, ofSample := range base.Calls {
-		if isCreation && ofSample.Webhook.Title() == c.Webhook.Title() {
-			_, before = ofSample.Objects()
-		}
+	if ofSample := reviewsOf(base); isCreation && len(ofSample) > 0 {
+		_, before = ofSample[0].Objects()
 	}
-	isNamed := func(field edit.Path) bool {
-		return strings.Contains(strings.ToLower(t.text), strings.ToLower(field[len(field)-1]))
+	isNamed := func(field edit.Path) bool { // spec itself says too little
+		return len(field) > 1 && wordsIn(t.text).IsSuperset(wordsIn(field[len(field)-1]))
 	}
 	if fields := changedFields(before, after); !isCreation || !slices.ContainsFunc(fields, isNamed) {
 		t.edited = fields

@@ -124,9 +124,12 @@ func (t trait) isExpectedBy(step format.Step) bool {
 
 // isAtSameLimit reports whether another denial has the value of the request, if that is the end of a range.
 func (r *request) isAtSameLimit(other *check.Result) bool {
+	if r.boundary.direction == 0 || !r.result.Denied() {
+		return true
+	}
+	_, own := r.result.Denial.Objects()
 	_, denied := other.Denial.Objects()
-	field := r.boundary.field
-	return r.boundary.direction == 0 || reflect.DeepEqual(field.Get(denied), field.Get(r.Object()))
+	return reflect.DeepEqual(r.boundary.field.Get(denied), r.boundary.field.Get(own))
 }
 
 // renewMessages replaces the message of each generated case that fails with another one in both runs.

@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -137,7 +136,7 @@ func (s *searcher) combine(update example, changes []example) (_ example, denied
 
 // isPermitted reports whether the webhooks allow an update, and a case can have it.
 func (s *searcher) isPermitted(update example) bool {
-	if _, err := s.writer.Case(casetext.Request{Step: update.step(), Sample: update.Sample}); err != nil {
+	if err := s.whyNoCase(update); err != nil {
 		s.remarks.Insert("some updates of " + update.kind() + " are left out, because " + err.Error())
 		return false
 	}
