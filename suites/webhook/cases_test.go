@@ -425,7 +425,7 @@ func TestInitKeepsTheSamples(t *testing.T) {
 
 	// The cases that only create a sample add no variations.
 	table := filepath.Join(first.Tests[0], "webhook.yaml")
-	further := regexp.MustCompile(`(?m)^- name: .*-(update|delete|jane)-.*\n(  .*\n)+`)
+	further := regexp.MustCompile(`(?m)^- name: .*-(update|delete|jane|status)-.*\n(  .*\n)+`)
 	writeFiles(t, "", map[string]string{table: further.ReplaceAllString(contentOf(table), "")})
 	o.Focus = "^contract.(no-bypass|samples.admitted)$"
 	withoutTable := o

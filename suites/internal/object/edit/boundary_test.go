@@ -35,7 +35,8 @@ func TestApproachFindsEachLimit(t *testing.T) {
 		}
 		for range 20 {
 			limit, extremes := 3+random.Int64N(90), Extremes(test.start, &Schema{})
-			inside, outside := Approach(Object{"a": test.start}, Object{"a": extremes[len(extremes)-1]}, func(o Object) Side {
+			far := Object{"a": extremes[len(extremes)-1]}
+			inside, outside := Approach(Object{"a": test.start}, far, func(o Object) Side {
 				if test.size(o["a"]) > limit {
 					return Outside
 				}

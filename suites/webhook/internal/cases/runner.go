@@ -252,6 +252,9 @@ type Result struct {
 	writes []expectedWrite
 }
 
+// LastSent is like Last, but also knows the requests of the setup.
+func (r Result) LastSent() *check.Result { return check.CaseResult{Requests: r.sent}.Last() }
+
 func (r *Runner) runCaseOnce(ctx context.Context, c *format.LoadedCase, p pace) Result {
 	notRun := func(reason string) Result {
 		result := runner.Describe(c)

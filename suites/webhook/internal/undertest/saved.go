@@ -81,7 +81,7 @@ func (w *Webhook) failsLike(ctx context.Context, want *check.Result, writer case
 		return false
 	}
 	result := w.Cases.RunDraft(ctx, loaded.Cases[0])
-	got := result.Last()
+	got := result.LastSent()
 	return result.Outcome == reports.Fail && got.Code != 0 && got.Allowed() == want.Allowed() &&
 		got.Denied() == want.Denied() && (got.FailedCall() == nil) == (want.FailedCall() == nil)
 }
