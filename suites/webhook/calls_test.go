@@ -84,8 +84,8 @@ func TestCrashWithAnotherSampleIsAFailure(t *testing.T) {
 			return admission.Allowed("")
 		},
 	}
-	if report := p.check(t); len(keys(report, reports.LevelFailure)) != 1 {
-		t.Errorf("want a failure for the sample:\n%s", text(report))
+	if report := p.check(t); len(keys(report, reports.LevelFailure)) != 2 {
+		t.Errorf("want the failures of contract.answers and of the sample:\n%s", text(report))
 	}
 }
 

@@ -166,6 +166,7 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 		". input.unused", // for 4.yaml, which no webhook would get
 		"1.yaml input.valid", "2.yaml input.valid", "3.yaml input.valid",
 		"5.yaml contract.samples.admitted", "6.yaml webhook.sample-order", "8.yaml webhook.sample-order",
+		"colors.yaml contract.answers", // for 5.yaml too
 		"kustomization.yaml input.valid",
 	}
 	if !slices.Equal(got, want) {

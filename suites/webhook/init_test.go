@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -203,15 +204,27 @@ func TestShortRunNeedsNoFurtherEntry(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.Handle("/", reviewing(func(request) admission.Response { return admission.Allowed("") }))
 	mux.Handle("/protect", reviewing(func(r request) admission.Response {
-		return admission.ValidationResponse(bytes.Contains(r.OldObject.Raw, []byte("shape")), "it has no shape")
+		if !bytes.Contains(r.OldObject.Raw, []byte("shape")) {
+			return admission.Errored(http.StatusBadRequest, errors.New("it has no shape")) // on purpose
+		}
+		return admission.Allowed("")
 	}))
 	mux.Handle("/omit", reviewing(func(r request) admission.Response {
 		return admission.PatchResponseFromRaw(r.Object.Raw, bytes.Replace(r.Object.Raw, []byte(`,"shape":""`), nil, 1))
 	}))
-	mux.Handle("/exec", reviewing(func(request) admission.Response { return admission.Denied("no shell") }))
+	mux.Handle("/label", reviewing(func(r request) admission.Response { // only for a variation of a denied object
+		if r.has("example.com/team") {
+			return added("/metadata/labels/a", "b")
+		}
+		return admission.Allowed("")
+	}))
+	for _, path := range []string{"/exec", "/closed"} {
+		mux.Handle(path, reviewing(func(request) admission.Response { return admission.Denied("never") }))
+	}
 	o := project{
 		manifests: at("protect", validating("DELETE", "v1", "configmaps")) + at("omit", mutating("CREATE", "v1", "configmaps")) +
-			at("exec", validating("CONNECT", "v1", "pods/exec")) + at("empty", mutating("UPDATE", "v1", "configmaps")),
+			at("exec", validating("CONNECT", "v1", "pods/exec")) + at("empty", mutating("UPDATE", "v1", "configmaps")) +
+			at("label", mutating("CREATE", "v1", "services")) + at("closed", validating("CREATE", "v1", "services")),
 		samples: documents(blue, pod), handler: mux, inputs: 30,
 	}.options(t)
 	o.Tests = []string{beside(o, "tables")}

@@ -73,7 +73,7 @@ func TestInjectedTemplateGetsNoNote(t *testing.T) {
 		return added("/spec/template/spec/subdomain", "agent")
 	}
 	wantMatches(t, text(p.check(t)), map[string]int{
-		"^Deployment v1 +1 +1 +1 +0$": 1, "^Pod v1 +0 +1 +0 +0$": 1, "^NOTE": 0,
+		"^Deployment v1 +1 +2 +1 +0$": 1, "^Pod v1 +0 +2 +0 +0$": 1, "^NOTE": 0,
 	})
 }
 

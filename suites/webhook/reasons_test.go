@@ -41,8 +41,9 @@ func TestGapHasTheReasonOfTheAPIServer(t *testing.T) {
 		"for the namespace shop, set metadata.namespace":                                                          1,
 	})
 
-	p = project{webhook: updates, samples: blue, inputs: webhook.NoInputs} // without cases
-	wantMatches(t, text(p.check(t)), map[string]int{"skips the CREATE of the ConfigMap sky: .* operation UPDATE": 2})
+	p = project{webhook: shop, samples: checktest.With(blue, "{metadata: {namespace: other}}")} // without cases
+	p.inputs = webhook.NoInputs
+	wantMatches(t, unwrapped(p.check(t)), map[string]int{"skips the CREATE of the ConfigMap sky: .*namespaceSelector": 2})
 }
 
 func TestShortRunChecksTheManifests(t *testing.T) {

@@ -99,8 +99,8 @@ func TestHangingWebhookFails(t *testing.T) {
 		_, _ = io.Copy(io.Discard, r.Body) // so that the server notices the end of the request
 		<-r.Context().Done()
 	})
-	if report := p.check(t); report.ExitStatus != 1 || calls.Load() > 4 {
-		t.Errorf("want a failure after at most 4 calls, got %d calls and\n%s", calls.Load(), text(report))
+	if report := p.check(t); report.ExitStatus != 1 || calls.Load() > 5 { // one is for the saved case
+		t.Errorf("want a failure after at most 5 calls, got %d calls and\n%s", calls.Load(), text(report))
 	}
 }
 

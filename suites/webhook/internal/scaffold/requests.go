@@ -132,6 +132,9 @@ func (s *searcher) with(all []*request, added *request) []*request {
 func (s *searcher) complete(r *request) {
 	r.step, r.result, r.base = r.example.step(), s.send(r.example), s.bases[r.Sample].Result
 	r.shown = s.traitsOf(r.example, r.result)
+	if r.has(rewrites) && r.result.Denied() && !r.has(denies) {
+		r.traits = append(r.traits, r.shown[0])
+	}
 	if slices.ContainsFunc(r.traits, trait.acts) { // its case has a message or a value
 		r.variance = s.varianceOf(r.result)
 	}

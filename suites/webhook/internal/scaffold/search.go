@@ -131,8 +131,15 @@ func (s *searcher) visit(p *check.Pass) check.Outcome {
 	switch {
 	case !p.IsEdited():
 		s.visitSample(p)
-	case s.bases[p.Sample].Result == nil, !p.Base().Allowed(), p.Edits.Touch("status"):
+	case s.bases[p.Sample].Result == nil, p.Edits.Touch("status"):
 	case p.Edits.Touch("metadata", "namespace") && len(p.Sample.Setup) > 0: // the setup is in the old namespace
+	case !p.Base().Allowed(): // its denials say little, but each webhook that acts needs a case
+		e := example{Input: p.Input}
+		for _, t := range s.traitsOf(e, p.Created()) {
+			if t.acts() && t.class != denies {
+				s.findings = append(s.findings, findingsOf(e, []trait{{key: key{rewrites, t.webhook, ""}}})...)
+			}
+		}
 	default:
 		s.visitVariation(p)
 	}

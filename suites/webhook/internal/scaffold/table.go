@@ -165,6 +165,12 @@ func (t *Table) unusedWebhooks(server *undertest.Webhook) (remarks []string) {
 	return remarks
 }
 
+// allowsLike reports whether the webhook of a call has allowed some request with its kind and operation.
+func (t *Table) allowsLike(c *check.Call) bool {
+	allowed := trait{key: key{answers, c.Webhook.Title(), operationOf(c)}}
+	return slices.ContainsFunc(t.found, func(r *request) bool { return slices.ContainsFunc(r.shown, allowed.hasKeyOf) })
+}
+
 // finishedCase is what the search and the draft have shown about a request.
 type finishedCase struct {
 	response response
@@ -182,12 +188,12 @@ func (t *Table) finish(ctx context.Context, server *undertest.Webhook, r *reques
 	switch {
 	case cmp.Or(a.problem, r.problem) != "":
 		c.remark = "is left out: " + cmp.Or(a.problem, r.problem)
-	case r.verb == check.Delete && !r.IsEdited() && a.Denied() && a.Denial.IsBadRequest():
+	case r.verb == check.Delete && a.Denied() && a.Denial.IsBadRequest() && !t.allowsLike(a.Denial):
 		c.remark = "is left out, because the webhook probably cannot decode it (code 400): " + a.shownReason
 	case a.Denied() && b.Denied() && r.has(admits):
 		c.remark = "is a sample, but it is denied: " + cmp.Or(a.reason, a.shownReason)
 		c.expect = expectation(ctx, server, r, a, b)
-	case a.Denied() != b.Denied(), a.Denied() != r.has(denies), a.HasReached() != b.HasReached():
+	case a.Denied() != b.Denied(), a.Denied() != r.has(denies), a.HasReached() != b.HasReached() && r.step.Version == "":
 		c.remark = "is left out, because its outcome differed between two runs"
 	default:
 		c.expect = expectation(ctx, server, r, a, b)

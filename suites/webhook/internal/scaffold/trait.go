@@ -34,7 +34,8 @@ const (
 	warns
 	// permits means that an update can change a field.
 	permits
-	// rewrites means that a patch only writes a value in another way, as a Go type with omitempty does.
+	// rewrites means that a patch only writes a value in another way, as a Go type with omitempty does,
+	// or that its request is denied later.
 	rewrites
 	// answers means that a webhook allows some request for an operation.
 	answers
@@ -125,7 +126,13 @@ func valuesOf(c *check.Call) sets.Set[string] {
 // traitsOf returns what a result shows. base is the creation of the sample from which it was made.
 func traitsOf(r, base *check.Result) (all []trait) {
 	if r.Denied() {
-		return []trait{denialOf(r, base)}
+		all = []trait{denialOf(r, base)}
+		for _, c := range r.Calls {
+			if len(c.Changes()) > 0 {
+				all = append(all, trait{key: key{rewrites, c.Webhook.Title(), ""}})
+			}
+		}
+		return all
 	}
 	if !r.Allowed() && !r.IsConnected() {
 		return nil
