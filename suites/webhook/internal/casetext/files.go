@@ -30,7 +30,10 @@ type File struct {
 // start at the top of the work tree, so that the table can be anywhere.
 func ReadFiles(sandbox *source.Sandbox, dir string, paths []string) (files []File) {
 	for _, path := range paths {
-		data, _ := sandbox.ReadFile(path) // a file that is gone has no objects
+		if info, err := sandbox.Stat(path); err != nil || !info.Mode().IsRegular() {
+			continue // a pipe cannot be read again
+		}
+		data, _ := sandbox.ReadFile(path) // after an error, the file has no objects
 		objects := input.Parser().Parse(path, data).Objects
 		for i, o := range objects {
 			reference := referenceTo(dir, path)
@@ -48,7 +51,8 @@ func ReadFiles(sandbox *source.Sandbox, dir string, paths []string) (files []Fil
 	return files
 }
 
-// referenceTo returns the path of a file for a table in dir, or "" if there is none; see ReadFiles.
+// referenceTo returns the path of a file for a table in dir; see ReadFiles. It returns "" if dir is "" and
+// the file is outside the work tree.
 func referenceTo(dir, file string) string {
 	if dir != "" {
 		return Relative(dir, file)

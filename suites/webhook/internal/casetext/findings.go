@@ -32,7 +32,7 @@ func (w Writer) AcceptingCase(f check.Finding) string {
 }
 
 // RegressionCases returns cases that should fail for the bug of some findings, and pass after its fix.
-// The shortest is the first. There is none for a request that needs a simulated webhook, for example.
+// The shortest is the first. Some requests get no case, such as one that needs a simulated webhook.
 func (w Writer) RegressionCases(forms []check.Finding) (texts []string) {
 	for _, form := range forms {
 		if expect := w.expectationOf(form); expect != nil {

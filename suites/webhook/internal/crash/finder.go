@@ -245,7 +245,7 @@ func (t *stackFinder) listen(ctx context.Context, seen stacktrace.List, times in
 // Waits.StackTrace. That is long enough: a stack trace that recurs less often cannot appear by
 // coincidence after both of the reviews that confirm sends, even if its interval doubles each time.
 //
-// A pause does not hold back each review, and none for long. It waits again if one got through.
+// A pause delays only some reviews, and only for a while. So it waits again if the program got one.
 func (t *stackFinder) awaitUnprompted(ctx context.Context) (printed stacktrace.List) {
 	const maxWaits = 3
 	for range maxWaits {

@@ -60,7 +60,7 @@ func (t *Table) newName(list *casetext.List, r *request) string {
 
 // caseOf returns the text of a case.
 func (t *Table) caseOf(r *request, name string, expect any) string {
-	text, _ := t.writer.Case(r.asCase(name, expect)) // setRequests has seen that there is no error
+	text, _ := t.writer.Case(r.asCase(name, expect)) // setRequests has dropped the requests that fail
 	return text
 }
 
