@@ -174,6 +174,9 @@ type Failure struct {
 	// Cause groups failures in reports: it is equal in the failures of different cases that show
 	// the same bug. It may be empty.
 	Cause string `json:"cause,omitempty"`
+	// Symptom says what happened, without the names and numbers of this case. It is set in the first
+	// failure of a conformance case, if Cause names only the table.
+	Symptom string `json:"symptom,omitempty"`
 	// Crash is the line of the webhook's own code at which it crashed, as in Finding.
 	Crash model.Position `json:"crash,omitzero"`
 }
@@ -246,6 +249,19 @@ func (c Case) Table() string { return path.Dir(c.ID) }
 // TableCause returns the Cause of a failure that shows nothing specific. A table tests one subject,
 // so such failures in one table probably come from the same bug.
 func (c Case) TableCause() string { return "wrong results in " + c.Table() }
+
+// Symptom says in a few words what happened in a failed case. Cases that fail alike have the same
+// symptom.
+func (c Case) Symptom() string {
+	if len(c.Failures) == 0 {
+		return ""
+	}
+	first := c.Failures[0]
+	if first.Cause != "" && first.Cause != c.TableCause() {
+		return first.Cause
+	}
+	return cmp.Or(first.Symptom, first.Message)
+}
 
 // LeftUntested reports whether the case failed without testing one of its behaviors.
 func (c Case) LeftUntested(behavior string) bool {

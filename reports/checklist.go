@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
@@ -35,7 +37,8 @@ type Item struct {
 	Name string `json:"name" redact:"-"`
 	// Position is where the item is defined in the user's files.
 	Position model.Position `json:"position,omitzero" redact:"-"`
-	// Requests is the number of requests for the item, if they were counted.
+	// Requests is the number of requests for the item, if they were counted. For a webhook, it is
+	// the number of its calls.
 	Requests int `json:"requests,omitempty"`
 }
 
@@ -212,32 +215,49 @@ type Tally struct {
 	Checked, All int
 }
 
-// Tallies counts the checked items and all items, by kind. The first tally is always for r.Unit,
+// Evaluated returns the items that count as checked: r.Checked, and those that have answered requests
+// but also have a gap, such as a webhook that has never denied one.
+func (r Result) Evaluated() []Item {
+	items := slices.Clone(r.Checked)
+	for _, item := range r.itemsInGaps() {
+		if item.Requests > 0 {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// itemsInGaps returns each item once, although it can have several gaps.
+func (r Result) itemsInGaps() (items []Item) {
+	seen := sets.New[Item]()
+	for _, gap := range r.Gaps {
+		for _, item := range gap.Items {
+			if !seen.Has(item) {
+				seen.Insert(item)
+				items = append(items, item)
+			}
+		}
+	}
+	return items
+}
+
+// Tallies counts the evaluated items and all items, by kind. The first tally is always for r.Unit,
 // the main kind of item that the command checks.
 func (r Result) Tallies() []Tally {
 	tallies := []Tally{{Kind: r.Unit}}
-	count := func(item Item) *Tally {
+	tallyOf := func(item Item) *Tally {
 		i := slices.IndexFunc(tallies, func(t Tally) bool { return t.Kind == item.Kind })
 		if i < 0 {
 			i = len(tallies)
 			tallies = append(tallies, Tally{Kind: item.Kind})
 		}
-		tallies[i].All++
 		return &tallies[i]
 	}
-	for _, item := range r.Checked {
-		count(item).Checked++
+	for _, item := range slices.Concat(r.Checked, r.untested(), r.itemsInGaps()) {
+		tallyOf(item).All++
 	}
-	unchecked := r.untested()
-	for _, gap := range r.Gaps {
-		unchecked = append(unchecked, gap.Items...)
-	}
-	isCounted := map[Item]bool{} // an item can have several gaps
-	for _, item := range unchecked {
-		if !isCounted[item] {
-			isCounted[item] = true
-			count(item)
-		}
+	for _, item := range r.Evaluated() {
+		tallyOf(item).Checked++
 	}
 	return tallies
 }

@@ -43,6 +43,9 @@ func FaultRule(f model.Fault) Rule {
 	}
 }
 
+// IsKnownFault reports whether the finding is about a known fault of Kubernetes.
+func (f Finding) IsKnownFault() bool { return strings.HasPrefix(f.Rule, faultPrefix) }
+
 // Affects reports whether the server has a fault, according to its version.
 func (t TargetInfo) Affects(f model.Fault) bool {
 	release, err := t.Release()

@@ -35,8 +35,8 @@ type TextOptions struct {
 	Color bool
 	// All shows all findings with all their evidence, and what has passed.
 	All bool
-	// OmitsSteps leaves out the steps of failed cases. It is for runs under Ginkgo, which has
-	// already printed them with each failed spec.
+	// OmitsSteps shows only the symptom of a failed case, without its message and its steps. It is for
+	// runs under Ginkgo, which has already printed them with each failed spec.
 	OmitsSteps bool
 	// Out is the directory of the report files. If it is not empty, it is printed before the
 	// verdict.

@@ -186,14 +186,9 @@ func (r Result) CasesInError() (ids []string) {
 	return ids
 }
 
-// hasEvaluated reports whether an item of the command's main kind (r.Unit) was checked. An item in
-// a gap counts too, if some requests were sent for it, and so does a behavior whose case failed
-// before it could test it.
-func (r Result) hasEvaluated() bool {
-	hasRequests := func(item Item) bool { return item.Kind == r.Unit && item.Requests > 0 }
-	return r.Tallies()[0].Checked > 0 || len(r.untested()) > 0 ||
-		slices.ContainsFunc(r.Gaps, func(gap Gap) bool { return slices.ContainsFunc(gap.Items, hasRequests) })
-}
+// hasEvaluated reports whether an item of the command's main kind (r.Unit) was checked. A behavior
+// whose case failed before it could test it counts too.
+func (r Result) hasEvaluated() bool { return r.Tallies()[0].Checked > 0 || len(r.untested()) > 0 }
 
 // summary returns the last line that a command prints, such as "partial: 2 gaps; checked 1 of 33
 // webhooks".

@@ -185,6 +185,11 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.Version = version.String()
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(command *cobra.Command, args []string) {
+		shortenSwitches(command)
+		help(command, args)
+	})
 	addGroup(root, "Main Commands:", conformanceCommand(), webhookCommand(), serveCommand())
 	experimental := []*cobra.Command{policyCommand(), crdCommand(), preflightCommand()}
 	markExperimental(experimental)

@@ -80,15 +80,3 @@ func TestRemoveKeepsOtherFiles(t *testing.T) {
 		}
 	}
 }
-
-func TestRepositoryBehindALink(t *testing.T) {
-	root, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
-	if err := errors.Join(os.MkdirAll(filepath.Join(root, "a/b"), 0o700), os.Mkdir(filepath.Join(root, ".git"), 0o700),
-		os.Symlink(filepath.Join(root, "a/b"), link)); err != nil {
-		t.Fatal(err)
-	}
-	t.Chdir(link)
-	if _, inside := findRepository(); inside != "a/b" {
-		t.Errorf("got %q, want a/b", inside)
-	}
-}

@@ -230,7 +230,7 @@ func (r *run) runCase(
 	})
 	for i := range result.Failures {
 		if f := &result.Failures[i]; f.Path == "expect" {
-			f.Actual = "" // the message already says why the request failed
+			f.Expected, f.Actual = "", "" // the message already says why the request failed
 		}
 	}
 	for _, m := range c.Manifests {

@@ -46,9 +46,9 @@ func (j *job) describeWebhook() report.Webhook {
 func (j *job) describeProgram() report.Program {
 	w, info := j.webhook, j.webhook.Program.Info()
 	program := report.Program{
-		HasStarted: w.Program.Endpoint() != nil, HasExitedOnce: info.HasExitedOnce,
-		CommandLine: info.CommandLine,
-		ImageIDs:    map[string]string{}, Omitted: info.Container.Omitted, Slowness: w.Program.Slowness(),
+		HasExitedOnce: info.HasExitedOnce,
+		CommandLine:   info.CommandLine,
+		ImageIDs:      map[string]string{}, Omitted: info.Container.Omitted, Slowness: w.Program.Slowness(),
 		StackTraces: w.BackgroundStackTraces(),
 	}
 	if info.Images != nil {

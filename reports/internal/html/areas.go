@@ -22,7 +22,7 @@ func newAreas(all []reports.Report, names []string, shown []problemData) []areaD
 		out := areaData{ID: area.ID, Title: layout.Line(cmp.Or(area.Title, area.ID)),
 			Description: layout.Line(area.Description)}
 		for _, r := range all {
-			cell := layout.NewAreaCell(layout.AreaCounts(r, area.ID))
+			cell := layout.NewAreaCell(r, layout.AreaCounts(r, area.ID))
 			out.Cells = append(out.Cells, cell)
 			out.Open = out.Open || cell.Mark == "bad"
 		}
@@ -90,7 +90,7 @@ func newBehavior(b reports.Behavior) behaviorData {
 	out := behaviorData{ID: layout.Line(b.ID), Statement: layout.Line(b.Statement), Level: string(b.Level),
 		Kind: string(b.Kind)}
 	for _, source := range b.Sources {
-		out.Sources = append(out.Sources, layout.Line(source))
+		out.Sources = append(out.Sources, newSource(layout.Line(source)))
 	}
 	var versions []string
 	if b.Since != "" {
@@ -101,6 +101,15 @@ func newBehavior(b reports.Behavior) behaviorData {
 	}
 	out.Versions = strings.Join(versions, ", ")
 	return out
+}
+
+// newSource returns a source, with a link if its first word is the URL of a page.
+func newSource(text string) sourceData {
+	source := sourceData{Text: text}
+	if address, _, _ := strings.Cut(text, " "); strings.HasPrefix(address, "https://") {
+		source.URL = address
+	}
+	return source
 }
 
 func (b *behaviorData) addCase(id string, o outcomeData) {

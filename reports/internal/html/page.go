@@ -26,9 +26,10 @@ type (
 		Matrix   []layout.AreaRow
 		Total    layout.AreaRow
 		Problems []problemData
-		// Causes are the problems with a row in the table at the top. Listed are those in the list below it.
-		Causes, Listed []problemData
-		Areas          []areaData
+		// Causes are the rows of the table at the top. Listed are the problems in the list below it.
+		Causes []causeData
+		Listed []problemData
+		Areas  []areaData
 		// Deselected are the areas in which no case was selected. Matrix and Areas do not have
 		// them.
 		Deselected   []areaData
@@ -40,15 +41,22 @@ type (
 		HasBehaviors bool
 		Reasons      []reasonData
 	}
+	causeData struct {
+		layout.CauseRow
+		Anchor, Prefix string
+	}
 	runData struct {
 		Index               int    // for anchors
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Subject, Meaning    string
 		Summary             string
+		Error               string // the lines after the first, which Summary has
+		KnownFaults         string
 		Interruptions       string
+		Merged              string // says that findings with one cause count as one
 		Mechanisms          []layout.MechanismLine
 		Statistics          []string
-		Suffix              string // names the run in headings, if the page has several
+		Prefix, Suffix      string // name the run in lines and in headings, if the page has several
 		Facts               []fact
 		Section             *reports.Section
 		Gaps                []gapData
@@ -83,12 +91,14 @@ type (
 	}
 	behaviorData struct {
 		ID, Statement, Level, Kind, Versions string
-		Sources                              []string
+		Sources                              []sourceData
 		Verdicts                             []verdictData
 		Verdict                              string // the distinct values of Verdicts, joined by commas, for the filter
 		Cases                                []caseData
 		isSelected                           bool
 	}
+	// sourceData is a source of a behavior. URL is set if the source is a page.
+	sourceData  struct{ Text, URL string }
 	verdictData struct{ Run, Verdict, Mark, Reason string }
 	caseData    struct {
 		ID       string
@@ -113,16 +123,20 @@ func newPage(all []reports.Report) (pageData, error) {
 		run := newRun(r, names[i])
 		run.Index, run.Subject = i, subjects[i]
 		if len(all) > 1 {
-			run.Suffix = ": " + subjects[i]
+			run.Prefix, run.Suffix = names[i]+": ", ": "+subjects[i]
+		}
+		entries := problemEntries(r)
+		run.Merged = aboutMerged(entries)
+		for _, row := range layout.CauseRows(entries) {
+			page.Causes = append(page.Causes, causeData{row, caseAnchor(names[i], row.Example), run.Prefix})
 		}
 		page.HasTimes = page.HasTimes || len(run.Slowest) > 0
 		page.HasGaps = page.HasGaps || len(run.Gaps) > 0
 		page.HasDetails = page.HasDetails || len(run.Gaps)+len(run.Notes)+len(run.Checked)+len(run.Policies) > 0
 		page.Runs = append(page.Runs, run)
-		page.Problems = append(page.Problems, problems(r, names[i], len(all) > 1)...)
+		page.Problems = append(page.Problems, problems(r, entries, names[i], len(all) > 1)...)
 		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
-	page.Causes = slices.DeleteFunc(slices.Clone(page.Problems), func(p problemData) bool { return p.Row.Cases == 0 })
 	page.Listed = slices.DeleteFunc(slices.Clone(page.Problems), func(p problemData) bool { return p.Summary == "" })
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
 	page.Reasons = newReasons(layout.ConformanceOf(all[0]).Reasons)
@@ -147,8 +161,9 @@ func newRun(r reports.Report, name string) runData {
 		Meaning: layout.Meaning(r), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 		Mechanisms: layout.MechanismLines(r), Section: layout.Section(r, layout.WideLimits()),
-		Kinds: layout.KindTable(r.Kinds), Interruptions: layout.Interruptions(r),
+		Kinds: layout.KindTable(r.Kinds), Interruptions: layout.Interruptions(r), KnownFaults: layout.KnownFaults(r),
 	}
+	_, run.Error, _ = strings.Cut(strings.TrimSpace(layout.Clean(r.Error)), "\n")
 	if r.Conformance != nil { // only conformance cases are similar enough to compare their durations
 		run.Slowest = slowest(r.Cases)
 	}
@@ -161,7 +176,6 @@ func newRun(r reports.Report, name string) runData {
 		{"server", name + " " + r.Target.Server},
 		{"server flags", strings.Join(r.Target.Flags, " ")},
 		{"selection", r.Selection.String()},
-		{"error", r.Error},
 		{"Gatehouse", r.Suite},
 	} {
 		f.Value = layout.Line(f.Value)
@@ -173,12 +187,12 @@ func newRun(r reports.Report, name string) runData {
 }
 
 func newGaps(r reports.Report) (gaps []gapData) {
-	const maxNames, maxSummary = 5, 160
+	const maxNames = 5
 	for _, g := range layout.GapGroups(r.Gaps) {
 		gap := gapData{
 			Heading: g.Heading(maxNames), Reason: g.Reason, Details: g.Details, Fix: g.Fix, Accepted: g.Accepted,
+			Summary: g.Summary(),
 		}
-		gap.Summary = layout.Cut(g.Heading(1)+": "+g.Reason, maxSummary)
 		for _, item := range g.Items {
 			gap.Items = append(gap.Items, itemLine(item))
 		}
@@ -217,8 +231,8 @@ func itemLine(item reports.Item) string {
 	if place := layout.Position(item.Position.File, item.Position.Line); place != "" && place != item.Name {
 		text += " (" + place + ")"
 	}
-	if item.Requests > 0 {
-		text += ": " + reports.Count(item.Requests, "request")
+	if count := layout.RequestCount(item); count != "" {
+		text += ": " + count
 	}
 	return layout.Line(text)
 }
@@ -234,10 +248,9 @@ func newNotes(r reports.Report) (notes []listData) {
 			Label: strings.ToLower(first.Label), Title: layout.Line(first.Rule),
 			Description: layout.Line(first.Effect + " " + first.Fix), RuleURL: layout.RuleURL(first.Rule),
 		}
-		for _, e := range group {
-			line := e.OneLine()
-			if e.Accepted != "" {
-				line += " (accepted: " + layout.Line(e.Accepted) + ")"
+		for i, line := range layout.DistinctLines(group, layout.Entry.OneLine) {
+			if reason := group[i].Accepted; reason != "" {
+				line += " (accepted: " + layout.Line(reason) + ")"
 			}
 			list.Lines = append(list.Lines, line)
 		}
@@ -249,10 +262,10 @@ func newNotes(r reports.Report) (notes []listData) {
 // newChecked returns a list of the checked items for each kind. It omits behaviors, which have
 // their own section on the page.
 func newChecked(r reports.Report) (lists []listData) {
-	cases := layout.CasesByID(r)
+	cases, items := layout.CasesByID(r), r.Evaluated()
 	for _, tally := range r.Tallies() {
 		list := listData{Title: layout.Line(reports.Count(tally.Checked, tally.Kind))}
-		for _, item := range r.Checked {
+		for _, item := range items {
 			if item.Kind != tally.Kind || item.Kind == reports.KindBehavior {
 				continue
 			}

@@ -3,11 +3,13 @@ package html
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -25,9 +27,11 @@ type (
 		AllOthers string
 		// OtherProofs has the key and the evidence of each other finding that has evidence.
 		OtherProofs []fact
+		// OtherRules has the further rules that the same cause breaks.
+		OtherRules []ruleData
 
 		Anchor, Run, Label, Mark, Heading string
-		Summary                           string // for the list of findings at the top of the page
+		Summary                           string // for the list at the top; "" for a conformance case
 		Several                           bool   // whether the page shows several runs
 		Failures                          []failureData
 		Effect, Fix                       string
@@ -35,17 +39,16 @@ type (
 		Key, Saved, Rerun                 string
 		Steps                             []stepData
 
-		// Row replaces Summary for conformance cases. Neither is set if they were interrupted.
-		Row layout.CauseRow
-
 		// These are set if a case shows the finding.
 		Case, Title, Area, Levels, Place string
 		Behaviors, Details               []string
 		Fixture                          []excerptData
 	}
+	ruleData struct{ Rule, RuleURL, Message, Effect, Fix string }
 	// failureData is a message with its evidence.
 	failureData struct {
 		Message, Place string
+		Crash          string
 		Texts          []fact
 		Diffs          []diffData
 	}
@@ -75,33 +78,53 @@ type (
 	}
 )
 
-// problems returns the failures, errors and warnings of a report, one for each cause. name is the
-// name of the run, and several says whether the page shows several runs.
-func problems(r reports.Report, name string, several bool) []problemData {
+// problemEntries returns the failures, errors and warnings of a report, one for each cause.
+func problemEntries(r reports.Report) []layout.Entry {
+	return slices.DeleteFunc(layout.ByCause(layout.Entries(r)), func(e layout.Entry) bool {
+		return e.Label == layout.Note || e.Label == layout.Accepted
+	})
+}
+
+// aboutMerged says why report.json has more findings than the page counts. It returns "" if it has not.
+func aboutMerged(entries []layout.Entry) string {
+	isMerged := func(e layout.Entry) bool {
+		return slices.ContainsFunc(e.SameCause, func(other layout.Entry) bool { return other.Case == "" })
+	}
+	if !slices.ContainsFunc(entries, isMerged) {
+		return ""
+	}
+	return fmt.Sprintf("Findings with the same cause count as one. report.json lists all %d.",
+		layout.CountFindings(entries))
+}
+
+// problems describes the results of problemEntries. name is the name of the run, and several says
+// whether the page shows several runs.
+func problems(r reports.Report, entries []layout.Entry, name string, several bool) []problemData {
 	levels := map[string]string{}
 	for _, b := range layout.ConformanceOf(r).Behaviors {
 		levels[b.ID] = string(b.Level)
 	}
 	var out []problemData
 	anchors := map[string]int{}
-	for _, e := range layout.ByCause(layout.Entries(r)) {
-		if e.Label == layout.Note || e.Label == layout.Accepted {
-			continue
-		}
+	summaries := layout.DistinctLines(entries, layout.Entry.Summary)
+	for i, e := range entries {
 		p := problemData{
 			Run: name, Several: several, Label: e.Label, Mark: "bad", Heading: e.Heading(), Key: layout.Line(e.Key),
 			Effect: layout.Line(e.Effect), Fix: layout.Line(e.Fix), Rerun: e.Rerun,
 			Saved:  layout.Line(e.Saved.Dir()),
-			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
+			Anchor: caseAnchor(name, cmp.Or(e.Case, e.Key)),
 			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule),
 		}
 		if e.Label == layout.Warning && !e.Fails {
 			p.Mark = "soft"
 		}
-		p.addSummary(e)
+		if !e.IsInSummary() {
+			p.Summary = summaries[i]
+		}
+		p.addOthers(e)
 		for _, f := range e.SameCause {
 			if f.Case != "" && f.Case != e.Case {
-				p.OtherAnchors = append(p.OtherAnchors, anchor("case", name+" "+f.Case))
+				p.OtherAnchors = append(p.OtherAnchors, caseAnchor(name, f.Case))
 			}
 			if len(f.Evidence) > 0 {
 				proof := layout.Entry{Finding: f.Finding}.Proof(layout.AllLines)
@@ -122,6 +145,9 @@ func problems(r reports.Report, name string, several bool) []problemData {
 	return out
 }
 
+// caseAnchor returns the element id of the finding with a case or a key, in the run with a name.
+func caseAnchor(run, id string) string { return anchor("case", run+" "+id) }
+
 // anchor returns an element id that needs no escaping in a URL: it contains only the unreserved
 // characters of RFC 3986.
 func anchor(kind, s string) string {
@@ -137,22 +163,32 @@ func anchor(kind, s string) string {
 	}, s)
 }
 
-// addSummary describes an entry for the top of the page, and names the findings that it stands for.
-func (p *problemData) addSummary(e layout.Entry) {
+// addOthers names the findings that an entry stands for.
+func (p *problemData) addOthers(e layout.Entry) {
 	if e.IsInSummary() {
-		p.Row, _ = e.Row()
 		p.Others, p.OtherCases = e.OtherLines(len(e.SameCause))
 		return
 	}
 	const maxNames = 10
-	p.Summary, p.Others = e.Summary(), e.Others(maxNames)
+	p.Others = e.Others(maxNames)
 	if all := e.Others(len(e.SameCause)); all != p.Others {
 		p.AllOthers = all
 	}
+	for _, other := range e.OtherRules() {
+		p.OtherRules = append(p.OtherRules, ruleData{
+			Rule: layout.Line(other.Rule), RuleURL: layout.RuleURL(other.Rule), Message: layout.Line(other.Message),
+			Effect: layout.Line(other.Effect), Fix: layout.Line(other.Fix),
+		})
+	}
 }
 
+// crashPlace returns the line of a crash, or "" if it is not known.
+func crashPlace(at model.Position) string { return layout.Line(layout.Position(at.File, at.Line)) }
+
 func (p *problemData) addEvidence(e layout.Entry) {
-	failure := failureData{Message: strings.TrimSpace(layout.Clean(e.Message)), Place: e.Place()}
+	failure := failureData{
+		Message: strings.TrimSpace(layout.Clean(e.Message)), Place: e.Place(), Crash: crashPlace(e.Crash),
+	}
 	for _, evidence := range e.Evidence {
 		switch {
 		case evidence.Step != nil:
@@ -179,6 +215,7 @@ func (p *problemData) addCase(c reports.Case, behaviors []string, levels map[str
 		failure := failureData{
 			Message: strings.TrimSpace(layout.Clean(f.String())),
 			Place:   layout.Line(layout.Position(c.File, cmp.Or(f.Line, c.Line))),
+			Crash:   crashPlace(f.Crash),
 		}
 		failure.addDiff(layout.Expectation(f))
 		p.Failures = append(p.Failures, failure)
@@ -193,6 +230,7 @@ func (p *problemData) addCase(c reports.Case, behaviors []string, levels map[str
 		p.Fixture = append(p.Fixture, excerpt)
 	}
 	for _, s := range c.Transcript {
+		s.Decision = layout.DecisionIn(c, s)
 		p.Steps = append(p.Steps, newStep(s, failedSteps.Has(s.Step)))
 	}
 	for _, line := range append(layout.Decisions(c), layout.SkippedSteps(c)...) {
@@ -201,8 +239,15 @@ func (p *problemData) addCase(c reports.Case, behaviors []string, levels map[str
 }
 
 func (f *failureData) addDiff(d reports.Difference) {
-	if rows := sideBySide(layout.ValueLines(d)); len(rows) > 0 {
-		f.Diffs = append(f.Diffs, diffData{[2]string{layout.Line(d.Names[0]), layout.Line(d.Names[1])}, rows})
+	first, second := layout.ValueLines(d)
+	names := [2]string{layout.Line(d.Names[0]), layout.Line(d.Names[1])}
+	switch {
+	case first != nil && second != nil:
+		f.Diffs = append(f.Diffs, diffData{names, sideBySide(first, second)})
+	case first != nil:
+		f.Texts = append(f.Texts, fact{names[0], strings.Join(first, "\n")})
+	case second != nil:
+		f.Texts = append(f.Texts, fact{names[1], strings.Join(second, "\n")})
 	}
 }
 

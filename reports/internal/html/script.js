@@ -1,21 +1,33 @@
 (() => {
   "use strict";
-  // The page is complete without this script. The script adds the filter, whose state is in the URL fragment "#?q=...&verdict=...".
+  // The page is complete without this script. The script adds buttons that copy a command, and the filter.
+  // The URL fragment is the id of an element, or has the filter and that id: "#?q=...&verdict=...&at=...".
   for (const button of document.querySelectorAll(".copy")) {
-    if (!navigator.clipboard) break;
+    let timer;
     button.hidden = false;
     button.addEventListener("click", async () => {
-      await navigator.clipboard.writeText(button.previousElementSibling.textContent);
-      button.textContent = "Copied";
+      const command = button.previousElementSibling;
+      try {
+        await navigator.clipboard.writeText(command.textContent);
+        button.textContent = "Copied";
+      } catch { // the page has no permission, or was not served with HTTPS
+        getSelection().selectAllChildren(command);
+        button.textContent = "Selected: copy it now";
+      }
+      clearTimeout(timer);
+      timer = setTimeout(() => { button.textContent = "Copy"; }, 2000);
     });
   }
+
   const form = document.getElementById("filter");
   if (!form) return;
   const shown = document.getElementById("shown");
   const fields = [...form.elements].filter((e) => e.name);
   const entries = [...document.querySelectorAll(".problem, .behavior, .omission")].map((element) => ({
     element,
-    text: element.textContent.toLowerCase().replace(/https?:\/\/[^\s#]*/g, ""),
+    text: element.textContent.toLowerCase(),
+    // Most URLs have words such as "admission", so only a search for a path looks at them.
+    prose: element.textContent.toLowerCase().replace(/https?:\/\/[^\s#]*/g, ""),
     area: element.dataset.area ?? element.parentElement.dataset.area,
     level: element.dataset.level.split(","),
     verdict: element.dataset.verdict.split(","),
@@ -29,16 +41,14 @@
     const want = Object.fromEntries(fields.map((f) => [f.name, f.value.trim()]));
     const words = want.q.toLowerCase().split(/\s+/).filter(Boolean);
     const active = fields.some((f) => f.value.trim() !== "");
-    const counts = { behavior: [0, 0], problem: [0, 0], omission: [0, 0] };
+    const counts = { behavior: 0, problem: 0, omission: 0 };
     for (const entry of entries) {
-      const fits = words.every((word) => entry.text.includes(word)) &&
+      const fits = words.every((word) => (word.includes("/") ? entry.text : entry.prose).includes(word)) &&
         (!want.area || entry.area === want.area) &&
         (!want.level || entry.level.includes(want.level)) &&
         (!want.verdict || entry.verdict.includes(want.verdict));
       entry.element.hidden = !fits;
-      const count = counts[Object.keys(counts).find((name) => entry.element.classList.contains(name))];
-      count[0] += fits ? 1 : 0;
-      count[1]++;
+      if (fits) counts[entry.element.classList[0]]++;
     }
     for (const area of areas) {
       area.hidden = active && !area.querySelector(".behavior:not([hidden]), .omission:not([hidden])");
@@ -47,38 +57,41 @@
     }
     // While a filter is active, hide the other sections, so that the matches directly follow the form.
     for (const part of document.querySelectorAll("#details, #areas, #times")) part.hidden = active;
-    for (const part of document.querySelectorAll("#problems")) part.hidden = active && !counts.problem[0];
-    for (const part of document.querySelectorAll("#reasons")) part.hidden = active && !counts.omission[0];
+    for (const part of document.querySelectorAll("#problems")) part.hidden = active && !counts.problem;
+    for (const part of document.querySelectorAll("#reasons")) part.hidden = active && !counts.omission;
     filtered = active;
-    document.getElementById("none").hidden = counts.behavior[0] + counts.problem[0] + counts.omission[0] > 0;
-    shown.textContent = active
-      ? `${counts.behavior[0]} of ${counts.behavior[1]} behaviors` +
-        (counts.problem[1] ? `, ${counts.problem[0]} of ${counts.problem[1]} findings` : "")
-      : "";
-    if (active) form.scrollIntoView();
+    document.getElementById("none").hidden = counts.behavior + counts.problem + counts.omission > 0;
+    const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
+    shown.textContent = active ? `Shown: ${count(counts.behavior, "behavior")}, ${count(counts.problem, "finding")}` : "";
+    if (active) document.querySelector("#problems:not([hidden]), #behaviors").scrollIntoView();
   }
 
-  // fromURL sets the filter from the URL fragment. Any other fragment is the id of an element, which it opens.
+  // fromURL sets the filter from the URL fragment, and shows the element that it names. A link to an element
+  // keeps the filter, unless that hides the element.
   function fromURL() {
-    if (location.hash.startsWith("#?")) {
-      const state = new URLSearchParams(location.hash.slice(2));
+    const hasFilter = location.hash.startsWith("#?");
+    const state = new URLSearchParams(hasFilter ? location.hash.slice(2) : `at=${location.hash.slice(1)}`);
+    if (hasFilter) {
       for (const field of fields) field.value = state.get(field.name) ?? "";
       apply();
-      return;
     }
-    const place = document.getElementById(decodeURIComponent(location.hash.slice(1)));
-    if (place?.closest("[hidden]")) {
+    const place = document.getElementById(state.get("at"));
+    if (!place) return;
+    if (place.closest("[hidden]")) {
       for (const field of fields) field.value = "";
       apply();
     }
-    if (place?.matches("details")) place.open = true;
-    place?.scrollIntoView();
+    for (let part = place.closest("details"); part; part = part.parentElement.closest("details")) part.open = true;
+    toURL(place.id);
+    place.scrollIntoView();
   }
 
-  function toURL() {
+  function toURL(id = "") {
     const state = new URLSearchParams();
     for (const field of fields) if (field.value.trim()) state.set(field.name, field.value.trim());
-    history.replaceState(null, "", state.size ? `#?${state}` : "#");
+    const hasFilter = state.size > 0;
+    if (id) state.set("at", id);
+    history.replaceState(null, "", hasFilter ? `#?${state}` : `#${id}`);
   }
 
   form.hidden = false;

@@ -18,8 +18,8 @@ import (
 var files embed.FS
 
 // Write writes one or several reports, such as those of several targets or versions, as one
-// HTML page. The page loads nothing else and is readable without scripts. Its script adds filters,
-// whose state is part of the page's URL.
+// HTML page. The page loads nothing else and is readable without its styles and its script, which
+// Jenkins blocks. The script adds filters, whose state is part of the page's URL.
 func Write(w io.Writer, all ...reports.Report) error {
 	if len(all) == 0 {
 		return errors.New("no report to write as HTML")
@@ -41,7 +41,11 @@ func Write(w io.Writer, all ...reports.Report) error {
 }
 
 var pageTemplate = sync.OnceValues(func() (*template.Template, error) {
-	functions := template.FuncMap{"anchor": anchor, "contents": layout.Contents}
+	functions := template.FuncMap{
+		"anchor": anchor, "contents": layout.Contents,
+		"kindsCaption":      func() string { return layout.KindsCaption },
+		"mechanismsHeading": func() string { return layout.MechanismsHeading },
+	}
 	return template.New("page.tmpl").Funcs(functions).ParseFS(files, "*.tmpl")
 })
 

@@ -9,6 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/repository"
 )
 
 // Flavor selects the CI system or dashboard for which a JUnit file is written. A flavor adds
@@ -46,6 +47,8 @@ type Options struct {
 	// Bundles is the directory in which the requests of findings are saved, such as out/failures,
 	// relative to the GitLab project. If it is empty, the file does not link to them.
 	Bundles string
+	// Repository gives the paths of files.
+	Repository repository.Repository
 }
 
 // The names of test case properties. Those that end in -seconds have numeric values.
@@ -80,7 +83,7 @@ func (j *writer) addFlavor(c *caseElement, r reports.Case) {
 	if flavor := j.options.Flavor; flavor != GitLab && flavor != TestGrid {
 		c.Flaky = flakyFailures(r)
 	}
-	j.addPlace(c, model.Position{File: r.File, Line: r.Line}, reports.Saved{})
+	j.addPlace(c, reports.Finding{Position: r.Item().Position})
 	switch j.options.Flavor {
 	case GitHub:
 		c.Properties = properties(j.caseProperties(r)...)
@@ -89,17 +92,21 @@ func (j *writer) addFlavor(c *caseElement, r reports.Case) {
 	}
 }
 
-// addPlace adds the position of a test case and the link to its saved finding, if the flavor has
-// them.
-func (j *writer) addPlace(c *caseElement, at model.Position, saved reports.Saved) {
-	switch j.options.Flavor {
-	case GitLab:
-		c.File = layout.Line(at.File)
-		if j.options.Bundles != "" && saved.Name != "" {
-			c.SystemOut = withAttachment(c.SystemOut, path.Join(j.options.Bundles, saved.Name, layout.BundleReadme))
+// addPlace adds the position of a finding and the link to its saved requests, if the flavor has them.
+// For a finding that is not in a file, the test case keeps its position.
+func (j *writer) addPlace(c *caseElement, f reports.Finding) {
+	flavor := j.options.Flavor
+	if flavor != GitLab && flavor != GitHub {
+		return
+	}
+	if places := j.options.Repository.Places(f); len(places) > 0 {
+		c.File = layout.Line(places[0].File)
+		if flavor == GitHub {
+			c.Line = places[0].Line
 		}
-	case GitHub:
-		c.File, c.Line = layout.Line(at.File), at.Line
+	}
+	if flavor == GitLab && j.options.Bundles != "" && f.Saved.Name != "" {
+		c.SystemOut = withAttachment(c.SystemOut, path.Join(j.options.Bundles, f.Saved.Name, layout.BundleReadme))
 	}
 }
 

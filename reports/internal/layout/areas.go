@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -21,10 +19,10 @@ type AreaRow struct {
 type AreaCell struct {
 	// Mark is the CSS class of the cell: good, soft (some behaviors did not pass), bad, or none if
 	// nothing was run or nothing applies.
-	Mark string
-	// Cases says how many cases passed, Others counts the other outcomes, and Behaviors says how
-	// many behaviors passed.
-	Cases, Others, Behaviors string
+	Mark             string
+	Cases, Behaviors Share
+	// Line says the same as Behaviors, in words.
+	Line string
 }
 
 // AreaTable returns a row for each selected area of the reports, and the row of totals.
@@ -38,13 +36,13 @@ func AreaTable(all []reports.Report) (rows []AreaRow, total AreaRow) {
 		}
 		row := AreaRow{ID: area.ID, Title: Line(cmp.Or(area.Title, area.ID))}
 		for _, r := range all {
-			row.Cells = append(row.Cells, NewAreaCell(AreaCounts(r, area.ID)))
+			row.Cells = append(row.Cells, NewAreaCell(r, AreaCounts(r, area.ID)))
 		}
 		rows = append(rows, row)
 	}
 	total = AreaRow{Title: "Total"}
 	for _, r := range all {
-		total.Cells = append(total.Cells, NewAreaCell(ConformanceOf(r).Total))
+		total.Cells = append(total.Cells, NewAreaCell(r, ConformanceOf(r).Total))
 	}
 	return rows, total
 }
@@ -75,56 +73,60 @@ func AreaCounts(r reports.Report, area string) reports.Counts {
 	return areas[i].Counts
 }
 
-// NoCases is shown instead of a count such as "3 of 4" for an area without cases.
-const NoCases = "no cases"
+// The texts in place of a count such as "3 of 4".
+const (
+	NoCases       = "no cases"
+	notApplicable = "not applicable"
+	notSelected   = "not selected"
+)
 
-// NewAreaCell describes the counts of an area.
-func NewAreaCell(c reports.Counts) AreaCell {
+// NewAreaCell describes the counts of an area in a report.
+func NewAreaCell(r reports.Report, c reports.Counts) AreaCell {
 	cell := AreaCell{
-		Cases:     fmt.Sprintf("%d of %d", c.CaseCounts.Pass, c.CaseCounts.All()),
-		Behaviors: fmt.Sprintf("%d of %d", c.BehaviorCounts.Passed, c.BehaviorCounts.Applicable()),
-	}
-	var others []string
-	for _, part := range []struct {
-		n    int
-		word string
-	}{
-		{c.CaseCounts.Fail, "failed"},
-		{c.CaseCounts.KnownFault, "with a known fault"},
-		{c.CaseCounts.Optional, "optional"},
-		{c.CaseCounts.Error, "with an error"},
-		{c.CaseCounts.NotRun, "not run"},
-	} {
-		if part.n > 0 {
-			others = append(others, strconv.Itoa(part.n)+" "+part.word)
-		}
-	}
-	cell.Others = strings.Join(others, ", ")
-	switch {
-	case c.CaseCounts.Fail+c.CaseCounts.Error > 0:
-		cell.Mark = "bad"
-	case c.CaseCounts.All() > 0 && c.CaseCounts.Executed() == 0:
-		cell.Mark = "none"
-	case c.BehaviorCounts.Applicable() == 0:
-		cell.Mark, cell.Behaviors = "none", "not applicable"
-	case c.BehaviorCounts.Passed < c.BehaviorCounts.Applicable():
-		cell.Mark = "soft"
-	default:
-		cell.Mark = "good"
+		Mark: markOf(c), Cases: shareOfCases(c.CaseCounts), Behaviors: shareOfBehaviors(c.BehaviorCounts),
+		Line: BehaviorsLine(c.BehaviorCounts),
 	}
 	if c.CaseCounts.All() == 0 {
-		cell.Cases = NoCases
+		cell.Cases.Passed = NoCases
+	}
+	switch {
+	case r.Selection.Partial() && c == reports.Counts{}:
+		cell.Behaviors.Passed, cell.Line = notSelected, notSelected
+	case c.BehaviorCounts.Applicable() == 0:
+		cell.Behaviors.Passed = notApplicable
 	}
 	return cell
 }
 
-// RunNames returns a distinct name for each report: the target and its version, followed by a
-// number if several reports have the same target.
+// markOf returns the CSS class for some counts; see AreaCell.
+func markOf(c reports.Counts) string {
+	switch {
+	case c.CaseCounts.Fail+c.CaseCounts.Error > 0:
+		return "bad"
+	case c.CaseCounts.All() > 0 && c.CaseCounts.Executed() == 0, c.BehaviorCounts.Applicable() == 0:
+		return "none"
+	case c.BehaviorCounts.Passed < c.BehaviorCounts.Applicable():
+		return "soft"
+	}
+	return "good"
+}
+
+// RunNames returns a distinct name for each report: what it has tested, followed by a number if
+// several reports have tested the same.
 func RunNames(all []reports.Report) []string {
+	hasOtherServer := func(r reports.Report) bool { return ServerName(r.Target) != ServerName(all[0].Target) }
+	namesServers := slices.ContainsFunc(all, hasOtherServer)
 	names := make([]string, len(all))
 	count := map[string]int{}
 	for i, r := range all {
-		names[i] = ServerName(r.Target)
+		switch {
+		case r.Conformance != nil:
+			names[i] = ServerName(r.Target)
+		case namesServers:
+			names[i] = Line(r.Subject + " on " + ServerName(r.Target))
+		default:
+			names[i] = Line(r.Subject)
+		}
 		count[names[i]]++
 	}
 	seen := map[string]int{}
@@ -137,16 +139,12 @@ func RunNames(all []reports.Report) []string {
 	return names
 }
 
-// Subjects returns what each report has tested. If there are several reports, it also names their
-// targets.
+// Subjects returns a distinct headline for each report.
 func Subjects(all []reports.Report) []string {
-	subjects := make([]string, len(all))
-	for i, name := range RunNames(all) {
-		subjects[i] = Line(all[i].Subject)
-		if server := ServerName(all[i].Target); strings.Contains(subjects[i], server) {
-			subjects[i] = strings.Replace(subjects[i], server, name, 1)
-		} else if len(all) > 1 {
-			subjects[i] += " on " + name
+	subjects := RunNames(all)
+	for i, r := range all {
+		if r.Conformance != nil {
+			subjects[i] = "Admission of " + subjects[i]
 		}
 	}
 	return subjects

@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -44,7 +42,9 @@ type CauseRow struct {
 	// Label is Failure or Error.
 	Label string
 	Cases int
-	// Where is the table of the cases, or the number of their tables. What says what is wrong.
+	// Example is the id of the case whose entry stands for the others.
+	Example string
+	// Where is the table of the cases, or the number of their tables. What says what happened.
 	Where, What string
 }
 
@@ -58,29 +58,22 @@ func (e Entry) IsGroupedByTable() bool {
 	return e.Label == Failure && e.IsInSummary() && e.Cause == e.Result.TableCause()
 }
 
-// Row returns the row for an entry of ByCause. It returns false if the entry is not in the summary,
+// row returns the row for an entry of ByCause. It returns false if the entry is not in the summary,
 // or if its cases were only interrupted; see Interruptions.
-func (e Entry) Row() (CauseRow, bool) {
+func (e Entry) row() (CauseRow, bool) {
 	if !e.IsInSummary() || e.Result.IsInterrupted() {
 		return CauseRow{}, false
 	}
-	var behaviors []model.Behavior
-	for _, other := range e.all() {
-		isUntested := func(b model.Behavior) bool { return other.Result.LeftUntested(b.ID) }
-		behaviors = append(behaviors, slices.DeleteFunc(slices.Clone(other.covered), isUntested)...)
-	}
 	what := e.Cause
 	switch {
-	case e.IsGroupedByTable() && len(behaviors) == 0:
-		what = "the setup fails, so no behavior was tested"
 	case e.IsGroupedByTable():
-		what = "failed: " + commonestStatement(behaviors)
+		what = commonestSymptom(e.all())
 	case e.Label == Error && e.Fix != "":
 		what += "; " + e.Fix
 	}
-	const maxLength = 2000 // bytes; only against a server that sends a whole page as its message
-	what = Cut(Line(what), maxLength)
-	return CauseRow{Label: e.Label, Cases: len(e.all()), Where: Line(e.tables()), What: what}, true
+	return CauseRow{
+		Label: e.Label, Cases: len(e.all()), Example: e.Case, Where: Line(e.tables()), What: Message(what),
+	}, true
 }
 
 // tables names the table of an entry's cases. It counts several tables, and names their area if they
@@ -102,19 +95,53 @@ func (e Entry) tables() string {
 	return fmt.Sprintf("%d tables", tables.Len())
 }
 
-// commonestStatement returns the statement of the behavior that a list has most often, and the
-// number of the others.
-func commonestStatement(behaviors []model.Behavior) string {
+// commonestSymptom says what happened in most of some failed cases, and which behavior that breaks.
+func commonestSymptom(entries []Entry) string {
+	symptom := commonest(mapSlice(entries, func(e Entry) string { return e.Result.Symptom() }))
+	var statements []string
+	others := 0
+	for _, e := range entries {
+		if e.Result.Symptom() != symptom {
+			others++
+			continue
+		}
+		for _, b := range e.covered {
+			if !e.Result.LeftUntested(b.ID) {
+				statements = append(statements, b.Statement)
+			}
+		}
+	}
+	text := symptom
+	if others > 0 {
+		text += fmt.Sprintf(" (in %d of them)", len(entries)-others)
+	}
+	if len(statements) == 0 {
+		return text + "; so no behavior was tested"
+	}
+	return text + "; this breaks: " + commonest(statements)
+}
+
+// commonest returns the first of the texts that a list has most often.
+func commonest(texts []string) string {
 	count := map[string]int{}
-	for _, b := range behaviors {
-		count[b.ID]++
+	for _, text := range texts {
+		count[text]++
 	}
-	commonest := slices.MaxFunc(behaviors, func(a, b model.Behavior) int { return count[a.ID] - count[b.ID] })
-	text := strings.TrimSuffix(Line(commonest.Statement), ".")
-	if others := len(count) - 1; others > 0 {
-		text += " (and " + reports.Count(others, "more behavior") + ")"
+	return slices.MaxFunc(texts, func(a, b string) int { return count[a] - count[b] })
+}
+
+// CauseRows returns the rows for the entries of ByCause. A single failed case needs no summary, because
+// its entry says the same.
+func CauseRows(entries []Entry) (rows []CauseRow) {
+	for _, e := range entries {
+		if row, hasRow := e.row(); hasRow {
+			rows = append(rows, row)
+		}
 	}
-	return text
+	if len(rows) == 1 && rows[0].Label == Failure && rows[0].Cases == 1 {
+		return nil
+	}
+	return rows
 }
 
 // Interruptions returns a line such as "6 cases were interrupted" for a conformance run, or "".
@@ -142,7 +169,7 @@ func (e Entry) OtherLines(limit int) (heading string, lines []string) {
 	}
 	const maxValue = 80 // bytes
 	for _, other := range e.SameCause[:min(len(e.SameCause), limit)] {
-		line := Cut(other.OneLine(), MaxMessage)
+		line := Message(other.OneLine())
 		if values := other.Values(maxValue); values != "" {
 			line += " (" + values + ")"
 		} else if other.Message == e.Message {

@@ -1,10 +1,12 @@
 package layout
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -52,7 +54,15 @@ func failureText(r reports.Case, f reports.Failure) Text {
 	if f.Line != 0 && f.Line != r.Line {
 		t.Add(Faint, 2, "%s", Position(r.File, f.Line))
 	}
+	t.addCrash(2, f.Crash)
 	return append(t, Difference(Expectation(f))...)
+}
+
+// addCrash adds the line at which a webhook crashed, if it is known.
+func (t *Text) addCrash(indent int, at model.Position) {
+	if at.File != "" {
+		t.Add(Faint, indent, "at %s", Line(at.String()))
+	}
 }
 
 // Expectation returns the expected and the actual value of a failure.
@@ -68,6 +78,7 @@ func Steps(r reports.Case) Text {
 		t.Add(Plain, 2, "%s", RequestLine(s))
 		last := i == len(r.Transcript)-1
 		if last || slices.ContainsFunc(r.Failures, func(f reports.Failure) bool { return f.Step == s.Step }) {
+			s.Decision = DecisionIn(r, s)
 			t.AddEvents(4, s, 0)
 		}
 	}
@@ -75,6 +86,20 @@ func Steps(r reports.Case) Text {
 		t = append(NewText(Plain, "steps:"), t...)
 	}
 	return t
+}
+
+// DecisionIn returns the decision of a step, without the error that a failure of its case already quotes.
+func DecisionIn(c reports.Case, s reports.Step) string {
+	var status struct{ Kind, Message string }
+	_ = json.Unmarshal([]byte(s.Response), &status) // otherwise, the response has no error to repeat
+	quotesError := func(f reports.Failure) bool {
+		return f.Step == s.Step && strings.HasSuffix(f.Message, ": "+status.Message)
+	}
+	const minLength = 20 // a shorter text may be part of other words
+	if status.Kind != "Status" || len(status.Message) < minLength || !slices.ContainsFunc(c.Failures, quotesError) {
+		return s.Decision
+	}
+	return strings.ReplaceAll(s.Decision, status.Message, "(the error above)")
 }
 
 // RequestLine returns the request of a step and the status code of the response.

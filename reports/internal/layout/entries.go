@@ -146,104 +146,6 @@ func labelOf(f reports.Finding) string {
 	return Failure
 }
 
-// cause is the key by which ByCause merges entries. text is Finding.Cause.
-type cause struct{ label, text string }
-
-// cause returns the key by which the entry is merged. Warnings get the same label as failures, so
-// that a warning is merged into a failure with the same cause. Other labels are never mixed.
-func (e Entry) cause() cause {
-	if e.Label == Warning {
-		return cause{Failure, e.Cause}
-	}
-	return cause{e.Label, e.Cause}
-}
-
-// ByCause merges the entries that have the same non-empty cause. It keeps the first entry of each
-// cause, or one with the same label and a lower rank, and adds the others to its SameCause.
-func ByCause(entries []Entry) (merged []Entry) {
-	first := map[cause]int{}
-	for _, e := range entries {
-		c := e.cause()
-		if i, isKnown := first[c]; isKnown && e.Cause != "" {
-			example, other := merged[i], e
-			if e.Label == example.Label && e.Rank < example.Rank {
-				example, other = e, example
-			}
-			example.SameCause = append(merged[i].SameCause, other)
-			merged[i] = example
-			continue
-		}
-		first[c] = len(merged)
-		merged = append(merged, e)
-	}
-	return merged
-}
-
-// Others describes the findings that were merged into the entry, such as "2 times with the same
-// cause: fields spec.a, spec.b". Each list is shortened to about limit values. It returns "" if
-// SameCause is empty.
-func (e Entry) Others(limit int) string {
-	if len(e.SameCause) == 0 {
-		return ""
-	}
-	all := e.all()
-	slices.SortStableFunc(all, func(a, b Entry) int { // outer fields matter most
-		return strings.Count(a.Field, ".") - strings.Count(b.Field, ".")
-	})
-	var lists []string
-	list := func(title string, valueOf func(Entry) string) {
-		var values []string
-		for _, f := range all {
-			if value := valueOf(f); value != "" && !slices.Contains(values, value) {
-				values = append(values, value)
-			}
-		}
-		if len(values) > 1 {
-			lists = append(lists, title+" "+reports.Some(values, limit))
-		}
-	}
-	list("fields", func(f Entry) string { return f.Field })
-	list("versions", func(f Entry) string { return f.Version })
-	list("in", func(f Entry) string { return f.Item.Name })
-	list("rules", func(f Entry) string { return f.Rule })
-	if lists == nil {
-		list("at", func(f Entry) string { return Position(f.Position.File, f.Position.Line) })
-	}
-	count := fmt.Sprintf("%d times with the same cause", len(e.SameCause)+1)
-	if lists == nil {
-		return count
-	}
-	return Line(count + ": " + strings.Join(lists, "; "))
-}
-
-// all returns the entry, and those that were merged into it.
-func (e Entry) all() []Entry { return append([]Entry{e}, e.SameCause...) }
-
-// MaxMessage limits a message in a list, in bytes. It leaves room for the reason at its end.
-const MaxMessage = 500
-
-// Summary returns one short line about an entry that ByCause returned. For failed cases, the line
-// starts with how many of them share the cause, as in "3 cases: ...".
-func (e Entry) Summary() string {
-	const maxLength = 200 // bytes
-	cases := 1
-	for _, f := range e.SameCause {
-		if f.Case != "" {
-			cases++
-		}
-	}
-	switch {
-	case e.Result == nil:
-		if whole := Line(e.Heading() + ": " + e.Message); len(whole) <= maxLength {
-			return whole
-		}
-		return Cut(Line(e.Rule+": "+e.Message), MaxMessage)
-	case cases == 1:
-		return Cut("1 case: "+e.OneLine(), maxLength)
-	}
-	return Cut(Line(reports.Count(cases, reports.KindCase)+": "+e.Cause), maxLength)
-}
-
 // ByRule groups consecutive entries that have the same label and rule.
 func ByRule(entries []Entry) (groups [][]Entry) {
 	for i, e := range entries {
@@ -300,10 +202,17 @@ func (e Entry) Proof(maxLines int) Text {
 	}
 	var t Text
 	t.Add(Wrong, 0, "%s", e.Located())
+	t.addCrash(0, e.Crash)
 	for _, evidence := range e.Evidence {
 		t = append(t, EvidenceText(evidence, maxLines)...)
 	}
 	return t
+}
+
+// Essentials is like Proof, with the excerpt in place of the evidence.
+func (e Entry) Essentials(maxLines int) Text {
+	e.Evidence, e.Crash = e.Excerpt, model.Position{} // the excerpt has the place of a crash
+	return e.Proof(maxLines)
 }
 
 // Brief is a short form of Proof: it returns the message without the evidence. For a case, it adds
@@ -314,6 +223,7 @@ func (e Entry) Brief() (t Text) {
 		t.Add(Plain, 0, "behavior %s", behavior)
 	}
 	t.Add(Wrong, 0, "%s", e.Located())
+	t.addCrash(0, e.Crash)
 	if values := e.Values(maxValue); values != "" {
 		t.Add(Faint, 2, "%s", values)
 	}

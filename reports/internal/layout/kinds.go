@@ -9,6 +9,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
+// KindsCaption says what the table of kinds counts.
+const KindsCaption = "Your samples, and the requests that reached a webhook. A changed request is also allowed."
+
 // KindTable returns the cells of the table that says what happened to each kind. The first row has
 // the headings. It returns nil if there are no kinds.
 func KindTable(kinds []reports.KindCounts) [][]string {

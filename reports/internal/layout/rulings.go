@@ -74,10 +74,10 @@ func rulingText(d reports.Decided) string {
 	case len(d.Expressions) > 0 && d.File != "":
 		text += fmt.Sprintf(" (%s:%d)", path.Base(d.File), d.Line)
 	case d.Ruling == reports.RulingInvalid:
-		return "invalid: " + Cut(Line(d.Reason), 100)
+		return "invalid: " + Message(d.Reason)
 	case len(d.Expressions) == 0 && slices.Contains([]reports.Ruling{reports.RulingFailed, reports.RulingFailedOpen,
 		reports.RulingSkipped}, d.Ruling):
-		text += ": " + Cut(Line(d.Reason), 100)
+		text += ": " + Message(d.Reason)
 	}
 	return Line(text)
 }

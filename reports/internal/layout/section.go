@@ -59,7 +59,7 @@ func mapTexts(s reports.Section, replace func(string) string) *reports.Section {
 	return &s
 }
 
-func mapSlice[T any](items []T, replace func(T) T) (replaced []T) {
+func mapSlice[From, To any](items []From, replace func(From) To) (replaced []To) {
 	for _, item := range items {
 		replaced = append(replaced, replace(item))
 	}

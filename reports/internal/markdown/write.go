@@ -34,24 +34,15 @@ func Write(w io.Writer, all ...reports.Report) error {
 	for i, r := range all {
 		where := suffix(names, i)
 		requests = append(requests, describeRequests(r, where)...)
-		r.Decisions = nil // so that Effort does not repeat them
-		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n", mark(r), short(subjects[i]), short(r.Summary),
-			short(strings.Join(layout.Effort(r), "; ")))
-		for _, line := range layout.MechanismLines(r) {
-			fmt.Fprintf(&head, "- %s: %s\n", code(line.Name), line.Text)
-		}
-		head.WriteString("\n")
-		if r.Verdict == reports.VerdictPartial {
-			head.WriteString(layout.AboutGaps(r) + "\n\n")
-		}
+		head.WriteString(describeRun(r, subjects[i]))
 		for _, group := range layout.ByRule(layout.ByCause(layout.Entries(r))) {
 			switch group[0].Label {
 			case layout.Accepted:
 			case layout.Note:
 				notes = append(notes, describeNotes(group, where))
 			default:
-				for _, e := range group {
-					findings = append(findings, describe(e, where))
+				for j, title := range layout.DistinctLines(group, titleOf) {
+					findings = append(findings, describe(group[j], title, where))
 				}
 			}
 		}
@@ -71,6 +62,32 @@ func Write(w io.Writer, all ...reports.Report) error {
 	}
 	_, err := io.WriteString(w, head.String()+section("Findings", findings, room-len(rest))+rest+table)
 	return err
+}
+
+// describeRun returns the verdict of a run, and its counts.
+func describeRun(r reports.Report, subject string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s **%s**: %s\n- %s\n", mark(r), short(subject), short(r.Summary),
+		short(strings.Join(layout.Effort(r), "; ")))
+	if faults := layout.KnownFaults(r); faults != "" {
+		fmt.Fprintf(&b, "- %s\n", faults)
+	}
+	mechanisms, indent := layout.MechanismLines(r), ""
+	if len(mechanisms) > 1 {
+		fmt.Fprintf(&b, "- %s\n", layout.MechanismsHeading)
+		indent = "  "
+	}
+	for _, line := range mechanisms {
+		fmt.Fprintf(&b, "%s- %s: %s\n", indent, code(line.Name), line.Text)
+	}
+	b.WriteString("\n")
+	if _, details, hasDetails := strings.Cut(r.Error, "\n"); hasDetails { // the summary has the first line
+		b.WriteString(codeBlock(layout.NewText(layout.Plain, details)))
+	}
+	if r.Verdict == reports.VerdictPartial {
+		b.WriteString(layout.AboutGaps(r) + "\n\n")
+	}
+	return b.String()
 }
 
 // suffix returns " on NAME" for the headings of run i, or "" if there is only one run.
@@ -101,7 +118,7 @@ func escape(s string) string {
 }
 
 // short is like escape, and cuts a long text.
-func short(s string) string { return escape(layout.Cut(layout.Line(s), 500)) }
+func short(s string) string { return escape(layout.Message(s)) }
 
 // code returns the text as a code span.
 func code(s string) string { return "`" + strings.ReplaceAll(layout.Line(s), "`", "'") + "`" }
@@ -119,20 +136,23 @@ func areaTable(all []reports.Report, names []string) string {
 	b.WriteString("\n|---|" + strings.Repeat("---:|---:|", len(all)) + "\n")
 	rows, total := layout.AreaTable(all)
 	for _, row := range append(rows, total) {
-		if !slices.ContainsFunc(row.Cells, func(c layout.AreaCell) bool { return c.Cases != layout.NoCases }) {
+		if !slices.ContainsFunc(row.Cells, func(c layout.AreaCell) bool { return c.Cases.Passed != layout.NoCases }) {
 			continue
 		}
 		fmt.Fprintf(&b, "| %s |", escape(row.Title))
 		for _, c := range row.Cells {
-			cases := c.Cases
-			if c.Others != "" {
-				cases += " (" + c.Others + ")"
-			}
-			fmt.Fprintf(&b, " %s | %s |", cases, c.Behaviors)
+			fmt.Fprintf(&b, " %s | %s |", shareCell(c.Cases), shareCell(c.Behaviors))
 		}
 		b.WriteString("\n")
 	}
 	return b.String()
+}
+
+func shareCell(s layout.Share) string {
+	if s.Others == "" {
+		return s.Passed
+	}
+	return s.Passed + " (" + s.Others + ")"
 }
 
 // reserve is the number of bytes kept free for the line "Not shown here: N more."
@@ -156,16 +176,28 @@ func section(title string, entries []string, limit int) string {
 // The limits of the evidence of one finding: in lines for each piece, and in bytes for all.
 const maxLines, maxBytes = 45, 6000
 
-func describe(e layout.Entry, where string) string {
+// titleOf returns the line that stands for a collapsed entry.
+func titleOf(e layout.Entry) string {
+	if e.Result != nil {
+		return e.Heading()
+	}
+	return e.Summary()
+}
+
+// codeBlock returns a text as a diff, which Markdown shows literally.
+func codeBlock(t layout.Text) string {
+	return fence + "diff\n" + strings.TrimRight(layout.Cut(diffMarks(t), maxBytes), "\n") + "\n" + fence + "\n\n"
+}
+
+func describe(e layout.Entry, title, where string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "<details><summary><b>%s</b>%s <code>%s</code></summary>\n\n", e.Label, where, escapeHTML(e.Heading()))
-	fmt.Fprintf(&b, "%sdiff\n%s\n%s\n\n", fence, strings.TrimRight(layout.Cut(diffMarks(e.Proof(maxLines)), maxBytes), "\n"),
-		fence)
+	fmt.Fprintf(&b, "<details><summary><b>%s</b>%s <code>%s</code></summary>\n\n", e.Label, where, escapeHTML(title))
+	b.WriteString(codeBlock(e.Proof(maxLines)))
 	const maxNames = 5
 	if heading, lines := e.OtherLines(maxNames); heading != "" {
 		fmt.Fprintf(&b, "%s\n\n", joinEscaped(append([]string{heading}, lines...), "\n- "))
 	}
-	for _, line := range e.Advice() {
+	for _, line := range append(e.Advice(), e.OtherAdvice()...) {
 		fmt.Fprintf(&b, "%s\n\n", escape(line.Text))
 	}
 	if e.Rerun != "" {
@@ -181,7 +213,7 @@ func ruleLink(id string) string { return fmt.Sprintf("[%s](%s)", code(id), layou
 
 func describeNotes(notes []layout.Entry, where string) string {
 	text := fmt.Sprintf("- %s%s: %s", ruleLink(notes[0].Rule), where, short(notes[0].OneLine()))
-	if more := len(notes) - 1; more > 0 {
+	if more := layout.CountFindings(notes) - 1; more > 0 {
 		text += fmt.Sprintf(" (and %d more)", more)
 	}
 	return text + "\n"
@@ -261,21 +293,15 @@ func describeGap(g layout.GapGroup, where string) string {
 	return text
 }
 
-// describeRequests returns the lines of the table of kinds, and a line of counts for each webhook.
+// describeRequests returns the lines of the table of kinds.
 func describeRequests(r reports.Report, where string) (lines []string) {
 	for i, row := range layout.KindTable(r.Kinds) {
 		line := "| " + joinEscaped(row, " | ") + " |\n"
 		if i == 0 {
-			line = "By kind" + where + ":\n\n" + line + "|---|" + strings.Repeat("---:|", len(row)-1) + "\n"
+			line = "\n" + line + "|---|" + strings.Repeat("---:|", len(row)-1) + "\n"
+			line = "\nBy kind" + where + ". " + layout.KindsCaption + "\n" + line
 		}
 		lines = append(lines, line)
-	}
-	if len(r.Decisions) > 0 {
-		lines = append(lines, "\nBy webhook"+where+":\n\n")
-		for _, d := range r.Decisions {
-			lines = append(lines, "- "+short(layout.DecisionLine(d))+"\n")
-		}
-		lines = append(lines, "\n")
 	}
 	return lines
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/repository"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
@@ -53,7 +54,7 @@ func TestWrite(t *testing.T) {
 		options Options
 		want    []string // LEVEL RULE FILE:LINE: MESSAGE
 	}{
-		"policies": {samples.PolicyRun(), Options{Directory: "charts"}, []string{
+		"policies": {samples.PolicyRun(), Options{Repository: repository.New("/shop", "charts")}, []string{
 			"error case charts/policies/owner/test.yaml:5: policies/owner/test/wrong: steps[0].expect.error: " +
 				"the request succeeded with code 201 / decided: allowed by owner",
 			"warning gap charts/policies/idle.yaml:1: Not checked: policy idle: it did not apply to the request " +
@@ -102,7 +103,7 @@ func TestPositions(t *testing.T) {
 		run := samples.PolicyRun()
 		run.Gaps, run.Findings[0].Position.File = nil, file
 		got := ""
-		for _, r := range write(t, run, Options{Directory: "charts"}).Results {
+		for _, r := range write(t, run, Options{Repository: repository.New("/shop", "charts")}).Results {
 			got = *r.Locations[0].PhysicalLocation.ArtifactLocation.URI
 		}
 		if got != want {
@@ -113,7 +114,7 @@ func TestPositions(t *testing.T) {
 
 // TestCrashes checks that a crash is shown at the user's code, whichever path the program prints.
 func TestCrashes(t *testing.T) {
-	repository := fstest.MapFS{
+	files := fstest.MapFS{
 		".gitignore":      {Data: []byte("# tool.py\r\n\r\n/\r\n!\r\ndist/\r\n*.gen.go\r\n")},
 		"hook/.gitignore": {Data: []byte("\ufeff/built.js\n!kept.gen.go\n!server.js")},
 		"module/.git":     {},
@@ -123,11 +124,11 @@ func TestCrashes(t *testing.T) {
 		"hook/src/main/java/Rules.java a/Twice.java b/Twice.java crates/hook/src/main.rs node_modules/a/index.js " +
 		"hook/dist/server.js hook/built.js other/built.js hook/lost.gen.go hook/kept.gen.go " +
 		"module/hook.py other/ü.mjs hook/server.mjs") {
-		repository[file] = &fstest.MapFile{Data: []byte(strings.Repeat("\n", 11) + "the last line")}
+		files[file] = &fstest.MapFile{Data: []byte(strings.Repeat("\n", 11) + "the last line")}
 	}
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	elsewhere := t.TempDir()
-	if err := errors.Join(err, os.CopyFS(root, repository), os.CopyFS(elsewhere, repository),
+	if err := errors.Join(err, os.CopyFS(root, files), os.CopyFS(elsewhere, files),
 		os.Symlink("other/tool.py", root+"/link.py")); err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +166,7 @@ func TestCrashes(t *testing.T) {
 		for directory, manifest := range manifests {
 			run := samples.WebhookRun()
 			run.Findings[0].Position.File, run.Findings[0].Crash = manifest, model.Position{File: printed, Line: 12}
-			result := write(t, run, Options{Directory: directory, Root: root}).Results[0]
+			result := write(t, run, Options{Repository: repository.New(root, directory)}).Results[0]
 			var got []string
 			for _, location := range slices.Concat(result.Locations, result.RelatedLocations) {
 				at := location.PhysicalLocation

@@ -42,24 +42,40 @@ func tableColumns() []columnGroup {
 			{"known-fault", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.KnownFault }},
 			{"optional", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Optional }},
 			{"not-checked", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.NotChecked }},
-			{"n.a.", layout.SGRFaint, func(c reports.Counts) int { return c.BehaviorCounts.NotApplicable }},
 		}},
 	}
 }
 
-// table writes the counts of the areas that have cases, and the total. It omits empty columns.
-func (p *writer) table(areas []reports.Area, total reports.Counts) {
-	var rows []reports.Area
-	var withoutCases, behaviors int
-	for _, a := range areas {
-		if a.CaseCounts.All() == 0 {
-			withoutCases++
-			behaviors += a.BehaviorCounts.All()
-		} else {
-			rows = append(rows, a)
+// areas writes the counts of the areas that have a problem, if there are several. With All, it writes
+// those of each area that has cases, and those of the levels.
+func (p *writer) areas(c *reports.Conformance) {
+	rows := slices.DeleteFunc(slices.Clone(c.Areas), func(a reports.Area) bool {
+		if p.All {
+			return a.Counts == reports.Counts{}
+		}
+		return a.CaseCounts.Fail+a.CaseCounts.Error+a.BehaviorCounts.NotChecked == 0
+	})
+	if p.All || len(rows) > 1 {
+		p.table(rows, c.Total)
+	}
+	if p.All {
+		p.levels(c.Levels)
+	}
+}
+
+// levels writes how many behaviors passed, by kind and level.
+func (p *writer) levels(all []reports.LevelCounts) {
+	for _, c := range all {
+		if c.Applicable() > 0 {
+			p.Line(fmt.Sprintf("%-18s  %s", fmt.Sprint(c.Kind, ", ", c.Level), layout.BehaviorsLine(c.BehaviorCounts)))
 		}
 	}
-	rows = append(rows, reports.Area{Area: model.Area{ID: "total"}, Counts: total})
+	p.Line("")
+}
+
+// table writes the counts of some areas, and those of all. It omits empty columns.
+func (p *writer) table(areas []reports.Area, total reports.Counts) {
+	rows := append(slices.Clip(areas), reports.Area{Area: model.Area{ID: "all areas"}, Counts: total})
 
 	const always = 2 // the columns for what has passed and failed
 	columns := tableColumns()
@@ -81,10 +97,6 @@ func (p *writer) table(areas []reports.Area, total reports.Counts) {
 	p.Line(p.Paint(layout.SGRBold, titles))
 	for _, a := range rows {
 		p.row(a, columns, first, gap)
-	}
-	if withoutCases > 0 {
-		p.Line(p.Paint(layout.SGRFaint, fmt.Sprintf("%s without cases: %s", reports.Count(withoutCases, "area"),
-			reports.Count(behaviors, "behavior"))))
 	}
 	p.Line("")
 }
@@ -152,7 +164,7 @@ func (p *writer) causeTable(rows []layout.CauseRow) {
 		width = max(width, utf8.RuneCountInString(row.Where))
 	}
 	align := func(cases, where string) string { return fmt.Sprintf("%5s  %-*s  ", cases, width, where) }
-	p.Line(p.Paint(layout.SGRBold, align("CASES", "WHERE")+"WHAT IS WRONG"))
+	p.Line(p.Paint(layout.SGRBold, align("CASES", "WHERE")+"WHAT HAPPENED"))
 	const minWidth = 40
 	for _, row := range rows {
 		start := align(strconv.Itoa(row.Cases), row.Where)

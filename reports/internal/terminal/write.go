@@ -59,22 +59,13 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 			problems = append(problems, group...)
 		}
 	}
-	if r.Conformance != nil && r.Selection.Partial() {
-		isLeftOut := func(a reports.Area) bool { return a.CaseCounts.All() == 0 }
-		if areas := slices.DeleteFunc(slices.Clone(r.Conformance.Areas), isLeftOut); len(areas) > 1 {
-			p.table(areas, r.Conformance.Total)
-		}
-		total := layout.NewAreaCell(r.Conformance.Total)
-		p.Line(strings.TrimSuffix(total.Cases+" selected cases passed, "+total.Others, ", ") + "\n")
-	} else if r.Conformance != nil {
-		p.table(r.Conformance.Areas, r.Conformance.Total)
-		p.levels(r.Conformance.Levels)
+	if r.Conformance != nil {
+		p.areas(r.Conformance)
 	}
-	p.mechanisms(layout.MechanismLines(r))
 	if p.All {
 		p.cases(r.Cases)
 		p.coverage(r.Coverage)
-		p.checked(r.Checked)
+		p.checked(r.Evaluated())
 	}
 	if s := layout.Section(r, layout.WideLimits()); s != nil && p.All {
 		p.wholeSection(s)
@@ -84,7 +75,8 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	following, gaps := p.groupGaps(r, problems)
 	p.gaps(following, gaps, r.Strict)
 	p.kinds(r.Kinds)
-	p.notes(notes)
+	p.mechanisms(layout.MechanismLines(r))
+	p.notes(r, notes)
 	p.effort(r)
 	if r.Conformance == nil {
 		p.recap(layout.ByCause(problems), following, gaps)
@@ -102,10 +94,8 @@ type writer struct{ *layout.Printer }
 // line for each reason of its errors.
 func (p *writer) causes(problems []layout.Entry, interruptions string) {
 	rows := map[string][]layout.CauseRow{}
-	for _, e := range problems {
-		if row, hasRow := e.Row(); hasRow {
-			rows[row.Label] = append(rows[row.Label], row)
-		}
+	for _, row := range layout.CauseRows(problems) {
+		rows[row.Label] = append(rows[row.Label], row)
 	}
 	if len(rows) > 0 {
 		p.Line("")
@@ -129,10 +119,8 @@ func (p *writer) recap(problems []layout.Entry, following, gaps []layout.GapGrou
 	if len(problems) <= maxUnlisted {
 		return
 	}
-	var ofProblems, ofGaps []string
-	for _, e := range problems {
-		ofProblems = append(ofProblems, strings.ToLower(e.Label)+" "+e.Summary())
-	}
+	labeled := func(e layout.Entry) string { return strings.ToLower(e.Label) + " " + e.Summary() }
+	var ofGaps []string
 	for _, g := range following {
 		ofGaps = append(ofGaps, "gap "+g.Counts()+", "+becauseOfFindings+": fix those first")
 	}
@@ -142,29 +130,16 @@ func (p *writer) recap(problems []layout.Entry, following, gaps []layout.GapGrou
 		}
 	}
 	p.Line(p.Paint(layout.SGRBold, "In short:"))
-	p.list(ofProblems)
+	p.list(layout.DistinctLines(problems, labeled))
 	p.list(ofGaps)
 }
 
-// list writes up to maxCauses different lines. It counts equal ones instead of repeating them.
+// list writes up to maxCauses lines, and counts the others.
 func (p *writer) list(lines []string) {
-	var distinct []string
-	counts := map[string]int{}
-	for _, line := range lines {
-		if counts[line] == 0 {
-			distinct = append(distinct, line)
-		}
-		counts[line]++
-	}
-	more := len(lines)
-	for _, line := range distinct[:min(len(distinct), maxCauses)] {
-		more -= counts[line]
-		if counts[line] > 1 {
-			line += fmt.Sprintf(" (%d times)", counts[line])
-		}
+	for _, line := range lines[:min(len(lines), maxCauses)] {
 		p.Line("  " + line)
 	}
-	if more > 0 {
+	if more := len(lines) - maxCauses; more > 0 {
 		p.Line(fmt.Sprintf("  and %d more", more))
 	}
 }
@@ -192,9 +167,13 @@ func (p *writer) findings(entries []layout.Entry) {
 		p.heading(e.Label, !isWarning, e.Heading())
 		switch {
 		case len(e.Excerpt) > 0 && !p.All:
-			e.Evidence, e.Effect = e.Excerpt, ""
+			e.Effect = ""
 			advised.Clear() // the fix is short, and belongs to what was seen
-			p.Lines(2, e.Proof(linesOfExcerpt))
+			p.Lines(2, e.Essentials(linesOfExcerpt))
+		case p.OmitsSteps && e.Result != nil && e.Label == layout.Failure:
+			brief := e
+			brief.Message = e.Result.Symptom()
+			p.Lines(2, brief.Brief())
 		case i >= proofs:
 			e.Focus = ""
 			p.Lines(2, e.Brief())
@@ -206,6 +185,7 @@ func (p *writer) findings(entries []layout.Entry) {
 		p.others(e)
 		p.Lines(2, slices.DeleteFunc(e.Advice(), advised.Has))
 		advised.Insert(e.Advice()...)
+		p.Lines(2, e.OtherAdvice())
 		p.Lines(2, e.Commands())
 		if p.All && e.Key != "" {
 			p.Lines(2, layout.NewText(layout.Faint, "key: "+layout.Line(e.Key)))
@@ -332,7 +312,7 @@ func (p *writer) gap(g layout.GapGroup, isStrict bool) {
 	p.heading(notChecked, isStrict && g.Accepted == "", g.Heading(limit))
 	p.Lines(2, layout.NewText(layout.Wrong, g.Reason))
 	for _, detail := range g.Details {
-		p.Lines(4, layout.NewText(layout.Faint, layout.Cut(detail, layout.MaxMessage)))
+		p.Lines(4, layout.NewText(layout.Faint, layout.Message(detail)))
 	}
 	if g.Fix != "" {
 		p.Lines(2, layout.NewText(layout.Plain, "fix: "+g.Fix))
@@ -341,50 +321,6 @@ func (p *writer) gap(g layout.GapGroup, isStrict bool) {
 		p.Lines(2, layout.NewText(layout.Plain, "accepted: "+g.Accepted))
 	}
 	p.Line("")
-}
-
-// notes writes one line for the notes of each rule, and counts those about the run. With All, it
-// writes a line for each note.
-func (p *writer) notes(entries []layout.Entry) {
-	line := func(e layout.Entry, text string) {
-		p.Line(p.Paint(layout.SGRFaint, e.Label) + " " + layout.Line(e.Rule) + " " + text)
-	}
-	if p.All {
-		for _, e := range entries {
-			line(e, e.OneLine())
-			if e.Accepted != "" {
-				p.Lines(2, layout.NewText(layout.Faint, layout.Line(e.Accepted)))
-			}
-		}
-		return
-	}
-	shown := slices.DeleteFunc(slices.Clone(entries), func(e layout.Entry) bool { return e.AboutRun })
-	for _, group := range layout.ByRule(shown) {
-		line(group[0], summarizeNotes(group))
-	}
-	if counted := len(entries) - len(shown); counted > 0 {
-		text := reports.Count(counted, reports.LevelNote) + " about the run: see --all"
-		if p.Out != "" {
-			text += " or report.html"
-		}
-		p.Line(text)
-	}
-}
-
-// summarizeNotes returns the message of the first note of a rule, and the number of the others. It
-// names those with the same cause only if the line stays short.
-func summarizeNotes(notes []layout.Entry) string {
-	const maxLength = 250 // bytes
-	text, more := layout.Cut(notes[0].OneLine(), layout.MaxMessage), len(notes)-1
-	if others := notes[0].Others(maxNames); others != "" && len(text+others) <= maxLength {
-		text += "; " + others
-	} else {
-		more += len(notes[0].SameCause)
-	}
-	if more > 0 {
-		text += fmt.Sprintf(" (and %d more: --all)", more)
-	}
-	return text
 }
 
 // cases lists the selected cases, each with what the policies have decided.
@@ -408,54 +344,35 @@ func (p *writer) cases(cases []reports.Case) {
 func (p *writer) checked(items []reports.Item) {
 	items = slices.DeleteFunc(slices.Clone(items), layout.HasSection)
 	for _, item := range items {
-		text := layout.Line(item.String())
-		if item.Requests > 0 {
-			text += "  " + p.Paint(layout.SGRFaint, reports.Count(item.Requests, "request"))
-		}
-		p.Line(p.Paint(layout.SGRGreen, "checked") + " " + text)
+		count := p.Paint(layout.SGRFaint, layout.RequestCount(item))
+		p.Line(p.Paint(layout.SGRGreen, "checked") + " " + layout.Line(item.String()) + "  " + count)
 	}
 	if len(items) > 0 {
 		p.Line("")
 	}
 }
 
-// levels writes how many of the applicable behaviors passed, by kind and level.
-func (p *writer) levels(all []reports.LevelCounts) {
-	for _, kind := range []model.Kind{model.Documented, model.Observed} {
-		var parts []string
-		for _, c := range all {
-			if c.Kind == kind && c.All() > 0 {
-				parts = append(parts, fmt.Sprintf("%s %d of %d", c.Level, c.Passed, c.Applicable()))
-			}
-		}
-		if len(parts) > 0 {
-			p.Line(fmt.Sprintf("%-10s behaviors that passed: %s", kind, strings.Join(parts, ", ")))
-		}
-	}
-	p.Line("")
-}
-
 func (p *writer) mechanisms(lines []layout.MechanismLine) {
+	if len(lines) > 1 {
+		p.Line(p.Paint(layout.SGRBold, layout.MechanismsHeading))
+	}
 	colors := map[string]string{"good": layout.SGRGreen, "bad": layout.SGRRed}
 	for _, line := range lines {
 		p.Line(fmt.Sprintf("%-*s  %s", len(model.ValidatingWebhooks), line.Name, p.Paint(colors[line.Mark], line.Text)))
-	}
-	if len(lines) > 0 {
-		p.Line("")
 	}
 }
 
 // effort writes the numbers of the run, and where its reports are.
 func (p *writer) effort(r reports.Report) {
-	if !p.All {
-		r.Decisions = nil // the table of kinds replaces them
-	}
-	for _, line := range layout.Effort(r) {
+	lines := layout.Effort(r)
+	last := lines[len(lines)-1]
+	for _, line := range lines[:len(lines)-1] {
 		p.Lines(0, layout.NewText(layout.Plain, line))
 	}
 	if p.Out != "" {
-		p.Line("reports: " + layout.Line(p.Out))
+		last += "; reports: " + layout.Line(p.Out)
 	}
+	p.Line(last)
 }
 
 func (p *writer) verdict(r reports.Report) {

@@ -188,13 +188,19 @@ func MatchesRules(
 	operations ...admissionregistrationv1.OperationType,
 ) bool {
 	return slices.ContainsFunc(rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
-		hasOperation := len(operations) == 0 || slices.ContainsFunc(rule.Operations,
-			func(o admissionregistrationv1.OperationType) bool {
-				return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
-			})
+		hasOperation := len(operations) == 0 || HasOperation(rule, operations...)
 		return hasOperation && Includes(rule.APIGroups, r.Group) &&
 			(!isExact || Includes(rule.APIVersions, r.Version)) &&
 			slices.ContainsFunc(rule.Resources, func(pattern string) bool { return MatchesPattern(pattern, r.Resource) })
+	})
+}
+
+// HasOperation reports whether a webhook rule matches one of some operations.
+func HasOperation(
+	rule admissionregistrationv1.RuleWithOperations, operations ...admissionregistrationv1.OperationType,
+) bool {
+	return slices.ContainsFunc(rule.Operations, func(o admissionregistrationv1.OperationType) bool {
+		return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
 	})
 }
 

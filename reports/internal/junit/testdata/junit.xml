@@ -12,7 +12,7 @@
     <testcase classname="gatehouse.envtest.run" name="run" time="82.960">
       <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
 NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
-checked 3 behaviors in 83.0s on envtest v1.37.4
+ran 3 of 5 cases in 83.0s on envtest v1.37.4
 not conformant: 1 failure, 1 error, 3 gaps, 1 accepted by the baseline; checked 3 of 6 behaviors (profile server)
 </system-out>
     </testcase>

@@ -82,9 +82,13 @@ func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness)
 		return Error(expect.Error, a, s)
 	}
 	if !a.Succeeded() {
+		success := "2xx\n"
+		if expect.Code != 0 {
+			success = YAML(expect.Code)
+		}
 		return []reports.Failure{{
 			Path: "expect", Message: fmt.Sprintf("the request failed with code %d: %s", a.Code, a.Problem()),
-			Actual: textOf(a),
+			Expected: success, Actual: YAML(a.Code),
 		}}, nil
 	}
 	if expect.Code != 0 && expect.Code != a.Code {

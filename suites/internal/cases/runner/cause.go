@@ -126,6 +126,20 @@ func causeOfMismatch(r *run, rejection string) string {
 	return Describe(r.c).TableCause() // many different bugs lead to a missing call or a wrong object
 }
 
+// symptomOf returns Failure.Symptom for a mismatch with the last response.
+func symptomOf(r *run, f reports.Failure) string {
+	switch got := r.last.got; {
+	case f.Path == "expect" && !got.Succeeded():
+		return "denied, but must be allowed"
+	case got.Succeeded() && slices.Contains([]string{"expect.error", "expect.denied", "expect.invalid"}, f.Path):
+		return "allowed, but must be denied"
+	}
+	message, _, _ := strings.Cut(f.Message, "\n")
+	field := strings.TrimPrefix(strings.TrimPrefix(f.Path, "expect"), ".")
+	text := WithoutNames(strings.TrimPrefix(field+": "+message, ": "), r.vars)
+	return generatedName.ReplaceAllString(text, "*")
+}
+
 // generalize replaces the details that differ between cases, such as names, kinds, UIDs and ports, in
 // an error message by "*".
 func generalize(message string, vars format.Vars) string {

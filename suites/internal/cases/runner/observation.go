@@ -129,6 +129,9 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	if o.Ending != Passed && o.Failures[0].Cause == "" {
 		rejection = r.journal.redactor().Text(cmp.Or(rejection, r.journal.rejection(err)))
 		o.Failures[0].Cause = causeOf(r, err, rejection)
+		if o.Failures[0].Cause == o.TableCause() {
+			o.Failures[0].Symptom = symptomOf(r, o.Failures[0])
+		}
 	}
 	if errors.Is(err, cluster.ErrTooSlow) {
 		o.Failures[len(o.Failures)-1].Fix = "use fewer --procs"

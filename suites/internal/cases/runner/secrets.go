@@ -101,11 +101,12 @@ func failureWithoutSecrets(f reports.Failure, step, redacted reports.Step) repor
 	if problem != redactedProblem {
 		f.Message = strings.ReplaceAll(f.Message, problem, redactedProblem)
 	}
+	isCode := slices.Contains([]string{"expect", "expect.code", "expect.error.code"}, f.Path)
 	switch {
 	case valuePath.MatchString(f.Path):
 		f.Expected, f.Actual = "", ""
 		f.Message += " (the values of a Secret are not shown)"
-	case problem != redactedProblem && f.Actual != "" && f.Path != "expect.code":
+	case problem != redactedProblem && f.Actual != "" && !isCode:
 		f.Actual = redactedProblem
 	}
 	return f

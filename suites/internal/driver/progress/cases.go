@@ -52,7 +52,11 @@ func (p *Cases) Finished(c reports.Case) {
 	if p.color {
 		label = "\x1b[31m" + label + "\x1b[0m"
 	}
-	if len(c.Failures) > 0 {
+	switch {
+	case len(c.Failures) == 0:
+	case c.Outcome == reports.Fail: // the report has the whole message
+		message = ": " + firstLine(c.Symptom())
+	default:
 		message = ": " + firstLine(c.Finding().Message)
 	}
 	p.print(label + " " + output.Escape(c.ID+message))

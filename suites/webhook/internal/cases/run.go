@@ -56,7 +56,7 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) Result {
 	c.noteCleanup()
 	for i := range c.result.Failures {
 		if f := &c.result.Failures[i]; f.Path == "expect" {
-			f.Actual = "" // the message already says why the request failed
+			f.Expected, f.Actual = "", "" // the message already says why the request failed
 		}
 	}
 	c.result.Redactor = c.Redactor()

@@ -239,7 +239,7 @@ func TestOnlyItsOwnFindingExplainsASkip(t *testing.T) {
 		}}
 		tested := &fake{denies: func(check.Object) bool { return true }}
 		got := run(t, tested, check.Options{Checks: []*check.Check{skipping, reporting}, Inputs: 2})
-		state := got.Tests([]*installation.Webhook{webhook})[0].State
+		state := got.Tests(&installation.Installation{Webhooks: []*installation.Webhook{webhook}})[0].State
 		if (got.Gap().Reason != "") != test.isGap || (state == reports.TestNotChecked) != test.isGap {
 			t.Errorf("%s: got the gap %q and the state %q", name, got.Gap().Reason, state)
 		}

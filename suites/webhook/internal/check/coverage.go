@@ -40,8 +40,9 @@ func (c *coverage) statistics(tested UnderTest) []string {
 		tried += len(fields)
 		all += len(generate.Fields(tested.SchemaOf(r.Empty()), nil))
 	}
-	statistics := []string{
-		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
+	statistics := []string{reports.Count(c.valid, "valid variation")}
+	if all > 0 {
+		statistics[0] += fmt.Sprintf(", with %d of the %d fields in the schemas", tried, all)
 	}
 	if c.onlyCreated > 0 {
 		statistics = append(statistics, "Gatehouse sent no updates or deletions for "+
@@ -50,7 +51,7 @@ func (c *coverage) statistics(tested UnderTest) []string {
 	}
 	if c.repeated > 0 {
 		statistics = append(statistics, "Gatehouse sent only the first request for "+
-			reports.Count(c.repeated, "variation")+" with the same effect as on another sample")
+			reports.Count(c.repeated, "variation")+" with the same effect as on another object")
 	}
 	if c.crashed > 0 {
 		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid response")

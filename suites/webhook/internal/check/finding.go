@@ -111,8 +111,8 @@ func newFinding(tested UnderTest, at tree.Position, d Diagnostic) Finding {
 func (f Finding) Position() tree.Position { return f.position }
 
 // Cause returns a string that is equal for all findings of one bug, so that reports can show them
-// as one. The findings may come from different checks, because a single patch operation, crash or
-// denial can break several rules.
+// as one. The findings may come from different checks, because a single crash or denial can break
+// several rules. But a patch operation that breaks two rules can need two fixes.
 func (f Finding) Cause() string {
 	isNote := f.isNote()
 	switch {
@@ -121,7 +121,7 @@ func (f Finding) Cause() string {
 	case f.Result.IsUntrusted() && !isNote:
 		return CauseUntrusted
 	case f.Operation != nil && !isNote:
-		return f.Operation.cause()
+		return f.Check.ID + " " + f.Operation.cause()
 	case f.Place() != "" && !isNote:
 		return CauseOfCrash(f.StackTraces)
 	case f.IsCrash() && !isNote:

@@ -146,7 +146,7 @@ func (r *run) runInputs() {
 	checks := r.runnable(Samples, Inputs)
 	ofSample := map[*Sample]*attempt{}
 	for i, s := range r.Samples {
-		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
+		r.progress(fmt.Sprintf("%d of %d objects", i, len(r.Samples)))
 		ofSample[s] = r.newAttempt()
 		for _, c := range checks {
 			if r.err() == nil {
@@ -162,7 +162,7 @@ func (r *run) runInputs() {
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool { return !s.IsGenerated() }))
 	inputs := slices.Clone(r.ExtraInputs)
 	for i, s := range r.Samples {
-		r.progress(fmt.Sprintf("planning variations: %d of %d samples", i, len(r.Samples)))
+		r.progress(fmt.Sprintf("planning variations: %d of %d objects", i, len(r.Samples)))
 		limit := r.Inputs
 		if s.IsGenerated() && generated > 1 {
 			limit = (limit + 1) / 2
@@ -175,7 +175,7 @@ func (r *run) runInputs() {
 		if r.err() != nil {
 			return
 		}
-		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
+		r.progress(fmt.Sprintf("%d of %d variations", i, len(inputs)))
 		last := r.newPass(checks[0], in, r.newVariation(ofSample[in.Sample]))
 		if i >= len(r.ExtraInputs) && r.repeatsEffect(last, known) {
 			tried.repeated++

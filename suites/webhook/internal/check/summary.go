@@ -174,11 +174,14 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 // Tests returns the JUnit tests for the rule: one for each webhook to which it applies, or a single
 // one for the process. The responses affect only the states of the tests, so each run lists the
 // same tests.
-func (s Summary) Tests(all []*installation.Webhook) (tests []reports.Test) {
-	if s.Check.Only == Process {
+func (s Summary) Tests(manifests *installation.Installation) (tests []reports.Test) {
+	webhooks := slices.DeleteFunc(slices.Clone(manifests.AllWebhooks()), func(h *installation.Webhook) bool {
+		return s.Check.Applies != nil && !s.Check.Applies(manifests, h)
+	})
+	if s.Check.Only == Process && (s.Check.Applies == nil || len(webhooks) > 0) {
 		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule(), Duration: s.Duration}}
 	}
-	for _, h := range all {
+	for _, h := range webhooks {
 		if s.Check.Only == 0 || s.Check.Only&kindOf(h) != 0 {
 			item := WebhookItem(h)
 			tests = append(tests, reports.Test{Rule: s.Check.ID, Item: item, State: s.stateFor(item.Name)})

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/installation"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
@@ -61,8 +64,15 @@ func storageCheck(w *undertest.Webhook) *check.Check {
 				"config/crd/kustomization.yaml.",
 			Source: properties.Versioning,
 		},
-		Run: on(w, survivesStorage),
+		Applies: hasUnconvertedVersions, Run: on(w, survivesStorage),
 	}
+}
+
+// hasUnconvertedVersions reports whether a CRD has several versions, but no conversion webhook.
+func hasUnconvertedVersions(manifests *installation.Installation, _ *installation.Webhook) bool {
+	return slices.ContainsFunc(manifests.CRDs, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
+		return len(crd.Spec.Versions) > 1 && (crd.Spec.Conversion == nil || crd.Spec.Conversion.Webhook == nil)
+	})
 }
 
 // survivesStorage checks that a custom resource without a conversion webhook loses no fields in its

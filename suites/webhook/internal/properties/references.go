@@ -25,8 +25,8 @@ func referenceChecks() []*check.Check {
 			Fix:    allowRemovals,
 			Source: "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
 		},
-		Expect: Succeeds,
-		Run:    withoutReferences,
+		Expect:  Succeeds,
+		Applies: getsRemovals, Run: withoutReferences,
 	}}
 }
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/reach"
 )
 
 // Announcer prints a line for each failure as soon as it is confirmed, because the report can come
@@ -50,7 +50,7 @@ func (a *Announcer) announce(findings []reports.Finding) {
 		isNew := !slices.Contains(a.accepted, f.Key) && !slices.ContainsFunc(a.announced, isSameFailure(f))
 		if f.Level == reports.LevelFailure && isNew {
 			a.announced = append(a.announced, f)
-			a.print("found a failure: " + a.brief(f.Key) + ": " + a.brief(f.Message))
+			a.print("found a failure: " + a.line(f.Key+": "+f.Message))
 		}
 	}
 }
@@ -60,14 +60,16 @@ func (a *Announcer) announce(findings []reports.Finding) {
 func (a *Announcer) withdraw(final []reports.Finding) {
 	for _, f := range a.announced {
 		if !slices.ContainsFunc(final, isSameFailure(f)) {
-			a.print("withdrawn: " + a.brief(f.Key) + ": it is no longer a failure, for example because the program " +
+			a.print("withdrawn: " + a.line(f.Key) + ": it is no longer a failure, for example because the program " +
 				"changed its webhook configurations")
 		}
 	}
 }
 
-// brief returns the beginning of a text, redacted and in one line.
-func (a *Announcer) brief(text string) string { return driver.Brief(a.webhook().Redactor.Text(text)) }
+// line returns a text redacted and in one line.
+func (a *Announcer) line(text string) string {
+	return reach.Cut(reports.OneLine(a.webhook().Redactor.Text(text)))
+}
 
 func isSameFailure(f reports.Finding) func(reports.Finding) bool {
 	return func(other reports.Finding) bool {

@@ -50,7 +50,7 @@ func (b *builder) describe(result *reports.Result) {
 		result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))
 	}
 	if b.Requests > 0 {
-		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(b.Requests, "request"))
+		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(b.Requests, "request")+" to the API server")
 	}
 }
 

@@ -174,9 +174,9 @@ func isBypassed(f check.Finding) bool {
 // testsOf returns the JUnit tests of a rule: one for each webhook. The rule that samples must be
 // allowed also gets a test for each sample.
 func (b *builder) testsOf(summary check.Summary) []reports.Test {
-	all := b.Project.Manifests.AllWebhooks()
+	tests := summary.Tests(b.Project.Manifests)
 	if summary.Check.ID == properties.SamplesRule {
-		return append(slices.Clone(b.SampleTests), summary.Tests(all)...)
+		return append(slices.Clone(b.SampleTests), tests...)
 	}
-	return summary.Tests(all)
+	return tests
 }

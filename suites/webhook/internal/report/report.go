@@ -55,9 +55,7 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 		result.Waited[purpose.ID()] = d
 	}
 	result.Waits = waitsLine(spent, time.Since(result.Start), b.Program.Slowness)
-	if b.Program.HasStarted { // otherwise, the notes can say why the program did not start
-		markNotesAboutRun(result.Findings)
-	}
+	markNotesAboutRun(result.Findings)
 	early.withdraw(result.Findings)
 	redactResult(result, b.Redactor)
 	return b.requests

@@ -74,7 +74,6 @@ type Webhook struct {
 
 // Program says how the webhook's server ran.
 type Program struct {
-	HasStarted bool
 	// HasExitedOnce means that the process exited with status 0 before it was ready.
 	HasExitedOnce bool
 	// CommandLine is nil unless Gatehouse started a process.

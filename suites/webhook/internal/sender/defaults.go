@@ -9,8 +9,8 @@ import (
 )
 
 // WithoutDefaults returns a copy of a result without the fields that the API server sets by
-// default, so that a finding shows a short object. Testing a field costs a dry run, so the
-// non-empty fields of the input are kept without a test.
+// default, so that a finding shows a short object. It keeps the fields of the input, because
+// the finding may be about one whose value is the default.
 func (s *Sender) WithoutDefaults(ctx context.Context, r check.Result, in check.Input) *check.Result {
 	var written Object
 	if in.Sample != nil {
@@ -37,7 +37,7 @@ func (s *Sender) WithoutDefaults(ctx context.Context, r check.Result, in check.I
 	original := *shown
 	*shown = edit.Shrink(original, func(smaller Object, removed edit.Path) bool {
 		isStatus := removed[0] == "status" && !edit.IsZero(removed.Get(original)) // a creation ignores it
-		if want == nil || isStatus || !edit.IsZero(removed.Get(written)) {
+		if want == nil || isStatus || removed.Get(written) != nil {
 			return false
 		}
 		got := complete(smaller)

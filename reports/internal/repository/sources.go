@@ -1,4 +1,4 @@
-package sarif
+package repository
 
 import (
 	"bytes"
@@ -23,9 +23,6 @@ type sources struct {
 // sourcesIn lists the files of a repository, without hidden directories and those of dependencies.
 func sourcesIn(root, directory string) sources {
 	s := sources{byName: map[string][]string{}, root: filepath.ToSlash(root), directory: directory}
-	if root == "" {
-		return s
-	}
 	_ = fs.WalkDir(os.DirFS(root), ".", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || file == "." { // a crash in a file that cannot be listed stays at the manifest
 			return nil

@@ -1,4 +1,4 @@
-package sarif
+package repository
 
 import (
 	"math/rand/v2"
