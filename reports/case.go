@@ -175,7 +175,7 @@ type Failure struct {
 	// the same bug. It may be empty.
 	Cause string `json:"cause,omitempty"`
 	// Symptom says what happened, without the names and numbers of this case. It is set in the first
-	// failure of a conformance case, if Cause names only the table.
+	// failure of a conformance case, if Cause does not say that.
 	Symptom string `json:"symptom,omitempty"`
 	// Crash is the line of the webhook's own code at which it crashed, as in Finding.
 	Crash model.Position `json:"crash,omitzero"`

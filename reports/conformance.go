@@ -63,7 +63,9 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 			applicable.Insert(c.ID)
 		}
 		if c.Cause == CauseTarget || (c.isWaived() && !c.IsFlaky()) {
-			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
+			r.Add(notRunRule(), Finding{
+				Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason(), AboutRun: true,
+			})
 		}
 	}
 	var list Checklist

@@ -185,10 +185,10 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.Version = version.String()
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
-	help := root.HelpFunc()
-	root.SetHelpFunc(func(command *cobra.Command, args []string) {
+	usage := root.UsageFunc()
+	root.SetUsageFunc(func(command *cobra.Command) error {
 		shortenSwitches(command)
-		help(command, args)
+		return usage(command)
 	})
 	addGroup(root, "Main Commands:", conformanceCommand(), webhookCommand(), serveCommand())
 	experimental := []*cobra.Command{policyCommand(), crdCommand(), preflightCommand()}

@@ -148,7 +148,7 @@ func TestOneBugIsOneRow(t *testing.T) {
 		const flags = "--long-waits --focus ^vap-evaluation/authorizer/(the-administrator|paths|selectors)$"
 		server := startCluster(t, fakeapi.Options{}, rewriting(`\.allowed\(\)`, ".errored()"))
 		got := server.expect(t, flags, reports.VerdictNotConformant,
-			"WHAT IS WRONG 3 vap-evaluation/authorizer failed: ")
+			"WHAT HAPPENED 3 vap-evaluation/authorizer denied, but must be allowed; this breaks: ")
 		expectTexts(t, "the progress", got.stderr, "FAIL")
 		expectTexts(t, "report.html", readFile(t, got.out, "report.html"), "<title>Gatehouse: Admission of API server v1.")
 

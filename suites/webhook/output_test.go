@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // This file tests what a terminal shows.
@@ -30,7 +31,7 @@ func TestKindWithoutAnAllowedSample(t *testing.T) {
 	}{
 		"the only kind": {namedStruct, "agents", "", []string{gap}, map[string]int{
 			"example.com/v1 Agent: denied: no release": 1, "--samples": 1, `^Agent v1 +0 +0 +0 +[1-9]`: 1,
-			"^partial: .*checked 0 of 1 webhook": 1,
+			"^partial: .*checked 1 of 1 webhook and 0 of 1 kind": 1,
 		}},
 		"one of two kinds": {namedStruct, "agents, configmaps", "", []string{gap}, map[string]int{
 			`^ConfigMap v1 +0 +[1-9]\d* +0 +0$`: 1, "^partial: .*checked 1 of 1 webhook and 1 of 2 kinds": 1,
@@ -82,6 +83,47 @@ func TestBypassOfBothRulesIsOneEntry(t *testing.T) {
 		"^FAIL": 1, "^WARN": 0, "fix: Make the webhook match UPDATE": 1, "^failed: 1 failure;": 1,
 	})
 	wantMatches(t, allText(report), map[string]int{"^WARN contract.no-bypass.generated": 1})
+}
+
+func TestTwoBugsOfOneOperationAreTwoEntries(t *testing.T) {
+	t.Parallel()
+	report := project{
+		webhook: mutating("CREATE, UPDATE", "v1", "pods"), focus: `^contract\.(valid-result|preserves)$`, inputs: 1,
+		samples: checktest.With(pod, "spec: {initContainers: [{name: migrate, image: a}]}"),
+		review: func(r request) admission.Response {
+			if r.has(`"fetch"`) {
+				return admission.Allowed("")
+			}
+			return added("/spec/initContainers", []any{map[string]any{"name": "fetch", "image": "b"}})
+		},
+	}.check(t)
+	wantMatches(t, text(report), map[string]int{
+		"^FAIL contract.preserves": 1, "which the user has set": 1, "^FAIL contract.valid-result": 1,
+		"fix: Make this change only in a CREATE": 1, "^failed: 2 failures;": 1,
+	})
+}
+
+func TestCrashingWebhookCountsAsChecked(t *testing.T) {
+	t.Parallel()
+	report := project{samples: blue, bug: needsShape, only: "contract.answers$", inputs: 10}.check(t)
+	wantMatches(t, text(report), map[string]int{
+		"^NOT CHECKED webhook": 1, "^failed: 1 failure, 1 gap; checked 1 of 1 webhook$": 1,
+	})
+}
+
+func TestObjectKeepsAValueThatIsTheDefault(t *testing.T) {
+	t.Parallel()
+	report := project{
+		manifests: agents(structOf("priority: {type: integer, default: 0}"), "agents"), samples: agentWith("{priority: 3}"),
+		focus: "contract.preserves.values", inputs: 10,
+		review: func(r request) admission.Response {
+			if !r.has(`"priority":0`) {
+				return admission.Allowed("")
+			}
+			return added("/spec/priority", 50)
+		},
+	}.check(t)
+	wantMatches(t, allText(report), map[string]int{`with spec.priority: 0\):$`: 1, "^ +priority: 0$": 1})
 }
 
 func TestBypassesOfTwoDenialsAreTwoEntries(t *testing.T) {

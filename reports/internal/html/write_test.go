@@ -57,6 +57,9 @@ func TestWrite(t *testing.T) {
 	shown.Fixture = []model.Excerpt{{Line: 24, Text: "- name: update\n  steps:\n  - update: {}"}}
 	shown.Transcript = []reports.Step{{Step: "steps[0]", Request: "PUT /x", Body: `{"a":{"b":1}}`, Code: 200}}
 
+	merged := samples.WebhookRun()
+	merged.Subject, merged.Findings[0].Cause, merged.Findings[1].Cause = "nodes.example.com", "uid", "uid"
+
 	other := reports.New(samples.Run(samples.Passing()...))
 	other.Target.Version = "v1.36.0"
 	for name, tc := range map[string]struct {
@@ -65,7 +68,7 @@ func TestWrite(t *testing.T) {
 	}{
 		"conformant": {
 			[]reports.Report{reports.New(samples.Run(samples.Passing()...))},
-			[]string{`Admission of envtest v1.37.4 <span class="badge good">conformant</span></h1>`,
+			[]string{`Admission of envtest v1.37.4 <mark class="badge good">conformant</mark></h1>`,
 				"checked 6 of 6 behaviors", "The slowest cases"},
 			[]string{`id="problems"`},
 		},
@@ -82,7 +85,7 @@ func TestWrite(t *testing.T) {
 		"the fixture with the line that failed": {
 			[]reports.Report{reports.New(samples.Run(append(samples.Passing(), shown)...))},
 			[]string{
-				`<span class="line failed"><span class="ln">26</span><span class="hidden-mark">&gt; </span>  - update: {}`,
+				`<span class="line failed"><span class="ln">&gt;  26  </span>  - update: {}`,
 				"&#34;a&#34;: {\n    &#34;b&#34;: 1\n  }",
 				`gatehouse conformance --target envtest --focus &#39;^matching-rules/operations/update$&#39;`,
 			},
@@ -107,12 +110,38 @@ func TestWrite(t *testing.T) {
 		"findings and gaps": {
 			[]reports.Report{reports.New(samples.WebhookRun())},
 			[]string{
-				`<h1 class="verdict">pods.example.com <span`, "failed: 2 failures, 1 warning, 2 gaps, 1 accepted by the baseline; checked 1 of 3 webhooks",
+				`<h1 class="verdict">pods.example.com <mark`, "failed: 2 failures, 1 warning, 2 gaps, 1 accepted by the baseline; checked 1 of 3 webhooks",
 				`<span class="badge soft">WARN</span>`, "<b>Fix:</b> Copy request.uid", "(accepted: ticket 7)",
 				"gatehouse webhook --focus contract.answers", "out/failures/contract.answers/create",
 				"<h3>2 webhooks: a.example.com, b.example.com</h3>", "Issuer b: it is not installed",
 			},
 			[]string{`id="times"`, "The timeout is short."},
+		},
+		"known faults": {
+			[]reports.Report{reports.New(samples.FaultyRun())},
+			[]string{
+				"works as documented, except for the known faults of Kubernetes.",
+				"2 known faults of Kubernetes, seen in 1 behavior", ">2 of 3 behaviors passed, 1 with a known fault<",
+			},
+			nil,
+		},
+		"a whole run beside a selection": {
+			[]reports.Report{other, reports.New(samples.Selected(reports.Selection{Focus: "a"}, samples.Passing()[0]))},
+			[]string{`<td class="none number">not selected</td>`},
+			[]string{`number">not applicable`},
+		},
+		"a value on one side": {
+			[]reports.Report{reports.New(samples.BadRun())},
+			[]string{"<p class=\"faint\">expected</p>\n<pre class=\"fixture\" tabindex=\"0\">[first]</pre>"},
+			nil,
+		},
+		"two webhooks": {
+			[]reports.Report{reports.New(samples.WebhookRun()), reports.New(merged)},
+			[]string{
+				">pods.example.com: contract.timeout", ">nodes.example.com: contract.answers",
+				"nodes.example.com: Findings with the same cause count as one. report.json lists all 3.",
+			},
+			[]string{"v1.37.4 (1)"},
 		},
 		"hostile findings": {[]reports.Report{reports.New(samples.HostileRun())}, nil, []string{"<script>`", "\x1b"}},
 		"two runs on one target are told apart": {

@@ -69,8 +69,8 @@ func KnownFaults(r reports.Report) string {
 	return text
 }
 
-// MechanismsHeading says why the lines of several mechanisms add up to more than the total.
-const MechanismsHeading = "Behaviors by mechanism (a behavior can need several):"
+// MechanismsHeading says why the lines of the mechanisms do not add up to the total.
+const MechanismsHeading = "Behaviors by mechanism (a behavior can need several, or none):"
 
 // MechanismLine summarizes the results for one part of admission, such as validating-webhooks: how
 // many of its behaviors passed and failed.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,17 +63,59 @@ func TestTextNoColor(t *testing.T) {
 	}
 }
 
-// TestTextPartial checks that a selection has only the counts of what was selected.
-func TestTextPartial(t *testing.T) {
-	other := samples.Result("more", 100, reports.NotRun, "webhook.match.wildcard")
-	other.Area = "metrics"
-	run := samples.Run(append(samples.Passing(), other)...)
-	const sum = "3 of 4 selected cases passed, 1 not run\n"
-	for focus, want := range map[string]bool{"": false, "^rules/": true} {
-		run.Selection.Focus = focus
-		out := write(t, reports.New(run), reports.TextOptions{})
-		if strings.Contains(out, sum) != want || strings.Contains(out, "behaviors that passed") == want {
-			t.Errorf("focus %q: got\n%s", focus, out)
+func TestCleanRunIsShort(t *testing.T) {
+	run := samples.FaultyRun()
+	cases := slices.DeleteFunc(run.Cases, func(c reports.Case) bool { return c.Outcome == reports.Optional })
+	for i := range cases {
+		cases[i].Mechanisms = model.Mechanisms()
+	}
+	listed := samples.BehaviorList()
+	listed.Faults = []model.Fault{{ID: "shown"}, {ID: "race"}}
+	run = reports.Result{Unit: reports.KindBehavior, Target: reports.TargetInfo{Version: "v1.37.4+gatehouse"}}
+	run.AddCases(cases)
+	run.AddConformance(listed)
+	const maxLines = 9 // make adds an empty line after Ginkgo's
+	got := write(t, reports.New(run), reports.TextOptions{Out: "out"})
+	if strings.Count(got, "\n") > maxLines || !strings.Contains(got, "\n2 known faults of Kubernetes, seen in 1 behavior") {
+		t.Errorf("want at most %d lines, with the known faults:\n%s", maxLines, got)
+	}
+	all := write(t, reports.New(run), reports.TextOptions{All: true})
+	for _, want := range []string{
+		"\nmatching-rules ", "\nNOTE fault.shown ", "\nobserved, should    0 of 1 behavior passed, 1 with a known fault\n",
+	} {
+		if !strings.Contains(all, want) {
+			t.Errorf("--all lacks %q:\n%s", want, all)
+		}
+	}
+}
+
+func TestOneFailedCaseShowsItsDenialOnce(t *testing.T) {
+	const denial = `admission webhook "a" denied the request: it is red`
+	failed := samples.Result("update", 24, reports.Fail, "webhook.match.wildcard")
+	failed.Failures = []reports.Failure{{
+		Step: "steps[0]", Path: "expect", Message: "the request failed with code 403: " + denial,
+		Symptom: "denied, but must be allowed",
+	}}
+	failed.Transcript = []reports.Step{{
+		Step: "steps[0]", Response: fmt.Sprintf(`{"kind": "Status", "message": %q}`, denial),
+		Decision: "rejected: " + denial + "\n  webhook a: " + denial,
+	}}
+	r := reports.New(samples.Run(append(samples.Passing(), failed)...))
+	for omitsSteps, want := range map[bool]int{false: 1, true: 0} { // Ginkgo has shown it
+		got := write(t, r, reports.TextOptions{OmitsSteps: omitsSteps})
+		if strings.Count(got, denial) != want || strings.Contains(got, "CASES") || strings.Contains(got, "area") {
+			t.Errorf("want the denial %d times, and no table:\n%s", want, got)
+		}
+	}
+}
+
+func TestNotesAboutTheRunMayExplainAnError(t *testing.T) {
+	for problem, want := range map[string]string{"": "1 note about the run", "it ended": "NOTE input.unused a Secret"} {
+		run := samples.PolicyRun()
+		run.Error = problem
+		run.Add(reports.UnusedRule(), reports.Finding{Message: "a Secret", AboutRun: true})
+		if got := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(got, want) {
+			t.Errorf("want %q in:\n%s", want, got)
 		}
 	}
 }
@@ -173,6 +216,7 @@ func TestSummaryOfAFailedRun(t *testing.T) {
 	add := func(outcome reports.Outcome, behavior, cause string, ids ...string) {
 		for _, id := range ids {
 			failure := reports.Failure{Step: "steps[0]", Path: "expect", Message: "mismatch of " + id, Cause: cause}
+			failure.Symptom = "allowed"
 			run.AddCases([]reports.Case{{
 				ID: id, Area: "a", Behaviors: []string{behavior}, Outcome: outcome,
 				Failures: []reports.Failure{failure},
@@ -192,11 +236,11 @@ func TestSummaryOfAFailedRun(t *testing.T) {
 	run.AddConformance(listed)
 	got := write(t, reports.New(run), reports.TextOptions{Width: 80})
 	for _, want := range []string{`
-CASES  WHERE          WHAT IS WRONG
-    3  a/one          failed: It is common (and 1 more behavior)
+CASES  WHERE          WHAT HAPPENED
+    3  a/one          allowed (in 2 of them); this breaks: It is common.
     2  2 tables of a  an expression fails: very very very very very very very
                         very very late reason
-    1  a/three        failed: It is common
+    1  a/three        allowed; this breaks: It is common.
     1  a/one          a request gets 503
     1  a/one          a mechanism is missing
 2 errors: the server is too slow
@@ -229,7 +273,7 @@ func TestQuotedLinesAreIndented(t *testing.T) {
 
 func TestRecapHasTheSimplestExampleOfEachCause(t *testing.T) {
 	var run reports.Result
-	rule, long := reports.Rule{ID: "a", Level: reports.LevelFailure}, strings.Repeat("x", 200)
+	rule, long := reports.Rule{ID: "a", Level: reports.LevelFailure}, strings.Repeat("x", 600)
 	for _, f := range []reports.Finding{
 		{Message: "far", Cause: "crash", Rank: 2}, {Message: "near", Cause: "crash", Rank: 1},
 		{Message: "mild", Cause: "crash", Level: reports.LevelWarning},
@@ -241,7 +285,7 @@ func TestRecapHasTheSimplestExampleOfEachCause(t *testing.T) {
 		t.Errorf("got a list for three causes:\n%s", got)
 	}
 	run.Add(rule, reports.Finding{Message: "fourth", Level: reports.LevelWarning})
-	const want = "In short:\n  fail a: near\n  fail a: second\n  fail a: the reason\n  warn a: fourth\nfailed: "
+	want := "In short:\n  fail a: near\n  fail a: second\n  fail a " + long + ": the reason\n  warn a: fourth\nfailed: "
 	if got := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(got, want) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
@@ -267,12 +311,14 @@ func TestRecapHasTheGapsAndNoEqualLines(t *testing.T) {
 		{Items: item("c"), Reason: "no response", FromFinding: true},
 		{Items: item("d"), Reason: "a stub", Accepted: "later"},
 	}}
-	for _, message := range []string{"nil map", "other", "nil map", "nil map"} {
-		run.Add(reports.Rule{ID: "a", Level: reports.LevelFailure}, reports.Finding{Message: message})
+	for i, message := range []string{"nil map", "other", "nil map", "last"} {
+		run.Add(reports.Rule{ID: "a", Level: reports.LevelFailure}, reports.Finding{Key: fmt.Sprint(i), Message: message})
 	}
 	const want = `In short:
-  fail a: nil map (3 times)
+  fail a: nil map [a 0]
   fail a: other
+  fail a: nil map [a 2]
+  fail a: last
   gap 1 webhook, because of the findings above: fix those first
   gap 2 webhooks: a, b: no request; fix: Add a case.
 failed: `

@@ -126,13 +126,20 @@ func causeOfMismatch(r *run, rejection string) string {
 	return Describe(r.c).TableCause() // many different bugs lead to a missing call or a wrong object
 }
 
-// symptomOf returns Failure.Symptom for a mismatch with the last response.
+// symptomOf returns Failure.Symptom for a redacted failure.
 func symptomOf(r *run, f reports.Failure) string {
-	switch got := r.last.got; {
-	case f.Path == "expect" && !got.Succeeded():
+	switch last := r.last; {
+	case last == nil || last.got == nil:
+	case f.Path == "expect" && !last.got.Succeeded():
 		return "denied, but must be allowed"
-	case got.Succeeded() && slices.Contains([]string{"expect.error", "expect.denied", "expect.invalid"}, f.Path):
+	case last.got.Succeeded() && slices.Contains([]string{"expect.error", "expect.denied", "expect.invalid"}, f.Path):
 		return "allowed, but must be denied"
+	case f.Path == "expect.calls" && len(last.calls) == 0:
+		return "no webhook was called"
+	case f.Path == "expect.calls" && len(last.expect.Calls) == 0:
+		return "a webhook was called, but must not be"
+	case strings.HasPrefix(f.Path, "expect.assert"):
+		return "an assertion about the response is false"
 	}
 	message, _, _ := strings.Cut(f.Message, "\n")
 	field := strings.TrimPrefix(strings.TrimPrefix(f.Path, "expect"), ".")

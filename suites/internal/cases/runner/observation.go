@@ -129,7 +129,7 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, owner Owner) 
 	if o.Ending != Passed && o.Failures[0].Cause == "" {
 		rejection = r.journal.redactor().Text(cmp.Or(rejection, r.journal.rejection(err)))
 		o.Failures[0].Cause = causeOf(r, err, rejection)
-		if o.Failures[0].Cause == o.TableCause() {
+		if cause := o.Failures[0].Cause; cause == "" || cause == o.TableCause() {
 			o.Failures[0].Symptom = symptomOf(r, o.Failures[0])
 		}
 	}
