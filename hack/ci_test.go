@@ -10,6 +10,7 @@ import (
 
 // fakePrograms replace the programs that .ci/run calls. They log their calls in the file calls.
 var fakePrograms = map[string]string{
+	"bin/chromedriver":          "",
 	"bin/docker":                "echo engine >>calls",
 	"bin/go":                    "echo sh", // the C compiler
 	"bin/micromamba":            "echo helm >>calls",

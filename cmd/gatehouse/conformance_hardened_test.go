@@ -199,7 +199,7 @@ func TestMissingKindOfAdmissionIsShownOnce(t *testing.T) {
 		t.Errorf("the output has the reason %d times:\n%s", count, got.stdout)
 	}
 	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d more cases, probably with the same cause", counts.Fail-1),
-		fmt.Sprintf("0 of %d selected cases passed", counts.All()))
+		fmt.Sprintf("not conformant: %d failures", counts.Fail))
 	if skipped := got.report.Case(strings.Trim(deniedCase, "^$")); skipped.Cause != reports.CauseDeselected {
 		t.Errorf("the case of --skip has the outcome %s", skipped.Outcome)
 	}

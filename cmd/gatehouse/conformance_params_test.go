@@ -45,7 +45,7 @@ func TestClusterParamsOnEnvtest(t *testing.T) {
 			t.Cleanup(func() { check(t, server.Stop()) })
 			cluster := testCluster{kubeconfig: writeFile(t, t.TempDir(), "kubeconfig", string(server.KubeConfig))}
 			got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", paramCases)...)
-			if got.status != 0 || !strings.Contains(got.stdout, "1 of 2 selected cases passed") {
+			if got.status != 0 || !strings.Contains(got.stdout, "ran 1 of 2 cases") {
 				t.Fatalf("exit status %d, want 0 and one case that passes:\n%s", got.status, got.stdout)
 			}
 			client := kubernetes.NewForConfigOrDie(config)

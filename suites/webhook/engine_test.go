@@ -154,7 +154,7 @@ func TestWebhookComesWithASample(t *testing.T) {
 	t.Parallel()
 	samples := documents(policyNamed("a"), colored("ServiceAccount", "blue"))
 	report := checkEngine(t, addsWebhook, project{samples: samples, focus: "contract.samples.admitted"})
-	wantContains(t, allText(report), "accounts.example.com (validating): allowed 1")
+	wantContains(t, fmt.Sprintf("%+v", report.Decisions), "accounts.example.com (validating) Allowed:1 ")
 }
 
 func TestRuleOfEachSetupIsLinted(t *testing.T) {

@@ -308,7 +308,7 @@ func TestProcessRunsAsItsPod(t *testing.T) {
 	if len(report.Gaps) > 0 || keys(report, reports.LevelFailure) != nil || !strings.Contains(got, "1 of 1 webhook") {
 		t.Errorf("want no gap and no failure:\n%s", got)
 	}
-	for _, want := range []string{"/operator/certs/key.pem", "--mode=usual", "Issuer", " requests; "} {
+	for _, want := range []string{"/operator/certs/key.pem", "--mode=usual", "Issuer", " requests to the API server; "} {
 		wantContains(t, got, want)
 	}
 }

@@ -94,12 +94,12 @@ func CountFindings(entries []Entry) (count int) {
 }
 
 // OtherRules returns one of the merged findings for each further rule that needs a fix of its own. A
-// crash at the same line needs none.
+// finding with the same message, or a crash at the same line, needs none.
 func (e Entry) OtherRules() (others []Entry) {
 	rules, fixes := sets.New(e.Rule), sets.New("", e.Fix)
 	for _, other := range e.SameCause {
-		isSameCrash := e.Crash.File != "" && other.Crash == e.Crash
-		if !isSameCrash && !rules.Has(other.Rule) && !fixes.Has(other.Fix) {
+		isSameBug := other.Message == e.Message || (e.Crash.File != "" && other.Crash == e.Crash)
+		if !isSameBug && !rules.Has(other.Rule) && !fixes.Has(other.Fix) {
 			rules.Insert(other.Rule)
 			fixes.Insert(other.Fix)
 			others = append(others, other)

@@ -35,6 +35,9 @@ type Diagnostic struct {
 	Field, Version string
 	// Operation is the JSON patch operation that causes the finding, or nil; see [Diagnostic.Blame].
 	Operation *Operation
+	// FirstRule, if not "", is the id of the rule that Operation breaks in the first place. Findings
+	// for one operation have one cause only if they share that rule.
+	FirstRule string
 	// Change is the wrong change of the object, if the finding is about one.
 	Change edit.Change
 	// Effect, Fix and Level, if set, override the values in the check's rule.
@@ -121,7 +124,7 @@ func (f Finding) Cause() string {
 	case f.Result.IsUntrusted() && !isNote:
 		return CauseUntrusted
 	case f.Operation != nil && !isNote:
-		return f.Check.ID + " " + f.Operation.cause()
+		return cmp.Or(f.FirstRule, f.Check.ID) + " " + f.Operation.cause()
 	case f.Place() != "" && !isNote:
 		return CauseOfCrash(f.StackTraces)
 	case f.IsCrash() && !isNote:

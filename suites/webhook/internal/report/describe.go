@@ -21,7 +21,7 @@ func (b *builder) describe(result *reports.Result) {
 		if len(h.Rewritten) > 0 {
 			result.Add(storedRule(), reports.Finding{
 				Key: h.Title(), Item: check.WebhookItem(h), Position: h.Position,
-				Message: writtenByProgram(h),
+				Message: writtenByProgram(h), AboutRun: true,
 			})
 		}
 	}

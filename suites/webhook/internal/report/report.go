@@ -63,7 +63,7 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 
 // markNotesAboutRun sets AboutRun in the notes that say nothing about the webhook or the baseline.
 func markNotesAboutRun(findings []reports.Finding) {
-	rules := sets.New(podRule().ID, raceRule().ID, storedRule().ID, check.InputsRule().ID, check.CallsRule().ID,
+	rules := sets.New(podRule().ID, raceRule().ID, check.InputsRule().ID, check.CallsRule().ID,
 		reports.UnusedRule().ID)
 	for i, f := range findings {
 		if f.Level == reports.LevelNote && rules.Has(f.Rule) && f.Key != reports.UnusedRule().ID+" "+unusedKey {
