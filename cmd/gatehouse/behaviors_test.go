@@ -81,6 +81,21 @@ covered in total: must 1 of 2, may 0 of 1
   hook.rules.create (must, documented, 2 cases)
     A rule for CREATE matches a create.
 `},
+		{name: "a sentence", id: "Rules match each update.", want: `No behavior has all these words. The nearest are:
+  hook.rules.update (may, observed, no case)
+    S.
+  hook.rules.create (must, documented, 2 cases)
+    A rule for CREATE matches a create.
+
+You can also search for a field or an anchor of the documentation, such as Rule.scope.
+`},
+		{name: "a sentence in an area", area: "order", id: "Rules have an order.",
+			want: `No behavior has all these words. The nearest are:
+  hook.order (must, observed, no case)
+    S.
+
+You can also search for a field or an anchor of the documentation, such as Rule.scope.
+`},
 		{name: "id", id: "hook.rules.create", want: `hook.rules.create
 
   A rule for CREATE matches a create.
@@ -144,6 +159,14 @@ func TestBehaviorsCommand(t *testing.T) {
 		err    string
 	}{
 		{name: "built-in", args: []string{"webhook.rules.operation.create"}, stdout: "fixtures/matching-rules/"},
+		{name: "two words", args: []string{"scope", "subresource"},
+			stdout: "webhook.rules.scope.subresource-follows-parent"},
+		{name: "sentence of the documentation",
+			args:   strings.Fields("Subresources match the scope of their parent resource"),
+			stdout: "The nearest are:\n  webhook.rules.scope.subresource-follows-parent"},
+		{name: "unknown words", args: []string{"lorem", "ipsum"}, err: `no behavior or rule matches "lorem ipsum"`},
+		{name: "sentence with --changed", args: []string{"--changed", "1.33..1.37", "Subresources match their parent."},
+			err: "no behavior or rule matches"},
 		{name: "unknown id", args: []string{"webhook.rules.operation.creat3"},
 			err: `did you mean "webhook.rules.operation.create"?`},
 		{name: "id of a rule with a typo", args: []string{"webhook.cals"},
