@@ -32,9 +32,9 @@ pages:
 - name: manifests
   title: Manifest-based admission control
   url: https://kubernetes.io/docs/reference/access-authn-authz/manifest-admission-control/
-  version: *version
+  version: for Kubernetes 1.38, at commit 3b6a7ecab88cf24312e393c1c61ff48db332d501 of kubernetes/website
   sections: [why-use-manifest-based-admission-control, supported-resource-types, configuration, admissionconfiguration,
-    configuration-types, manifest-files, naming, restrictions, protecting-admission-resources,
+    configuration-types, static-order, manifest-files, naming, restrictions, protecting-admission-resources,
     enforcing-a-validatingadmissionpolicy-from-disk, configuring-a-validatingwebhookconfiguration-from-disk,
     using-the-list-format, evaluation-order, dynamic-reloading, metrics, audit-annotations, ha-considerations, upgrade-downgrade,
     troubleshooting]
@@ -48,6 +48,17 @@ pages:
   sections: [webhook-conversion, write-a-conversion-webhook-server, permissible-mutations, deploy-the-conversion-webhook-service,
     configure-customresourcedefinition-to-use-conversion-webhooks, contacting-the-webhook, url, service-reference, request,
     response]
+- name: authorization
+  title: Authorization
+  url: https://kubernetes.io/docs/reference/access-authn-authz/authorization/
+  version: &excerpt >-
+    only in the section below, for Kubernetes 1.38, at commit 3b6a7ecab88cf24312e393c1c61ff48db332d501 of kubernetes/website
+  sections: [conditional-authorization]
+- name: gates
+  title: Feature gates
+  url: https://kubernetes.io/docs/reference/command-line-tools-reference/feature-gates/
+  version: *excerpt
+  sections: [WebhookRoundTripLoadBalancing]
 
 sharedFields: [LabelSelector, LabelSelector.matchExpressions, LabelSelector.matchLabels, LabelSelectorRequirement.operator,
   LabelSelectorRequirement.values, ObjectMeta.creationTimestamp, ObjectMeta.deletionTimestamp, ObjectMeta.generateName,
