@@ -124,7 +124,7 @@ func (f Finding) Cause() string {
 	case f.Result.IsUntrusted() && !isNote:
 		return CauseUntrusted
 	case f.Operation != nil && !isNote:
-		return cmp.Or(f.FirstRule, f.Check.ID) + " " + f.Operation.cause()
+		return cmp.Or(f.FirstRule, f.Check.ID) + " " + f.Operation.Cause()
 	case f.Place() != "" && !isNote:
 		return CauseOfCrash(f.StackTraces)
 	case f.IsCrash() && !isNote:

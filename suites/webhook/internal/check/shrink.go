@@ -174,5 +174,5 @@ func (f Finding) keepsOperationOf(original Finding) bool {
 	if f.Operation == nil || original.Operation == nil || f.Check.Generalize != nil {
 		return true
 	}
-	return f.Operation.cause() == original.Operation.cause()
+	return f.Operation.Cause() == original.Operation.Cause()
 }

@@ -34,7 +34,7 @@ func Run(t *testing.T, bugs []Bug) {
 }
 
 // ExpectFound checks that the bug's rule reports the expected finding, and no failure or warning
-// with another cause.
+// with another cause. Its patch operation may break further rules.
 func (f Bug) ExpectFound(t *testing.T, o Options) {
 	t.Helper()
 	found := f.Run(t, o).Findings
@@ -44,6 +44,9 @@ func (f Bug) ExpectFound(t *testing.T, o Options) {
 	}
 	got := found[i]
 	hasOtherCause := func(other check.Finding) bool {
+		if other.Operation != nil && got.Operation != nil && other.Operation.Cause() == got.Operation.Cause() {
+			return false
+		}
 		return other.Cause() != got.Cause() && other.Level != reports.LevelNote
 	}
 	if slices.ContainsFunc(found, hasOtherCause) {

@@ -21,7 +21,7 @@ func (b *builder) listInput(result *reports.Result, list *reports.Checklist) {
 			continue
 		}
 		result.Add(storedRule(), reports.Finding{
-			Key: o.Item.String(), Item: o.Item, Position: o.Item.Position,
+			Key: o.Item.String(), Item: o.Item, Position: o.Item.Position, AboutRun: true,
 			Message: "the program registered it only temporarily, for an object that Gatehouse generated: " + o.Cause,
 			Fix:     "Nothing. To check it, add a case with such an object in its setup.",
 		})
