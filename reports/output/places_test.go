@@ -50,8 +50,12 @@ func wantParts(t *testing.T, name, text string, parts ...string) {
 
 func TestFilesAreRelativeToTheRepository(t *testing.T) {
 	link := enterProject(t)
+	if err := os.Symlink(".", "here"); err != nil {
+		t.Fatal(err)
+	}
 	for file, want := range map[string]string{
 		"test.yaml": "hooks/guard/test.yaml", "../a.yaml": "hooks/a.yaml", link + "/test.yaml": "hooks/guard/test.yaml",
+		"here/test.yaml": "hooks/guard/test.yaml",
 	} {
 		run := reports.Result{Unit: reports.KindCase}
 		run.AddCases([]reports.Case{
@@ -93,6 +97,18 @@ func TestEachFormatHasTheFixOfEachRule(t *testing.T) {
 	}
 	for name, text := range words(rendered(t, reports.New(run))) {
 		wantParts(t, name, text, "the first is wrong", "Fix the first.", "the second is wrong", "Fix the second.")
+	}
+}
+
+func TestEachFormatHasEachExceptionOfALine(t *testing.T) {
+	var run reports.Result
+	for _, exception := range []string{"KeyError", "ZeroDivisionError"} {
+		run.Add(reports.ValidRule(), reports.Finding{
+			Key: exception[:1], Message: exception, Cause: "a crash", Crash: model.Position{File: "main.py", Line: 2},
+		})
+	}
+	for name, text := range words(rendered(t, reports.New(run))) {
+		wantParts(t, name, text, "KeyError", "ZeroDivisionError")
 	}
 }
 

@@ -43,11 +43,11 @@ func testFilterInURL(t *testing.T, b browser) {
 	page, many := conformancePage(t), write(t, reports.New(samples.ManyCases(5000)))
 	for _, test := range []struct{ page, fragment, shown, says string }{
 		{page, "", "7,2,2", ""},
-		{page, "#?q=SOMETHING+is&level=may", "2,0,0", "Shown: 2 behaviors, 0 findings"},
-		{page, "#?verdict=failed&area=matching-rules", "3,2,0", "Shown: 3 behaviors, 2 findings"},
-		{page, "#?q=concatenation", "0,0,1", "Shown: 0 behaviors, 0 findings"},
-		{page, "#?q=https://example.com/admission/%23rules", "1,0,0", "Shown: 1 behavior, 0 findings"},
-		{many, "#?q=case-4999", "1,0,0", "Shown: 1 behavior, 0 findings"},
+		{page, "#?q=SOMETHING+is&level=may", "2,0,0", "2 behaviors match"},
+		{page, "#?verdict=failed&area=matching-rules", "3,2,0", "3 behaviors match"},
+		{page, "#?q=concatenation", "0,0,1", "0 behaviors match"},
+		{page, "#?q=https://example.com/admission/%23rules", "1,0,0", "1 behavior matches"},
+		{many, "#?q=case-4999", "1,0,0", "1 behavior matches"},
 		{page, "#nowhere", "7,2,2", ""},
 		{page, "#%E0", "7,2,2", ""},
 		{page, "#?verdict=odd", "7,2,2", ""},
@@ -78,7 +78,7 @@ func testLinks(t *testing.T, b browser) {
 	b.click(t, "nav a[href='#behaviors']")
 	b.want(t, "location.hash", "#?q=wildcard&at=behaviors")
 	b.post(t, "/refresh", object{})
-	b.want(t, `$("#shown").textContent`, "Shown: 1 behavior, 1 finding")
+	b.want(t, `$("#shown").textContent`, "1 behavior matches")
 
 	b.click(t, "nav a[href='#areas']") // the filter hides them
 	b.want(t, `location.hash + $("#shown").textContent`, "#areas")

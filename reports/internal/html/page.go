@@ -30,8 +30,7 @@ type (
 		Causes []causeData
 		Listed []problemData
 		Areas  []areaData
-		// Deselected are the areas in which no case was selected. Matrix and Areas do not have
-		// them.
+		// Deselected are the areas in which no case was selected. Areas does not have them.
 		Deselected   []areaData
 		HasTimes     bool
 		HasGaps      bool
@@ -126,7 +125,7 @@ func newPage(all []reports.Report) (pageData, error) {
 			run.Prefix, run.Suffix = names[i]+": ", ": "+subjects[i]
 		}
 		entries := problemEntries(r)
-		run.Merged = aboutMerged(entries)
+		run.Merged = layout.AboutMerged(entries)
 		for _, row := range layout.CauseRows(entries) {
 			page.Causes = append(page.Causes, causeData{row, caseAnchor(names[i], row.Example), run.Prefix})
 		}
@@ -142,7 +141,6 @@ func newPage(all []reports.Report) (pageData, error) {
 	page.Reasons = newReasons(layout.ConformanceOf(all[0]).Reasons)
 	page.Heading = layout.Heading(all)
 	page.Matrix, page.Total = layout.AreaTable(all)
-	page.Matrix = slices.DeleteFunc(page.Matrix, func(row layout.AreaRow) bool { return !isSelected(all, row.ID) })
 	for _, area := range newAreas(all, names, page.Problems) {
 		page.HasBehaviors = true
 		if isSelected(all, area.ID) {
@@ -172,7 +170,7 @@ func newRun(r reports.Report, name string) runData {
 	}
 	for _, f := range []fact{
 		{"began", r.Start.Format(time.RFC3339)},
-		{"took", r.End.Sub(r.Start).Round(100 * time.Millisecond).String()},
+		{"took", layout.Took(r)},
 		{"server", name + " " + r.Target.Server},
 		{"server flags", strings.Join(r.Target.Flags, " ")},
 		{"selection", r.Selection.String()},

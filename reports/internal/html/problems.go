@@ -21,8 +21,8 @@ type (
 		// OtherAnchors are the element ids of their cases, so that links to them lead here.
 		Others       string
 		OtherAnchors []string
-		// OtherCases has a line for each other conformance case.
-		OtherCases []string
+		// OtherLines has a line for each other conformance case, or for each other message.
+		OtherLines []string
 		// AllOthers is the whole list, if Others is shortened.
 		AllOthers string
 		// OtherProofs has the key and the evidence of each other finding that has evidence.
@@ -83,18 +83,6 @@ func problemEntries(r reports.Report) []layout.Entry {
 	return slices.DeleteFunc(layout.ByCause(layout.Entries(r)), func(e layout.Entry) bool {
 		return e.Label == layout.Note || e.Label == layout.Accepted
 	})
-}
-
-// aboutMerged says why report.json has more findings than the page counts. It returns "" if it has not.
-func aboutMerged(entries []layout.Entry) string {
-	isMerged := func(e layout.Entry) bool {
-		return slices.ContainsFunc(e.SameCause, func(other layout.Entry) bool { return other.Case == "" })
-	}
-	if !slices.ContainsFunc(entries, isMerged) {
-		return ""
-	}
-	return fmt.Sprintf("Findings with the same cause count as one. report.json lists all %d.",
-		layout.CountFindings(entries))
 }
 
 // problems describes the results of problemEntries. name is the name of the run, and several says
@@ -166,11 +154,11 @@ func anchor(kind, s string) string {
 // addOthers names the findings that an entry stands for.
 func (p *problemData) addOthers(e layout.Entry) {
 	if e.IsInSummary() {
-		p.Others, p.OtherCases = e.OtherLines(len(e.SameCause))
+		p.Others, p.OtherLines = e.OtherLines(len(e.SameCause))
 		return
 	}
 	const maxNames = 10
-	p.Others = e.Others(maxNames)
+	p.Others, p.OtherLines = e.Others(maxNames), e.OtherMessages()
 	if all := e.Others(len(e.SameCause)); all != p.Others {
 		p.AllOthers = all
 	}

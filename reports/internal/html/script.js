@@ -26,7 +26,7 @@
   const entries = [...document.querySelectorAll(".problem, .behavior, .omission")].map((element) => ({
     element,
     text: element.textContent.toLowerCase(),
-    // Most URLs have words such as "admission", so only a search for a path looks at them.
+    // Most URLs have words such as "admission", so only a search for a host or a path looks at them.
     prose: element.textContent.toLowerCase().replace(/https?:\/\/[^\s#]*/g, ""),
     area: element.dataset.area ?? element.parentElement.dataset.area,
     level: element.dataset.level.split(","),
@@ -43,7 +43,7 @@
     const active = fields.some((f) => f.value.trim() !== "");
     const counts = { behavior: 0, problem: 0, omission: 0 };
     for (const entry of entries) {
-      const fits = words.every((word) => (word.includes("/") ? entry.text : entry.prose).includes(word)) &&
+      const fits = words.every((word) => (/[./]/.test(word) ? entry.text : entry.prose).includes(word)) &&
         (!want.area || entry.area === want.area) &&
         (!want.level || entry.level.includes(want.level)) &&
         (!want.verdict || entry.verdict.includes(want.verdict));
@@ -61,8 +61,7 @@
     for (const part of document.querySelectorAll("#reasons")) part.hidden = active && !counts.omission;
     filtered = active;
     document.getElementById("none").hidden = counts.behavior + counts.problem + counts.omission > 0;
-    const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
-    shown.textContent = active ? `Shown: ${count(counts.behavior, "behavior")}, ${count(counts.problem, "finding")}` : "";
+    shown.textContent = active ? `${counts.behavior} ${counts.behavior === 1 ? "behavior matches" : "behaviors match"}` : "";
     if (active) document.querySelector("#problems:not([hidden]), #behaviors").scrollIntoView();
   }
 

@@ -75,7 +75,7 @@ func AreaCounts(r reports.Report, area string) reports.Counts {
 
 // The texts in place of a count such as "3 of 4".
 const (
-	NoCases       = "no cases"
+	noCases       = "no cases"
 	notApplicable = "not applicable"
 	notSelected   = "not selected"
 )
@@ -87,7 +87,7 @@ func NewAreaCell(r reports.Report, c reports.Counts) AreaCell {
 		Line: BehaviorsLine(c.BehaviorCounts),
 	}
 	if c.CaseCounts.All() == 0 {
-		cell.Cases.Passed = NoCases
+		cell.Cases.Passed = noCases
 	}
 	switch {
 	case r.Selection.Partial() && c == reports.Counts{}:

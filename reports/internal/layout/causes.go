@@ -113,7 +113,7 @@ func commonestSymptom(entries []Entry) string {
 	}
 	text := symptom
 	if others > 0 {
-		text += fmt.Sprintf(" (in %d of them)", len(entries)-others)
+		text += " (in " + reports.Count(len(entries)-others, reports.KindCase) + ")"
 	}
 	if len(statements) == 0 {
 		return text + "; so no behavior was tested"
@@ -167,12 +167,9 @@ func (e Entry) OtherLines(limit int) (heading string, lines []string) {
 	if !e.IsInSummary() || len(e.SameCause) == 0 {
 		return e.Others(limit), nil
 	}
-	const maxValue = 80 // bytes
 	for _, other := range e.SameCause[:min(len(e.SameCause), limit)] {
-		line := Message(other.OneLine())
-		if values := other.Values(maxValue); values != "" {
-			line += " (" + values + ")"
-		} else if other.Message == e.Message {
+		line := other.WithValues()
+		if other.Message == e.Message && line == Message(other.OneLine()) {
 			line = Line(other.Item.Name) + ": the same message as the first"
 		}
 		lines = append(lines, line)

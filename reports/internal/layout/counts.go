@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
@@ -115,17 +114,26 @@ func Statistics(r reports.Report) (lines []string) {
 	return lines
 }
 
+// Took returns the duration of a run, such as "1.2s".
+func Took(r reports.Report) string { return fmt.Sprintf("%.1fs", r.End.Sub(r.Start).Seconds()) }
+
 // Effort returns the lines of Statistics, followed by a line such as "ran 7 cases in 1.2s on fakeapi
-// v1.37.4". It leaves the cases to the summary if they are the unit, and never counts those for other
-// versions.
+// v1.37.4". That line leaves the cases to the summary if they are its unit.
 func Effort(r reports.Report) []string {
 	var cases reports.CaseCounts
+	forOtherVersions := 0
 	for _, c := range r.Cases {
-		if c.Cause != reports.CauseDeselected && c.Cause != reports.CauseVersion {
+		if c.Cause != reports.CauseDeselected {
 			cases.Add(c.Outcome)
+		}
+		if c.Cause == reports.CauseVersion {
+			forOtherVersions++
 		}
 	}
 	start, all := "took", reports.Count(cases.All(), reports.KindCase)
+	if forOtherVersions > 0 {
+		all += fmt.Sprintf(" (%d for other versions)", forOtherVersions)
+	}
 	switch {
 	case cases.All() == 0, r.Unit == reports.KindCase:
 	case cases.Executed() < cases.All():
@@ -133,7 +141,6 @@ func Effort(r reports.Report) []string {
 	default:
 		start = "ran " + all + " in"
 	}
-	took := r.End.Sub(r.Start).Round(100 * time.Millisecond).Seconds()
-	line := fmt.Sprintf("%s %.1fs on %s %s", start, took, ServerName(r.Target), r.Target.Server)
+	line := fmt.Sprintf("%s %s on %s %s", start, Took(r), ServerName(r.Target), r.Target.Server)
 	return append(Statistics(r), Line(line))
 }

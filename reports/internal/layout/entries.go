@@ -231,9 +231,13 @@ func (e Entry) Brief() (t Text) {
 }
 
 // Values returns the actual and the expected value of a case's first failure in one line, each with
-// at most limit bytes. It returns "" if there is no such value.
+// at most limit bytes. It returns "" if they add nothing to the message.
 func (e Entry) Values(limit int) string {
 	if e.Result == nil || e.Label == Error || len(e.Result.Failures) == 0 {
+		return ""
+	}
+	failure := e.Result.Failures[0]
+	if failure.Path == "expect" || failure.Path == "expect.calls" { // the message has the values
 		return ""
 	}
 	var values []string
@@ -242,7 +246,6 @@ func (e Entry) Values(limit int) string {
 			values = append(values, name+" "+Cut(value, limit))
 		}
 	}
-	failure := e.Result.Failures[0]
 	got, want := reports.TrimCommonStart(Line(failure.Actual), Line(failure.Expected), limit, ellipsis)
 	add("got", got)
 	add("want", want)

@@ -29,7 +29,7 @@ func (e Entry) Summary() string {
 	case e.Result == nil:
 		line = e.Heading() + ": " + e.Message
 	case cases == 1:
-		line = "1 case: " + e.OneLine()
+		line = "1 case: " + e.WithValues()
 	default:
 		return Message(reports.Count(cases, reports.KindCase) + ": " + e.Cause)
 	}
@@ -37,6 +37,15 @@ func (e Entry) Summary() string {
 		line += " (at " + e.Crash.String() + ")"
 	}
 	return Message(line)
+}
+
+// WithValues is like OneLine, and adds the values of a failed case.
+func (e Entry) WithValues() string {
+	const maxValue = 80 // bytes
+	if values := e.Values(maxValue); values != "" {
+		return Message(e.OneLine()) + " (" + values + ")"
+	}
+	return Message(e.OneLine())
 }
 
 // DistinctLines returns a line for each entry. It adds the keys to the lines that would be equal.

@@ -108,8 +108,41 @@ func (e Entry) OtherRules() (others []Entry) {
 	return others
 }
 
-// OtherAdvice returns the message and the fix of each of OtherRules.
+// OtherMessages returns the further messages of the entry's rule that may show a second bug: those of
+// other items, and those of a crash, because one line can throw several exceptions.
+func (e Entry) OtherMessages() (lines []string) {
+	const limit = 3
+	messages := sets.New(e.Message)
+	for _, other := range e.SameCause {
+		mayDiffer := other.Item != e.Item || e.Crash.File != ""
+		if other.Rule == e.Rule && mayDiffer && !e.IsInSummary() && !messages.Has(other.Message) {
+			messages.Insert(other.Message)
+			lines = append(lines, "also "+Message(other.OneLine()))
+		}
+	}
+	if more := len(lines) - limit; more > 0 {
+		return append(lines[:limit], "and "+reports.Count(more, "more message")+", which --all shows")
+	}
+	return lines
+}
+
+// AboutMerged says why a report has more findings than its summary counts. It returns "" if the
+// entries of ByCause stand for no further findings but failed cases.
+func AboutMerged(entries []Entry) string {
+	isMerged := func(e Entry) bool {
+		return slices.ContainsFunc(e.SameCause, func(other Entry) bool { return other.Case == "" })
+	}
+	if !slices.ContainsFunc(entries, isMerged) {
+		return ""
+	}
+	return fmt.Sprintf("Findings with the same cause count as one. report.json lists all %d.", CountFindings(entries))
+}
+
+// OtherAdvice returns OtherMessages, and the message and the fix of each of OtherRules.
 func (e Entry) OtherAdvice() (t Text) {
+	for _, line := range e.OtherMessages() {
+		t.Add(Wrong, 0, "%s", line)
+	}
 	for _, other := range e.OtherRules() {
 		t.Add(Wrong, 0, "this also breaks %s: %s", Line(other.Rule), Line(other.Message))
 		t.Add(Plain, 0, "fix: %s", Line(other.Fix))

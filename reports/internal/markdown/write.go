@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -123,7 +122,7 @@ func short(s string) string { return escape(layout.Message(s)) }
 // code returns the text as a code span.
 func code(s string) string { return "`" + strings.ReplaceAll(layout.Line(s), "`", "'") + "`" }
 
-// areaTable returns a table with a row for each area that has cases.
+// areaTable returns a table with a row for each selected area.
 func areaTable(all []reports.Report, names []string) string {
 	if len(layout.AreasOfAll(all)) == 0 {
 		return ""
@@ -136,9 +135,6 @@ func areaTable(all []reports.Report, names []string) string {
 	b.WriteString("\n|---|" + strings.Repeat("---:|---:|", len(all)) + "\n")
 	rows, total := layout.AreaTable(all)
 	for _, row := range append(rows, total) {
-		if !slices.ContainsFunc(row.Cells, func(c layout.AreaCell) bool { return c.Cases.Passed != layout.NoCases }) {
-			continue
-		}
 		fmt.Fprintf(&b, "| %s |", escape(row.Title))
 		for _, c := range row.Cells {
 			fmt.Fprintf(&b, " %s | %s |", shareCell(c.Cases), shareCell(c.Behaviors))
@@ -178,8 +174,8 @@ const maxLines, maxBytes = 45, 6000
 
 // titleOf returns the line that stands for a collapsed entry.
 func titleOf(e layout.Entry) string {
-	if e.Result != nil {
-		return e.Heading()
+	if e.Result != nil && e.Label != layout.Error {
+		return layout.Message(e.Heading() + ": " + e.Result.Symptom())
 	}
 	return e.Summary()
 }

@@ -41,7 +41,7 @@ func TestWrite(t *testing.T) {
 		"❌ **Admission of envtest v1.37.4 (2)**: not conformant:",
 		"  got @everyone | <b>\n",
 		"  a: 1\n- '''\n-   b: 2\n+   b: 3\n```\n",
-		"<details><summary><b>FAIL</b> on envtest v1.37.4 (2) <code>case matching-rules/operations/update</code></summary>",
+		"<details><summary><b>FAIL</b> on envtest v1.37.4 (2) <code>case matching-rules/operations/update: got ",
 		"| Rules | 2 of 2 | 3 of 3 | 2 of 3 (1 failed) | 2 of 3 (1 failed) |",
 	} {
 		if !strings.Contains(several, want) {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
@@ -63,7 +64,8 @@ func (r Repository) Places(f reports.Finding) []model.Position {
 
 // PlacesOf returns a position with its path in the repository, or nothing if it is not in a file.
 func (r Repository) PlacesOf(at model.Position) []model.Position {
-	if at.File == "" || at.IsGenerated() {
+	isPipe := strings.HasPrefix(at.File, "/dev/") // as for <(helm template .)
+	if at.File == "" || at.IsGenerated() || isPipe {
 		return nil
 	}
 	return []model.Position{{File: r.pathOf(at.File), Line: at.Line}}
@@ -71,13 +73,14 @@ func (r Repository) PlacesOf(at model.Position) []model.Position {
 
 // pathOf returns the path of a file from the root. An absolute path outside of it stays absolute.
 func (r Repository) pathOf(file string) string {
+	absolute := file
 	if !filepath.IsAbs(file) {
-		return path.Join(r.directory, filepath.ToSlash(file))
+		absolute, file = filepath.Join(r.root, r.directory, file), path.Join(r.directory, filepath.ToSlash(file))
 	}
-	if dir, err := filepath.EvalSymlinks(filepath.Dir(file)); err == nil { // as Find does for the root
-		inside, err := filepath.Rel(r.root, filepath.Join(dir, filepath.Base(file)))
+	if dir, err := filepath.EvalSymlinks(filepath.Dir(absolute)); err == nil && r.root != "" {
+		inside, err := filepath.Rel(r.root, filepath.Join(dir, filepath.Base(absolute)))
 		if err == nil && filepath.IsLocal(inside) {
-			return filepath.ToSlash(inside)
+			file = inside
 		}
 	}
 	return filepath.ToSlash(file)

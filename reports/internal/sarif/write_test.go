@@ -96,6 +96,7 @@ func TestPositions(t *testing.T) {
 		"a b/test.yaml":   "charts/a%20b/test.yaml",
 		"../test.yaml":    "test.yaml",
 		"/srv/test.yaml":  "file:///srv/test.yaml",
+		"/dev/fd/63":      "",
 		"stdin":           "",
 		"overlay (built)": "",
 		"":                "",

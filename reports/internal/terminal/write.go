@@ -78,6 +78,9 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p.mechanisms(layout.MechanismLines(r))
 	p.notes(r, notes)
 	p.effort(r)
+	if merged := layout.AboutMerged(layout.ByCause(problems)); p.All && merged != "" {
+		p.Line(merged)
+	}
 	if r.Conformance == nil {
 		p.recap(layout.ByCause(problems), following, gaps)
 	} else {

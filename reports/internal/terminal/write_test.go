@@ -237,7 +237,7 @@ func TestSummaryOfAFailedRun(t *testing.T) {
 	got := write(t, reports.New(run), reports.TextOptions{Width: 80})
 	for _, want := range []string{`
 CASES  WHERE          WHAT HAPPENED
-    3  a/one          allowed (in 2 of them); this breaks: It is common.
+    3  a/one          allowed (in 2 cases); this breaks: It is common.
     2  2 tables of a  an expression fails: very very very very very very very
                         very very late reason
     1  a/three        allowed; this breaks: It is common.

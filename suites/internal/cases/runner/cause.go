@@ -111,7 +111,11 @@ func causeOfMismatch(r *run, rejection string) string {
 	case f.Path == "expect.error" && !got.Succeeded() && got.Field("kind") != "Status":
 		return "an error is not a Status object"
 	case f.Path == "expect.warnings" && len(got.Warnings) == 0 && len(r.c.Mechanisms) > 0:
-		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
+		var names []string
+		for _, m := range r.c.Mechanisms {
+			names = append(names, string(m))
+		}
+		return "the response lacks the warnings of " + reports.JoinAnd(names)
 	case f.Path == "expect.error.code" && ending == Mismatch, f.Path == "expect.error.reason":
 		name := strings.TrimPrefix(f.Path, "expect.error.")
 		rejecter := generalize(rejecterOf(r.last), r.vars)

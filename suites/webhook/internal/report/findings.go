@@ -180,3 +180,8 @@ func (b *builder) testsOf(summary check.Summary) []reports.Test {
 	}
 	return tests
 }
+
+// cannotApply reports whether the manifests have webhooks, but none to which a rule can apply.
+func (b *builder) cannotApply(summary check.Summary) bool {
+	return len(b.Project.Manifests.AllWebhooks()) > 0 && len(b.testsOf(summary)) == 0
+}

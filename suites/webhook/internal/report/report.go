@@ -35,6 +35,9 @@ func Build(result *reports.Result, run Run, early *Announcer) *Requests {
 	}
 	for _, summary := range b.Summaries {
 		b.addFindings(result, summary)
+		if b.cannotApply(summary) {
+			summary.SkipReason = reports.Gap{}
+		}
 		summary.List(&list, result)
 	}
 	if b.Calls != nil {
