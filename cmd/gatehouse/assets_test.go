@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"log"
 	"net"
@@ -132,6 +133,34 @@ func TestEnvtest(t *testing.T) {
 			t.Errorf("something still listens on %s", address)
 		}
 	})
+}
+
+// The server explains its decisions exactly if envtest's variable asks for its output.
+func TestEnvtestExplains(t *testing.T) {
+	const reason = "webhook secrets.example.com (configuration deny-secrets): not called: " +
+		"namespaceSelector guarded=yes does not select namespace default"
+	t.Setenv("KUBEBUILDER_ASSETS", strings.TrimSpace(runCommand(t, "assets", t.TempDir())))
+	for _, isAttached := range []bool{true, false} {
+		t.Setenv("KUBEBUILDER_ATTACH_CONTROL_PLANE_OUTPUT", strconv.FormatBool(isAttached))
+		guard := denySecrets()
+		guard.Webhooks[0].NamespaceSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"guarded": "yes"}}
+		environment := &envtest.Environment{
+			ControlPlaneStartTimeout: testTimeout, ControlPlaneStopTimeout: testTimeout,
+			WebhookInstallOptions: envtest.WebhookInstallOptions{
+				ValidatingWebhooks: []*admissionregistrationv1.ValidatingWebhookConfiguration{guard},
+			},
+		}
+		var output bytes.Buffer
+		environment.ControlPlane.GetAPIServer().Out = &output
+		config, err := environment.Start()
+		check(t, err)
+		_, err = kubernetes.NewForConfigOrDie(config).CoreV1().Secrets("default").Create(t.Context(),
+			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "password"}}, metav1.CreateOptions{})
+		check(t, errors.Join(err, environment.Stop()))
+		if strings.Contains(output.String(), reason) != isAttached {
+			t.Errorf("the variable is %t, and the server printed:\n%s", isAttached, &output)
+		}
+	}
 }
 
 // A real kube-apiserver must not be replaced by a link.

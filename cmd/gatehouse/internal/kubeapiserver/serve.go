@@ -45,6 +45,10 @@ import (
 // with it the deletion of namespaces. Suites for envtest rely on both being off.
 const collectorVariable = "GATEHOUSE_GARBAGE_COLLECTOR"
 
+// outputVariable is the environment variable with which envtest shows the output of its servers. It
+// also turns on fakeapi.Options.Explain, which would slow down a server whose output nobody sees.
+const outputVariable = "KUBEBUILDER_ATTACH_CONTROL_PLANE_OUTPUT"
+
 // serve runs a server until ctx is done.
 func serve(ctx context.Context, flags options.CompletedOptions) error {
 	capabilities.Setup(flags.AllowPrivileged, 0) // for the whole process; later calls have no effect
@@ -63,6 +67,9 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 		},
 		History: -1, // this command never reads the history of decisions
 		Logger:  klog.Background(),
+	}
+	if os.Getenv(outputVariable) == "true" { // envtest accepts no other spelling
+		server.Explain = os.Stdout
 	}
 	server.Admission.EnablePlugins, server.Admission.DisablePlugins = admission.EnablePlugins, admission.DisablePlugins
 	if !slices.Contains(admission.DisablePlugins, "ServiceAccount") { // fakeapi disables it by default
