@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"testing"
 
 	"k8s.io/klog/v2"
@@ -17,9 +18,15 @@ func TestKlogBelongsToTheUser(t *testing.T) {
 	if os.Getenv("LOG_SOMETHING") != "" {
 		klog.LogToStderr(false)
 		klog.SetOutput(os.Stdout)
-		s := script{t, start(t, fakeapi.Options{})}
+		s := script{t, start(t, fakeapi.Options{GarbageCollector: true})}
 		s.must("POST /api/v1/namespaces/default/secrets", "metadata: {name: a}")
-		s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
+		s.must("POST "+servicesPath, "{metadata: {name: a}, spec: {type: NodePort, ports: [{port: 80}]}}")
+		s.must("POST "+servicesPath, "{metadata: {name: b}, spec: {type: ExternalName, externalName: b.example}}")
+		s.must("PATCH "+servicesPath+"/b", "spec: {type: ClusterIP, externalName: null, ports: [{port: 80}]}")
+		for _, name := range []string{"a", "b", "c", "d"} { // as a chart does; each one interrupts the collector
+			s.must("POST "+crdsPath, crdOf(name+"s", "kind: "+strings.ToUpper(name), ""))
+		}
+		s.server.Stop()
 		klog.Info("my own line")
 		return
 	}

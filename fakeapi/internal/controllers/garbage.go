@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/client-go/metadata/metadatainformer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
+	"k8s.io/client-go/tools/cache"
 	"k8s.io/controller-manager/pkg/informerfactory"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/controller/garbagecollector"
@@ -46,34 +48,72 @@ func StartGarbageCollector(
 	mapper := restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client.Discovery()))
 	builtin := informers.NewSharedInformerFactory(client, resyncPeriod)
 	custom := metadatainformer.NewSharedInformerFactory(metadataClient, resyncPeriod)
+	factory := informerfactory.NewInformerFactory(builtin, custom)
 
 	ctx, cancel := context.WithCancel(klog.NewContext(context.Background(), logger))
 	started := make(chan struct{})
 	collector, err := garbagecollector.NewGarbageCollector(ctx, client, metadataClient, mapper,
-		garbagecollector.DefaultIgnoredResources(), informerfactory.NewInformerFactory(builtin, custom), started)
+		garbagecollector.DefaultIgnoredResources(), factory, started)
 	if err != nil {
 		cancel()
 		return nil, fmt.Errorf("create the garbage collector: %w", err)
 	}
-	var running sync.WaitGroup
+	var running, syncing sync.WaitGroup
 	running.Go(func() { collector.Run(ctx, workers, discoveryPeriod) })
-	running.Go(func() {
+	syncCtx, cancelSync := context.WithCancel(ctx)
+	syncing.Go(func() {
 		// Sync discovers new kinds when it starts, and then only every discoveryPeriod. Restart it
-		// for a new kind, so that tests do not have to wait. Without its methods that take a context,
-		// a discovery ends normally at a restart, and the server logs no canceled request.
-		kinds := struct {
-			discovery.ServerResourcesInterface
-		}{client.Discovery()}
-		restartOn(ctx, kindsChanged, func(ctx context.Context) { collector.Sync(ctx, kinds, discoveryPeriod) })
+		// for a new kind, so that tests do not have to wait.
+		restartOn(syncCtx, kindsChanged, func(round context.Context) {
+			collector.Sync(round, cachingDiscovery{client.Discovery(), factory, ctx.Done(), round}, discoveryPeriod)
+		})
 	})
 	close(started)
 	return func() {
+		cancelSync() // first, because Sync logs an error if the caches are gone
+		syncing.Wait()
 		cancel()
 		running.Wait()
 		builtin.Shutdown()
 		custom.Shutdown()
 		connection.CloseIdleConnections()
 	}, nil
+}
+
+// cachingDiscovery fills the caches of resources before it returns them to GarbageCollector.Sync.
+// Otherwise Sync would wait for the caches, and log an error to klog if it is restarted meanwhile.
+//
+// It lacks the methods that take a context, so a discovery ends normally at a restart, and the
+// server logs no canceled request.
+type cachingDiscovery struct {
+	discovery.ServerResourcesInterface
+	factory informerfactory.InformerFactory
+	// stop stops the informers. round is the context of Sync.
+	stop  <-chan struct{}
+	round context.Context
+}
+
+// ServerPreferredResources implements discovery.ServerResourcesInterface.
+func (d cachingDiscovery) ServerPreferredResources() ([]*metav1.APIResourceList, error) {
+	const limit = 5 * time.Second // a cache stays empty while a conversion webhook is down
+	lists, err := d.ServerResourcesInterface.ServerPreferredResources()
+	deletable := discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"delete", "list", "watch"}}, lists)
+	resources, _ := discovery.GroupVersionResources(deletable) // the server's versions are valid
+	var caches []cache.DoneChecker
+	for resource := range resources {
+		if _, isIgnored := garbagecollector.DefaultIgnoredResources()[resource.GroupResource()]; !isIgnored {
+			informer, _ := d.factory.ForResource(resource) // it has an informer for any resource
+			caches = append(caches, informer.Informer().HasSyncedChecker())
+		}
+	}
+	d.factory.Start(d.stop)
+	ctx, cancel := context.WithTimeout(d.round, limit)
+	defer cancel()
+	cache.WaitFor(ctx, "", caches...)
+	if d.round.Err() != nil {
+		return nil, d.round.Err()
+	}
+	return lists, err
 }
 
 // collectorConfig configures a client with the service account that the collector has in a cluster.

@@ -27,6 +27,9 @@ const (
 	// conflicts mean that a client wrote the object at the same time, but a webhook can also deny
 	// every attempt with 409.
 	maxConflicts = 3
+	// stopGrace is the time that the running rounds get to end when the queue stops. Kubernetes'
+	// handlers log a canceled write to klog, past the server's logger.
+	stopGrace = time.Second
 )
 
 // task is the work of a controller on one object.
@@ -45,8 +48,7 @@ type queue struct {
 	sync    func(context.Context, task) error
 	backoff workqueue.TypedRateLimiter[task]
 
-	// ctx is done when the queue stops. It is canceled with mu held, so that no goroutine starts
-	// later.
+	// ctx is the context of the rounds.
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -54,6 +56,8 @@ type queue struct {
 	mu      sync.Mutex
 	workers map[task]*worker
 	retries map[task]*time.Timer
+	// isStopped means that no further round is added.
+	isStopped bool
 }
 
 // worker is the goroutine that runs the rounds of a task.
@@ -98,11 +102,13 @@ func newQueue(ctx context.Context, sync func(context.Context, task) error) *queu
 // stop returns when all goroutines have ended. Later calls of add do nothing.
 func (q *queue) stop() {
 	q.mu.Lock()
-	q.cancel()
+	q.isStopped = true
 	for _, timer := range q.retries {
 		timer.Stop()
 	}
 	q.mu.Unlock()
+	defer q.cancel()
+	defer time.AfterFunc(stopGrace, q.cancel).Stop()
 	q.running.Wait()
 }
 
@@ -119,7 +125,7 @@ func (q *queue) add(t task, cause *round) *round {
 }
 
 func (q *queue) addLocked(t task, cause *round) *round {
-	if q.ctx.Err() != nil {
+	if q.isStopped {
 		return nil
 	}
 	if timer, ok := q.retries[t]; ok {
@@ -152,7 +158,7 @@ func (q *queue) retry(t task) {
 }
 
 func (q *queue) retryLocked(t task) {
-	if q.retries[t] == nil && q.ctx.Err() == nil {
+	if q.retries[t] == nil && !q.isStopped {
 		q.retries[t] = time.AfterFunc(q.backoff.When(t), func() { q.add(t, nil) })
 	}
 }

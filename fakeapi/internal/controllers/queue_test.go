@@ -99,3 +99,21 @@ func TestStoppedQueueRunsNothing(t *testing.T) {
 			}
 		})
 }
+
+func TestStopCancelsOnlySlowRounds(t *testing.T) {
+	for duration, want := range map[time.Duration]error{stopGrace / 2: nil, time.Hour: context.Canceled} {
+		var got error
+		work := func(ctx context.Context, _ *queue, _ task) error {
+			select {
+			case <-time.After(duration):
+			case <-ctx.Done():
+			}
+			got = ctx.Err()
+			return got
+		}
+		withQueue(t, work, func(q *queue, _ *atomic.Int32) { q.add(task{}, nil) })
+		if !errors.Is(got, want) {
+			t.Errorf("a round of %v ended with %v, want %v", duration, got, want)
+		}
+	}
+}

@@ -68,14 +68,36 @@ func (r *Registry) addServices(built map[string]rest.Storage, pods servicestorag
 	services.BeginCreate = func(
 		ctx context.Context, service runtime.Object, options *metav1.CreateOptions,
 	) (genericregistry.FinishFunc, error) {
-		return storageFor(service).BeginCreate(ctx, service, options)
+		finish, err := storageFor(service).BeginCreate(ctx, service, options)
+		return withoutCommit(finish), err
 	}
 	services.BeginUpdate = func(
 		ctx context.Context, service, old runtime.Object, options *metav1.UpdateOptions,
 	) (genericregistry.FinishFunc, error) {
-		return storageFor(service).BeginUpdate(ctx, service, old, options)
+		finish, err := storageFor(service).BeginUpdate(ctx, service, old, options)
+		if onlyAllocates(service.(*api.Service), old.(*api.Service)) {
+			finish = withoutCommit(finish)
+		}
+		return finish, err
 	}
 	return nil
+}
+
+// withoutCommit returns a function that finishes only a write of a Service that failed. Use it for
+// writes that release no address and no port: all that their commit does is to print the new
+// addresses with the global klog, past Options.Logger.
+func withoutCommit(finish genericregistry.FinishFunc) genericregistry.FinishFunc {
+	return func(ctx context.Context, success bool) {
+		if !success {
+			finish(ctx, success)
+		}
+	}
+}
+
+// onlyAllocates reports whether an update gives a Service a cluster IP, and cannot release a node port.
+func onlyAllocates(service, old *api.Service) bool {
+	hasNodePorts := old.Spec.Type == api.ServiceTypeNodePort || old.Spec.Type == api.ServiceTypeLoadBalancer
+	return len(service.Spec.ClusterIPs) > len(old.Spec.ClusterIPs) && !hasNodePorts
 }
 
 // nodePorts returns a node port allocator. It marks the ports of stored Services as used, which
