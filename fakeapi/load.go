@@ -9,11 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
-	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -24,6 +21,10 @@ import (
 func (s *Server) load(ctx context.Context) error {
 	if len(s.options.Objects)+len(s.options.Load)+len(s.options.Manifests) == 0 {
 		return nil
+	}
+	objects, err := convertObjects(s.options.Objects, s.options.Scheme)
+	if err != nil {
+		return err
 	}
 	manifests, err := readFiles(s.options.Load)
 	if err != nil {
@@ -41,49 +42,80 @@ func (s *Server) load(ctx context.Context) error {
 		return err
 	}
 	loader.KeepExisting = s.continued
-	files := map[manifest.ID]string{}
-	load := func(o manifest.Object) error {
-		result, err := loader.Load(ctx, o)
-		for _, warning := range result.Warnings {
-			s.loadWarnings = append(s.loadWarnings, fmt.Sprintf("%s:%d: %s: %s", o.File, o.Line, o.ID(), warning))
-		}
-		if err == nil && files[o.ID()] == o.File && o.GetName() != "" && !o.IsReplaced {
-			err = errors.New("an earlier object in this file has the same name")
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", o.ID(), err)
-		}
-		if !o.IsReplaced {
-			files[o.ID()] = o.File
-		}
-		return nil
-	}
-	for i, object := range s.options.Objects {
-		content, err := toUnstructured(object)
-		if err == nil {
-			err = load(manifest.Object{Unstructured: content, Position: manifest.Position{File: "Objects", Line: i}})
-		}
-		if err != nil {
-			return fmt.Errorf("options: Objects[%d]: %w", i, err)
+	l := &loading{loader: loader, files: map[manifest.ID]string{}}
+
+	before, after := splitManifests(manifests, objects)
+	err = l.loadManifests(ctx, before)
+	for i, o := range objects {
+		if rejection := l.load(ctx, o.Object, o.status); rejection != nil {
+			return errors.Join(err, fmt.Errorf("options: Objects[%d]: %w", i, rejection))
 		}
 	}
-	for _, namespace := range manifest.MissingNamespaces(manifests) {
-		if _, exists := files[namespace.ID()]; !exists {
-			manifests = append(manifests, namespace)
-		}
+	err = errors.Join(err, l.loadManifests(ctx, after))
+	s.notLoaded, s.loadWarnings = l.notLoaded, l.warnings
+	return err
+}
+
+// splitManifests sorts the manifests and adds their missing namespaces. before has the namespaces
+// and CRDs that the objects can use, and after has the rest. A manifest for one of the objects is
+// in after, so that it patches the object.
+func splitManifests(manifests []manifest.Object, objects []initialObject) (before, after []manifest.Object) {
+	inObjects := sets.New[manifest.ID]()
+	for _, o := range objects {
+		inObjects.Insert(o.ID())
 	}
+	isInObjects := func(o manifest.Object) bool { return inObjects.Has(o.ID()) }
+	manifests = append(manifests, slices.DeleteFunc(manifest.MissingNamespaces(manifests), isInObjects)...)
 	manifest.Sort(manifests)
+	for _, o := range manifests {
+		if o.HoldsObjects() && !isInObjects(o) {
+			before = append(before, o)
+		} else {
+			after = append(after, o)
+		}
+	}
+	return before, after
+}
+
+// loading is the state of Server.load.
+type loading struct {
+	loader *manifest.Loader
+	// files has the file from which each object was last loaded.
+	files               map[manifest.ID]string
+	notLoaded, warnings []string
+}
+
+// loadManifests loads each of the manifests, even after an error. It clears the slice.
+func (l *loading) loadManifests(ctx context.Context, manifests []manifest.Object) error {
 	var problems []error
 	for i, o := range manifests {
 		manifests[i] = manifest.Object{} // free the memory of many large objects early
-		switch err := load(o); {
+		switch err := l.load(ctx, o, nil); {
 		case errors.Is(err, manifest.ErrNoCRD):
-			s.notLoaded = append(s.notLoaded, fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetName(), o.File, o.Line))
+			l.notLoaded = append(l.notLoaded, fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetName(), o.File, o.Line))
 		case err != nil:
 			problems = append(problems, fmt.Errorf("%s: %w", o.Where(), err))
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// load loads an object with a status, which may be empty.
+func (l *loading) load(ctx context.Context, o manifest.Object, status map[string]any) error {
+	result, err := l.loader.LoadWithStatus(ctx, o, status)
+	for _, warning := range result.Warnings {
+		l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %s: %s", o.File, o.Line, o.ID(), warning))
+	}
+	if err == nil && l.files[o.ID()] == o.File && o.GetName() != "" && !o.IsReplaced {
+		err = errors.New("an earlier object in this file has the same name")
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", o.ID(), err)
+	}
+	if !o.IsReplaced {
+		l.files[o.ID()] = o.File
+	}
+	return nil
 }
 
 // readFiles returns the objects of Options.Load.
@@ -127,27 +159,3 @@ func (s *Server) NotLoaded() []string { return slices.Clone(s.notLoaded) }
 // LoadWarnings returns the warnings of the server about the objects of Options.Objects and
 // Options.Load, each with the position and the name of its object.
 func (s *Server) LoadWarnings() []string { return slices.Clone(s.loadWarnings) }
-
-func toUnstructured(object runtime.Object) (*unstructured.Unstructured, error) {
-	if object == nil {
-		return nil, errors.New("the object is nil")
-	}
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
-	if err != nil {
-		return nil, fmt.Errorf("encode a %T: %w", object, err)
-	}
-	converted := &unstructured.Unstructured{Object: content}
-	if converted.GetKind() != "" && converted.GetAPIVersion() != "" {
-		return converted, nil
-	}
-	if _, ok := object.(*apiextensionsv1.CustomResourceDefinition); ok { // it is not in the scheme of client-go
-		converted.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
-		return converted, nil
-	}
-	kinds, _, err := scheme.Scheme.ObjectKinds(object)
-	if err != nil {
-		return nil, fmt.Errorf("find the kind of a %T: %w", object, err)
-	}
-	converted.SetGroupVersionKind(kinds[0])
-	return converted, nil
-}

@@ -17,17 +17,25 @@ import (
 // Options configure a [Server]. The zero value starts a server on a free port of the loopback
 // interface, with only the objects that every API server creates when it starts.
 type Options struct {
-	// Objects are created through the API, in order, before Start returns. A custom resource can
-	// follow the CustomResourceDefinition of its kind. An object without a namespace is created in
-	// the namespace default, if its kind is namespaced. An object that every server starts with,
-	// such as the namespace default, is patched. But if Storage.Dir or Storage.URL has the objects
-	// of an earlier server, these stay as they are. Start returns an error if the server rejects an
-	// object, or if an object has unknown fields. As with kubectl, each object gets a new uid, so
-	// the garbage collector deletes one whose ownerReferences have an old uid.
+	// Objects are created through the API, in order, before Start returns. They can use the namespaces
+	// and CustomResourceDefinitions of Load, and those that come earlier in Objects. An object without
+	// a namespace is created in the namespace default, if its kind is namespaced. An object keeps its
+	// status: the server writes it after it has created the object.
+	//
+	// An object that every server starts with, such as the namespace default, is patched. But if
+	// Storage.Dir or Storage.URL has the objects of an earlier server, these stay as they are. Start
+	// returns an error if the server rejects an object, or if an object has unknown fields. As with
+	// kubectl, each object gets a new uid, so the garbage collector deletes one whose ownerReferences
+	// have an old uid.
 	Objects []runtime.Object
 
-	// Load names files and directories in YAML or JSON. Their objects are created in the same way as
-	// Objects, and after them, in the order of manifest.Sort. Missing namespaces are created.
+	// Scheme has the kinds of the Objects that lack an apiVersion and a kind, such as typed custom
+	// resources. CRDs and the types in the global scheme of client-go do not need it.
+	Scheme *runtime.Scheme
+
+	// Load names files and directories in YAML or JSON. Their objects are created like Objects, but in
+	// the order of manifest.Sort and, as with kubectl, without their status. Namespaces and CRDs come
+	// before Objects, and the rest after them. Missing namespaces are created.
 	// In a directory and its subdirectories, the files that end with .yaml, .yml or .json are read.
 	// Server.NotLoaded returns the objects of kinds without a CRD, such as cert-manager's Certificate.
 	Load []string
@@ -74,10 +82,9 @@ type Options struct {
 	// DialWebhook, if not nil, opens the connections to webhooks, such as those that listen in memory.
 	DialWebhook func(ctx context.Context, network, address string) (net.Conn, error)
 
-	// Logger receives messages about errors inside the server. The zero Logger discards them. The
-	// Kubernetes libraries that the server uses also write a few messages to klog, which has
-	// settings for the whole process. This package leaves them alone: to drop the messages, call
-	// klog.SetLogger in TestMain.
+	// Logger receives messages about errors inside the server. The zero Logger discards them. For some
+	// errors, Kubernetes' libraries use only klog, which has one logger for the whole process. This
+	// package leaves it alone: to redirect these messages, call klog.SetLogger in TestMain.
 	Logger logr.Logger
 
 	// The other options are needed less often. Their types describe them.
