@@ -6,6 +6,13 @@
 //	Expect(err).To(BeDeniedBy("vpod.kb.io").WithMessage("must not run as root"))
 //	Expect(err).To(HaveInvalidField("spec.securityContext.runAsUser"))
 //
+// [HaveWarning] matches the [Warnings] that a client has received, also with any API server:
+//
+//	warnings := &Warnings{}
+//	config.WarningHandlerWithContext = warnings // before client.New(config, ...)
+//	...
+//	Expect(warnings).To(HaveWarning("is deprecated"))
+//
 // [HaveCalledWebhook] matches the decisions that fakeapi records. If the match fails, it says why the
 // server called the webhook, or why it did not:
 //

@@ -71,13 +71,28 @@ type ErrorMatcher struct {
 // string that the message must contain, or a matcher for the message. The message does not include what
 // the API server adds to it, such as the name of the webhook.
 func (m ErrorMatcher) WithMessage(expected any) ErrorMatcher {
-	if matcher, ok := expected.(types.GomegaMatcher); ok {
-		m.message, m.description = matcher, m.description+" with a message that matches"
-	} else {
-		m.message = gomega.ContainSubstring("%v", expected)
-		m.description += fmt.Sprintf(" with a message that contains %q", fmt.Sprint(expected))
-	}
+	matcher, description := textMatcher(expected)
+	m.message, m.description = matcher, m.description+" with a message "+description
 	return m
+}
+
+// textMatcher returns a matcher for a substring, unless expected is a matcher itself. The
+// description is a relative clause.
+func textMatcher(expected any) (_ types.GomegaMatcher, description string) {
+	if matcher, ok := expected.(types.GomegaMatcher); ok {
+		return matcher, "that matches"
+	}
+	return gomega.ContainSubstring("%v", expected), fmt.Sprintf("that contains %q", fmt.Sprint(expected))
+}
+
+// matchAny reports whether one of the texts matches.
+func matchAny(matcher types.GomegaMatcher, texts []string) (bool, error) {
+	for _, text := range texts {
+		if matches, err := matcher.Match(text); matches || err != nil {
+			return matches, err
+		}
+	}
+	return false, nil
 }
 
 // Match implements types.GomegaMatcher.
@@ -85,15 +100,11 @@ func (m ErrorMatcher) Match(actual any) (bool, error) {
 	if _, isError := actual.(error); !isError && actual != nil {
 		return false, fmt.Errorf("want the error of a request, got\n%s", format.Object(actual, 1))
 	}
-	for _, message := range m.messages(actual) {
-		if m.message == nil {
-			return true, nil
-		}
-		if matches, err := m.message.Match(message); matches || err != nil {
-			return matches, err
-		}
+	messages := m.messages(actual)
+	if m.message == nil {
+		return len(messages) > 0, nil
 	}
-	return false, nil
+	return matchAny(m.message, messages)
 }
 
 func (m ErrorMatcher) messages(actual any) []string {

@@ -27,7 +27,10 @@ func TestMatchers(t *testing.T) {
 	})
 	skipped := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Skipped, Reason: "no rule"}}}
 	called := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Allowed,
-		Call: &decision.Call{}}}}
+		Call: &decision.Call{}, Warnings: []string{"a is old"}}}}
+	warnings := &Warnings{}
+	warnings.HandleWarningHeaderWithContext(t.Context(), 299, "-", "a is old")
+	warnings.HandleWarningHeaderWithContext(t.Context(), 299, "-", "b is slow")
 	failed := reports.Case{ID: "a/b/c", Outcome: reports.Fail, Failures: []reports.Failure{{Message: "is absent"}}}
 	for name, test := range map[string]struct {
 		actual  any
@@ -61,6 +64,15 @@ func TestMatchers(t *testing.T) {
 		"another called":    {called, HaveCalledWebhook("m.kb.io"), `a call of the webhook "m.kb.io"`},
 		"not called":        {called, Not(HaveCalledWebhook("v.kb.io")), "Expected no call"},
 		"no decisions":      {[]decision.Record{}, Not(HaveCalledWebhook("v.kb.io")), "got no decisions"},
+		"a warning":         {warnings, HaveWarning("old"), ""},
+		"a later warning":   {warnings, HaveWarning(Equal("b is slow")), ""},
+		"another warning":   {warnings, HaveWarning("new"), "contains \"new\", but the warnings are\n    a is old"},
+		"no warning":        {&Warnings{}, HaveWarning(""), "received no warnings"},
+		"not warned":        {warnings, Not(HaveWarning("old")), "Expected no warning"},
+		"a decided warning": {[]decision.Record{skipped, called}, HaveWarning("old"), ""},
+		"why no warning":    {skipped, HaveWarning("old"), "no rule"},
+		"no request":        {[]decision.Record{}, Not(HaveWarning("old")), "got no decisions"},
+		"not warnings":      {webhook, Not(HaveWarning("old")), "want a *Warnings"},
 		"passed":            {reports.Case{Outcome: reports.Pass}, HavePassed(), ""},
 		"failed":            {failed, HavePassed(), "is absent"},
 		"no outcome":        {reports.Case{ID: "a/b/c"}, HavePassed(), "a/b/c"},
