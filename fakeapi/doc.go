@@ -44,8 +44,8 @@
 //
 // Configure webhooks and policies through the API, as in a cluster. They take effect with the next
 // request: a test does not have to wait. If a webhook has a clientConfig.url, the server calls that URL,
-// for example the one of an [net/http/httptest.Server]. If it has a clientConfig.service, set its address
-// in [Options.ServiceAddresses].
+// for example the one of an [net/http/httptest.Server]. If it has a clientConfig.service, set its handler
+// in [Admission.Handlers], or its address in [Options.ServiceAddresses].
 //
 // The admission plugins that are built into a kube-apiserver run too. For example, PodSecurity rejects a
 // privileged pod in a namespace with the label pod-security.kubernetes.io/enforce=restricted.

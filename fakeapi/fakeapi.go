@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"sync/atomic"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -19,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/audit"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/server"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
@@ -41,6 +43,7 @@ type Server struct {
 	registry  atomic.Pointer[registry.Registry]
 	recorder  *audit.Recorder
 	decisions *server.Decisions
+	handlers  services.Handlers
 
 	mu      lock
 	running *instance // nil when stopped
@@ -144,6 +147,9 @@ func newServer(options Options, data data) (*Server, error) {
 		decisions:            server.NewDecisions(options.History, options.Explain),
 	}
 	s.decisions.AreBrief = options.Admission.BriefDecisions
+	for address, handler := range options.Admission.Handlers {
+		s.HandleWebhooks(address, handler)
+	}
 	s.store = store.New(store.Options{
 		Written:  func(ctx context.Context, change store.Change) { s.registry.Load().Changed(ctx, change) },
 		Backend:  data.objects,
@@ -265,6 +271,12 @@ func (s *Server) anonymousConfig() *rest.Config {
 		// Disable rate limiting in clients: the server does not limit requests either.
 		QPS: -1,
 	}
+}
+
+// HandleWebhooks sets an entry of [Admission.Handlers] while the server runs. Use it for a handler
+// that needs a client of the server, such as the webhooks of a manager of controller-runtime.
+func (s *Server) HandleWebhooks(address string, handler http.Handler) {
+	s.handlers.Set(address, handler)
 }
 
 // Decisions returns the admission decisions on a request. auditID is the Audit-ID header of the

@@ -97,7 +97,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	}
 	resolver := services.Resolver{
 		Addresses: s.options.ServiceAddresses, OnlyAddresses: s.options.Admission.OnlyServiceAddresses,
-		Dial: s.options.DialWebhook, Handlers: s.options.Admission.Handlers,
+		Dial: s.options.DialWebhook, Handlers: &s.handlers,
 	}
 	registryOptions := registry.Options{
 		OnlyAPIServer: s.options.API.WithoutControllerManager,

@@ -61,13 +61,15 @@ type Admission struct {
 	SkipUnreachableWebhooks func(configuration, webhook string, reason error)
 
 	// OnlyServiceAddresses makes the server skip all admission webhooks that have no entry in
-	// Options.ServiceAddresses, also those with a url. See decision.Step.Unreachable. The server then
-	// connects to no other address, so calls of other conversion webhooks fail, and so do redirects.
+	// Options.ServiceAddresses or Handlers, also those with a url. See decision.Step.Unreachable. The
+	// server then connects to no other address, so calls of other conversion webhooks fail, and so do
+	// redirects.
 	OnlyServiceAddresses bool
 
-	// Handlers maps addresses of the form "host:port" to handlers in this process. A webhook whose url
-	// has such an address is called without a connection, which is faster, but verifies no certificate.
-	// A handler must return when the context of its request is done.
+	// Handlers maps the addresses of admission webhooks and conversion webhooks to handlers in this
+	// process. The server calls them without a connection, so they need no port and no certificate. The
+	// address of a Service is "name.namespace.svc:port", and that of a url is "host:port". The port is
+	// 443 if the clientConfig has none. A handler must return when the context of its request is done.
 	Handlers map[string]http.Handler
 
 	// NoSideEffects makes the server tell each webhook that declares side effects that the request is a

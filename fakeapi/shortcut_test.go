@@ -72,4 +72,21 @@ func TestWebhookHandlers(t *testing.T) {
 		s.expect("POST "+podsPath, podWith("a", ""), `called at /check\?timeout=10s`)
 		s.expect("POST "+podsPath, podWith("slow", ""), "failed calling webhook", "deadline exceeded")
 	})
+
+	// The options that skip webhooks without an address do not skip those with a handler.
+	skips := fakeapi.Admission{OnlyServiceAddresses: true, SkipUnreachableWebhooks: func(string, string, error) {}}
+	for address, config := range map[string]string{
+		"a.default.svc:443": "service: {namespace: default, name: a}",
+		"a.example.com:443": "url: https://a.example.com",
+	} {
+		inBubble(t, fakeapi.Options{Admission: skips}, func(s script) {
+			s.must("POST "+servicesPath, "{metadata: {name: a}, spec: {ports: [{port: 443}]}}")
+			s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
+  admissionReviewVersions: [v1], clientConfig: {`+config+`},
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}]}]}`)
+			s.must("POST "+podsPath, podWith("skipped", ""))
+			s.server.HandleWebhooks(address, http.HandlerFunc(deny))
+			s.expect("POST "+podsPath, podWith("a", ""), "called at /")
+		})
+	}
 }

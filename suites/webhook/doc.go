@@ -15,7 +15,8 @@
 //
 //	var _ = webhook.Specs(webhook.Options{ConfigFile: "gatehouse.yaml"})
 //
-// [Start] only starts the servers, for tests that make their own requests. [Init] writes a first table.
+// [Start] only starts the servers, for tests that make their own requests. [Instance.FakeAPI] has the
+// decisions on these requests. [Init] writes a first table.
 //
 // The API of this package may change.
 package webhook

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"strconv"
 
@@ -33,15 +32,15 @@ type Resolver struct {
 	// precedence over the stored service. A key "host:port" redirects the webhooks whose URL has
 	// this host and port.
 	Addresses map[string]string
-	// OnlyAddresses means that admission webhooks without an entry in Addresses are skipped, and that
-	// connections to other addresses fail.
+	// OnlyAddresses means that admission webhooks without an entry in Addresses or Handlers are
+	// skipped, and that connections to other addresses fail.
 	OnlyAddresses bool
 	// Objects finds services and their endpoints. If Objects is nil, no services are stored.
 	Objects lookup.Objects
 	// Dial connects to webhooks. The default is a net.Dialer.
 	Dial utilnet.DialFunc
-	// Handlers maps "host:port" to a handler that gets the calls of URLs with this host and port.
-	Handlers map[string]http.Handler
+	// Handlers receive the calls to their addresses. The field may be nil.
+	Handlers *Handlers
 }
 
 var _ webhook.ServiceResolver = Resolver{}

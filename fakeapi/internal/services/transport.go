@@ -14,8 +14,6 @@ import (
 
 	"k8s.io/apiserver/pkg/util/webhook"
 	"k8s.io/client-go/rest"
-
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/direct"
 )
 
 // UserAgent is the User-Agent header of the API server's webhook calls.
@@ -87,23 +85,4 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 		return 0, fmt.Errorf("the response has more than %d bytes", maxResponse)
 	}
 	return n, err
-}
-
-// handlerTransport passes a call to the handler for its address, or else to next.
-type handlerTransport struct {
-	handlers map[string]http.Handler
-	next     http.RoundTripper
-}
-
-// RoundTrip implements http.RoundTripper.
-func (t handlerTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if handler := t.handlers[req.URL.Host]; handler != nil {
-		return direct.RoundTrip(context.Background(), handler, req)
-	}
-	return t.next.RoundTrip(req)
-}
-
-// CloseIdleConnections is called by http.Client.CloseIdleConnections.
-func (t handlerTransport) CloseIdleConnections() {
-	(&http.Client{Transport: t.next}).CloseIdleConnections()
 }

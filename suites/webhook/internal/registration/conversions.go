@@ -119,6 +119,9 @@ func (c *heldConversions) written() (all []*installation.Webhook) {
 	return all
 }
 
+// holderName is the name of the configuration that HoldConversions installs.
+const holderName = ownPrefix + "conversions"
+
 // HoldConversions installs a mutating webhook that keeps the conversion webhooks of the manifests'
 // CRDs pointed at the forwarder. Changing the CRDs once is not enough, because some operators keep
 // writing their own caBundle into them.
@@ -152,5 +155,5 @@ func (m *Manager) HoldConversions(ctx context.Context) error {
 		"spec":     Object{"type": corev1.ServiceTypeExternalName, "externalName": "127.0.0.1"},
 	}
 	return errors.Join(m.objects.create(ctx, service),
-		m.objects.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder)), m.api.WaitUntilInEffect(ctx))
+		m.objects.create(ctx, newConfiguration(holderName, true, holder)), m.api.WaitUntilInEffect(ctx))
 }

@@ -15,6 +15,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	netv1 "github.com/gatehouse-dev/gatehouse/fakeapi/internal/testproject/api/v1"
 	netv2 "github.com/gatehouse-dev/gatehouse/fakeapi/internal/testproject/api/v2"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
@@ -24,6 +25,7 @@ import (
 
 var (
 	scheme    = runtime.NewScheme()
+	api       *fakeapi.Server
 	cfg       *rest.Config
 	k8sClient client.Client
 
@@ -76,7 +78,7 @@ var _ = BeforeSuite(func(ctx SpecContext) {
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(server.Stop)
 
-	cfg = server.RESTConfig()
+	api, cfg = server.FakeAPI(), server.RESTConfig()
 	k8sClient, err = client.New(cfg, client.Options{Scheme: scheme})
 	Expect(err).NotTo(HaveOccurred())
 })
@@ -89,6 +91,29 @@ var _ = Describe("A Relay", func() {
 		})
 		Expect(err).To(matchers.BeDeniedBy("vrelay-v1.kb.io"))
 		Expect(err).To(matchers.HaveInvalidField("spec.target"))
+	})
+
+	It("gets a warning without replicas", func(ctx context.Context) {
+		warnings := &matchers.Warnings{}
+		config := rest.CopyConfig(cfg)
+		config.WarningHandlerWithContext = warnings
+		warned, err := client.New(config, client.Options{Scheme: scheme})
+		Expect(err).NotTo(HaveOccurred())
+
+		Expect(warned.Create(ctx, &netv1.Relay{
+			ObjectMeta: metav1.ObjectMeta{Name: "idle", Namespace: "default"},
+			Spec:       netv1.RelaySpec{Target: "mail", Replicas: new(int32(0))},
+		})).To(Succeed())
+		Expect(warnings).To(matchers.HaveWarning("forwards nothing"))
+
+		By("asking the server, which says why if it has not called a webhook")
+		decisions := api.DecisionsOn("Relay", "default", "idle")
+		Expect(decisions).To(matchers.HaveCalledWebhook("mrelay-v1.kb.io"))
+		Expect(decisions).To(matchers.HaveWarning("forwards nothing"))
+		Expect(decisions[0].Steps).NotTo(ContainElement(HaveField("Configuration", HavePrefix("gatehouse"))))
+
+		By("converting it")
+		Expect(k8sClient.Get(ctx, client.ObjectKey{Namespace: "default", Name: "idle"}, &netv2.Relay{})).To(Succeed())
 	})
 
 	It("can be read by a webhook", func(ctx context.Context) {
