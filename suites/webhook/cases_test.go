@@ -509,7 +509,7 @@ func TestSelectedTests(t *testing.T) {
 		function, flag, want string
 		reviews              int // 0 for any number
 	}{
-		{"Specs", "-ginkgo.v", "2 Passed | 3 Failed", 0},
+		{"Specs", "-ginkgo.v", "2 Passed | 2 Failed | 0 Pending | 1 Skipped", 0},
 		{"Specs", "-ginkgo.focus=test/red", "1 Passed | 0 Failed", 1},
 		{"Specs", "-ginkgo.label-filter=case", "1 Passed | 1 Failed", 2},
 		{"Run", "-test.run=^TestSelectedTests$/test/blue", "it should have been denied", 1},
