@@ -8,10 +8,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
+	"testing/fstest"
 )
 
-// TestModule uses Gatehouse in a new module, with the commands and the code in the guide of fakeapi.
+// TestModule uses Gatehouse in a new module inside a project, with the commands of the guide for
+// kubebuilder, and with the commands and the code in the guide of fakeapi.
 func TestModule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it builds a module of its own")
@@ -20,8 +23,12 @@ func TestModule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	if err := errors.Join(os.CopyFS(dir, os.DirFS("testdata/module")),
+	project := t.TempDir()
+	dir := filepath.Join(project, "test", "contract")
+	if err := errors.Join(os.CopyFS(project, fstest.MapFS{
+		"go.mod":                      {Data: []byte("module example.com/operator/v2\n")},
+		"internal/webhook/webhook.go": {Data: []byte(internalWebhook)},
+	}), os.CopyFS(dir, os.DirFS("testdata/module")),
 		os.CopyFS(filepath.Join(dir, "policies"), os.DirFS("../../suites/policy/examples/first-test"))); err != nil {
 		t.Fatal(err)
 	}
@@ -37,16 +44,23 @@ func TestModule(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "guide_test.go"), code, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	recipe := regexp.MustCompile(`(?m)^\$ (go mod .*)$`).FindAllSubmatch(guide, -1)
-	lines := []string{"go mod init example.com/operator"}
-	for _, match := range recipe {
-		lines = append(lines, string(match[1]))
+	script := []string{"set -e"}
+	pages := readFile(t, "../../suites/webhook/KUBEBUILDER.md") + string(guide)
+	for _, match := range regexp.MustCompile(`(?m)^(?:\$ )?(go mod .*|PROJECT=.*)$`).FindAllStringSubmatch(pages, -1) {
+		script = append(script, match[1])
 	}
-	for _, line := range append(lines, `"$CHECKOUT/hack/go" test ./...`) {
-		command := exec.CommandContext(t.Context(), "sh", "-c", line)
-		command.Dir, command.Env = dir, append(os.Environ(), "CHECKOUT="+root)
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", line, err, out)
-		}
+	script = append(script, `"$CHECKOUT/hack/go" test ./...`) // it has the settings of this test's build
+	command := exec.CommandContext(t.Context(), "sh", "-xc", strings.Join(script, "\n"))
+	command.Dir, command.Env = dir, append(os.Environ(), "CHECKOUT="+root)
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 }
+
+// internalWebhook is a package of the project, in the place where kubebuilder puts webhooks.
+const internalWebhook = `package webhook
+
+import "net/http"
+
+func Handler() http.Handler { return http.NotFoundHandler() }
+`

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
+	own "example.com/operator/v2/internal/webhook"
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
@@ -49,7 +50,7 @@ func TestPolicies(t *testing.T) {
 func TestWebhook(t *testing.T) {
 	report, err := webhook.Check(t.Context(), webhook.Options{
 		Manifests: []string{"webhook.yaml"},
-		Handler:   func(context.Context, *rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil },
+		Handler:   func(context.Context, *rest.Config) (http.Handler, error) { return own.Handler(), nil },
 	})
 	if err != nil {
 		t.Fatal(err)
