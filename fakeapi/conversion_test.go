@@ -1,6 +1,7 @@
 package fakeapi_test
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
@@ -39,7 +40,7 @@ func conversionWebhook(t *testing.T) http.HandlerFunc {
 				return
 			}
 			converted.SetAPIVersion(review.Request.DesiredAPIVersion)
-			converted.Object["by"] = req.TLS.ServerName + " " + req.Host + req.URL.Path
+			converted.Object["by"] = cmp.Or(req.TLS, &tls.ConnectionState{}).ServerName + " " + req.Host + req.URL.Path
 			response.ConvertedObjects = append(response.ConvertedObjects, runtime.RawExtension{Object: converted})
 		}
 		review.Request, review.Response = nil, response
@@ -50,7 +51,7 @@ func conversionWebhook(t *testing.T) http.HandlerFunc {
 }
 
 // If a conversion webhook has a clientConfig.service, the server connects to the address in
-// ServiceAddresses, and uses the name of the service for TLS and HTTP.
+// ServiceAddresses, and uses the name of the service for TLS and HTTP. A handler needs neither.
 func TestServiceAddressesOfConversion(t *testing.T) {
 	certificate, bundle := servingCertificate(t, "hook.team.svc")
 	webhookServer := httptest.NewUnstartedServer(conversionWebhook(t))
@@ -60,12 +61,14 @@ func TestServiceAddressesOfConversion(t *testing.T) {
 	server := start(t, fakeapi.Options{
 		ServiceAddresses: map[string]string{"team/hook:8443": webhookServer.Listener.Addr().String()},
 	})
+	server.HandleWebhooks("own.team.svc:443", conversionWebhook(t))
 	for service, want := range map[string]struct {
 		code int
 		body string
 	}{
 		`{"namespace":"team","name":"hook","port":8443,"path":"/convert"}`: {http.StatusOK,
 			`"by":"hook.team.svc hook.team.svc:8443/convert"`},
+		`{"namespace":"team","name":"own","path":"/convert"}`: {http.StatusOK, `"by":" own.team.svc:443/convert"`},
 		`{"namespace":"team","name":"hook"}`: {http.StatusInternalServerError,
 			`service \"hook\" not found`},
 	} {

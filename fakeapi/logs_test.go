@@ -1,6 +1,10 @@
 package fakeapi_test
 
 import (
+	"context"
+	"errors"
+	"io"
+	"net/http/httptrace"
 	"os"
 	"os/exec"
 	"regexp"
@@ -26,6 +30,7 @@ func TestKlogBelongsToTheUser(t *testing.T) {
 		for _, name := range []string{"a", "b", "c", "d"} { // as a chart does; each one interrupts the collector
 			s.must("POST "+crdsPath, crdOf(name+"s", "kind: "+strings.ToUpper(name), ""))
 		}
+		s.abandonRequest()
 		s.server.Stop()
 		klog.Info("my own line")
 		return
@@ -35,5 +40,19 @@ func TestKlogBelongsToTheUser(t *testing.T) {
 	output, err := command.Output()
 	if want := regexp.MustCompile(`^I.*\] my own line\nPASS\n`); err != nil || !want.Match(output) {
 		t.Errorf("got the error %v and\n%s", err, output)
+	}
+}
+
+// abandonRequest cancels a request while the server waits for its body.
+func (s script) abandonRequest() {
+	ctx, cancel := context.WithCancel(s.Context())
+	defer cancel()
+	body, sender := io.Pipe()
+	context.AfterFunc(ctx, func() { _ = sender.CloseWithError(ctx.Err()) }) // it returns no error
+	trace := &httptrace.ClientTrace{Got100Continue: cancel} // the handler has begun to read
+	err := clientFor(s.T, s.server.RESTConfig()).RESTClient().Post().AbsPath(configMapsPath).Body(body).
+		SetHeader("Expect", "100-continue").Do(httptrace.WithClientTrace(ctx, trace)).Error()
+	if !errors.Is(err, context.Canceled) {
+		s.Errorf("got the error %v, want a canceled request", err)
 	}
 }

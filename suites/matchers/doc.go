@@ -6,9 +6,9 @@
 //	Expect(err).To(BeDeniedBy("vpod.kb.io").WithMessage("must not run as root"))
 //	Expect(err).To(HaveInvalidField("spec.securityContext.runAsUser"))
 //
-// [HaveWarning] matches the [Warnings] that a client has received, also with any API server:
+// [HaveWarning] matches the warnings that a client received, also with any API server:
 //
-//	warnings := &Warnings{}
+//	warnings := &WarningRecorder{}
 //	config.WarningHandlerWithContext = warnings // before client.New(config, ...)
 //	...
 //	Expect(warnings).To(HaveWarning("is deprecated"))

@@ -28,7 +28,7 @@ func TestMatchers(t *testing.T) {
 	skipped := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Skipped, Reason: "no rule"}}}
 	called := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Allowed,
 		Call: &decision.Call{}, Warnings: []string{"a is old"}}}}
-	warnings := &Warnings{}
+	warnings := &WarningRecorder{}
 	warnings.HandleWarningHeaderWithContext(t.Context(), 299, "-", "a is old")
 	warnings.HandleWarningHeaderWithContext(t.Context(), 299, "-", "b is slow")
 	failed := reports.Case{ID: "a/b/c", Outcome: reports.Fail, Failures: []reports.Failure{{Message: "is absent"}}}
@@ -67,12 +67,12 @@ func TestMatchers(t *testing.T) {
 		"a warning":         {warnings, HaveWarning("old"), ""},
 		"a later warning":   {warnings, HaveWarning(Equal("b is slow")), ""},
 		"another warning":   {warnings, HaveWarning("new"), "contains \"new\", but the warnings are\n    a is old"},
-		"no warning":        {&Warnings{}, HaveWarning(""), "received no warnings"},
+		"no warning":        {&WarningRecorder{}, HaveWarning(""), "received no warnings"},
 		"not warned":        {warnings, Not(HaveWarning("old")), "Expected no warning"},
 		"a decided warning": {[]decision.Record{skipped, called}, HaveWarning("old"), ""},
 		"why no warning":    {skipped, HaveWarning("old"), "no rule"},
 		"no request":        {[]decision.Record{}, Not(HaveWarning("old")), "got no decisions"},
-		"not warnings":      {webhook, Not(HaveWarning("old")), "want a *Warnings"},
+		"not warnings":      {webhook, Not(HaveWarning("old")), "want a *WarningRecorder"},
 		"passed":            {reports.Case{Outcome: reports.Pass}, HavePassed(), ""},
 		"failed":            {failed, HavePassed(), "is absent"},
 		"no outcome":        {reports.Case{ID: "a/b/c"}, HavePassed(), "a/b/c"},

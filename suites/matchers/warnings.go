@@ -15,35 +15,35 @@ import (
 )
 
 // HaveWarning succeeds if a request caused a warning. expected is a string that the warning must
-// contain, or a matcher for the warning. The actual value is the *[Warnings] of a client, with any
-// API server. It can also be decisions of fakeapi, as for [HaveCalledWebhook], which have the
+// contain, or a matcher for the warning. The actual value is the *[WarningRecorder] of a client, with
+// any API server. It can also be decisions of fakeapi, as for [HaveCalledWebhook], which contain the
 // warnings of webhooks, policies and admission plugins.
 func HaveWarning(expected any) types.GomegaMatcher {
 	matcher, description := textMatcher(expected)
 	return warned{matcher, "warning " + description}
 }
 
-// Warnings collects the warnings that a client receives. The zero value is ready to use, and is safe
-// for concurrent use. Set it in the configuration before you create the client:
+// WarningRecorder collects the warnings that a client receives. The zero value is ready to use, and
+// is safe for concurrent use. Set it in the configuration before you create the client:
 //
-//	warnings := &Warnings{}
+//	warnings := &WarningRecorder{}
 //	config.WarningHandlerWithContext = warnings
-type Warnings struct {
+type WarningRecorder struct {
 	mu    sync.Mutex
 	texts []string
 }
 
-var _ rest.WarningHandlerWithContext = (*Warnings)(nil)
+var _ rest.WarningHandlerWithContext = (*WarningRecorder)(nil)
 
 // HandleWarningHeaderWithContext implements rest.WarningHandlerWithContext.
-func (w *Warnings) HandleWarningHeaderWithContext(_ context.Context, _ int, _, text string) {
+func (w *WarningRecorder) HandleWarningHeaderWithContext(_ context.Context, _ int, _, text string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.texts = append(w.texts, text)
 }
 
 // All returns the warnings so far, the oldest first.
-func (w *Warnings) All() []string {
+func (w *WarningRecorder) All() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.texts)
@@ -72,7 +72,7 @@ func (m warned) NegatedFailureMessage(actual any) string {
 
 func warningsOf(actual any) (warnings []string, _ error) {
 	switch actual := actual.(type) {
-	case *Warnings:
+	case *WarningRecorder:
 		return actual.All(), nil
 	case decision.Record, []decision.Record:
 		records, err := recordsOf(actual)
@@ -83,7 +83,8 @@ func warningsOf(actual any) (warnings []string, _ error) {
 		}
 		return warnings, err
 	}
-	return nil, fmt.Errorf("want a *Warnings, a decision.Record or a slice of them, got\n%s", format.Object(actual, 1))
+	return nil, fmt.Errorf("want a *WarningRecorder, a decision.Record or a slice of them, got\n%s",
+		format.Object(actual, 1))
 }
 
 // describeWarnings returns the end of a failure message. Without warnings, decisions show the reason.

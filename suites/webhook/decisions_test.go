@@ -51,7 +51,7 @@ func TestDecisionsHaveTheUsersNames(t *testing.T) {
 			HaveField("Reason", HavePrefix("namespaceSelector guarded=yes does not select namespace default")),
 		)))))
 
-		// A change of the user's configuration takes effect, and so does one that restores the manifest.
+		// A change takes effect, also if the writer sets clientConfig again.
 		admin := &program{t: t, client: kubernetes.NewForConfigOrDie(instance.RESTConfig())}
 		admin.patch("colors", "namespaceSelector: null, matchConditions: null, clientConfig: "+client)
 		decisions, err = createRed(t, instance, "denied")
@@ -72,7 +72,7 @@ func TestDecisionsShowAnIgnoredFailure(t *testing.T) {
 	g.Expect(decisions[0].Steps).To(HaveExactElements(HaveField("Outcome", decision.FailedOpen)))
 }
 
-func TestStartCallsWebhooksThatTheManifestsCannot(t *testing.T) {
+func TestStartToleratesFlawedConfigurations(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]configuration{
 		"a caBundle for an injector": {Client: `{url: "https://colors.example.com/", caBundle: ` + dummyBundle + `}`},

@@ -97,7 +97,7 @@ func (r reported) add(test string, problems []problem) (texts []string, earlier 
 }
 
 // reporterOf returns the name of the test that has failed for a problem, or "". A consequence does not
-// say what it follows from, so any failure stands for it.
+// name its cause, so any failure counts.
 func (r reported) reporterOf(p problem) string {
 	for _, cause := range p.causes {
 		if test, ok := r[cause]; ok {

@@ -103,8 +103,8 @@ func (s *suite) tests() (all []test) {
 	return append(all, verdict)
 }
 
-// prerequisitesFirst sorts the rules whose findings can keep others from being checked before these, so
-// that such a finding fails the test of its own rule.
+// prerequisitesFirst moves rules to the front if their findings can keep other rules from being
+// checked. Such a finding then fails the test of its own rule.
 func prerequisitesFirst(a, b *check.Check) int {
 	rank := func(c *check.Check) int {
 		switch {

@@ -60,12 +60,16 @@ func StartGarbageCollector(
 	}
 	var running, syncing sync.WaitGroup
 	running.Go(func() { collector.Run(ctx, workers, discoveryPeriod) })
+	startInformers := func() { // unlike factory.Start, this gives them the logger
+		builtin.StartWithContext(ctx)
+		custom.(interface{ StartWithContext(context.Context) }).StartWithContext(ctx) // its interface omits it
+	}
 	syncCtx, cancelSync := context.WithCancel(ctx)
 	syncing.Go(func() {
 		// Sync discovers new kinds when it starts, and then only every discoveryPeriod. Restart it
 		// for a new kind, so that tests do not have to wait.
 		restartOn(syncCtx, kindsChanged, func(round context.Context) {
-			collector.Sync(round, cachingDiscovery{client.Discovery(), factory, ctx.Done(), round}, discoveryPeriod)
+			collector.Sync(round, cachingDiscovery{client.Discovery(), factory, startInformers, round}, discoveryPeriod)
 		})
 	})
 	close(started)
@@ -87,10 +91,9 @@ func StartGarbageCollector(
 // server logs no canceled request.
 type cachingDiscovery struct {
 	discovery.ServerResourcesInterface
-	factory informerfactory.InformerFactory
-	// stop stops the informers. round is the context of Sync.
-	stop  <-chan struct{}
-	round context.Context
+	factory        informerfactory.InformerFactory
+	startInformers func()
+	round          context.Context // that of Sync
 }
 
 // ServerPreferredResources implements discovery.ServerResourcesInterface.
@@ -106,7 +109,7 @@ func (d cachingDiscovery) ServerPreferredResources() ([]*metav1.APIResourceList,
 			caches = append(caches, informer.Informer().HasSyncedChecker())
 		}
 	}
-	d.factory.Start(d.stop)
+	d.startInformers()
 	ctx, cancel := context.WithTimeout(d.round, limit)
 	defer cancel()
 	cache.WaitFor(ctx, "", caches...)

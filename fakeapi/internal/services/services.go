@@ -54,14 +54,18 @@ func (r Resolver) ResolveEndpoint(namespace, name string, port int32) (*url.URL,
 	return &url.URL{Scheme: "https", Host: address}, nil
 }
 
-// Address returns the entry in Addresses for a port of a service, or "".
+// Address returns the address of the handler for a port of a service, or its entry in Addresses, or "".
 func (r Resolver) Address(namespace, name string, port int32) string {
+	inCluster := net.JoinHostPort(name+"."+namespace+".svc", strconv.Itoa(int(port)))
+	if r.Handlers.For(inCluster) != nil {
+		return inCluster
+	}
 	service := namespace + "/" + name
 	return cmp.Or(r.Addresses[service+":"+strconv.Itoa(int(port))], r.Addresses[service])
 }
 
-// Resolve returns the address of a port of a service, in the form "host:port". This is its entry in
-// Addresses, or else the external name or a loopback endpoint of the stored service. Where a
+// Resolve returns the address of a port of a service, in the form "host:port". This is the result
+// of Address, or else the external name or a loopback endpoint of the stored service. Where a
 // kube-apiserver uses the cluster IP, Resolve returns ErrNoAddress: that IP can belong to any machine
 // in the user's network. The other errors are those of a kube-apiserver.
 func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int32) (string, error) {

@@ -36,20 +36,15 @@ func (o *Options) match(
 // hasAddress reports whether the webhook's service or URL has an entry in
 // fakeapi.Options.ServiceAddresses, or a handler.
 func (o *Options) hasAddress(config clientConfig) bool {
-	if o.hasHandler(config) {
-		return true
-	}
 	if service := config.service; service.name != "" {
 		return o.Clients.services.Address(service.namespace, service.name, service.port) != ""
 	}
 	server, err := config.server()
-	return err == nil && o.Clients.services.Addresses[server.address()] != ""
-}
-
-// hasHandler reports whether a handler in this process receives the calls of a webhook.
-func (o *Options) hasHandler(config clientConfig) bool {
-	server, err := config.server()
-	return err == nil && o.Clients.services.Handlers.For(server.address()) != nil
+	if err != nil {
+		return false
+	}
+	resolver, address := o.Clients.services, server.address()
+	return resolver.Addresses[address] != "" || resolver.Handlers.For(address) != nil
 }
 
 func (o *Options) matchRequest(
@@ -60,8 +55,7 @@ func (o *Options) matchRequest(
 	if err != nil {
 		return outcome, asStatus(err)
 	}
-	service := h.client.service
-	if outcome.Matched && o.SkipUnreachable != nil && service.name != "" && !o.hasHandler(h.client) {
+	if service := h.client.service; outcome.Matched && o.SkipUnreachable != nil && service.name != "" {
 		_, err := o.Clients.services.Resolve(ctx, service.namespace, service.name, service.port)
 		if errors.Is(err, services.ErrNoAddress) {
 			o.SkipUnreachable(h.configuration, h.name, err)

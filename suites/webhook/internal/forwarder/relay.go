@@ -10,9 +10,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
 
-// Relay returns a handler that stands for the server of some webhooks with the same address. It passes
-// each review on with its own path. Unlike [Server.Forward], it records nothing, and leaves the timeout
-// and the failurePolicy to the API server.
+// Relay returns a handler for the address of some webhooks. It passes each review on to the same
+// path of the program. Unlike [Server.Forward], it records nothing, and leaves the timeout and the
+// failurePolicy to the API server.
 func (s *Server) Relay(webhooks []*installation.Webhook) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		hasPath := func(h *installation.Webhook) bool { return h.Path() == r.URL.EscapedPath() }

@@ -25,7 +25,7 @@ import (
 // configurations on and deletes Gatehouse's, so that decisions have the user's names and later changes
 // of a configuration take effect. After it, call only Stop.
 //
-// It does nothing unless the target is fakeapi, because no other server can call a Service in this process.
+// It does nothing unless the target is fakeapi: no other server can call a handler in this process.
 func (m *Manager) HandOver(ctx context.Context) error {
 	server := m.api.FakeAPI()
 	if server == nil {
@@ -43,7 +43,7 @@ func (m *Manager) HandOver(ctx context.Context) error {
 		return err
 	}
 	var stored []*installation.Webhook
-	for _, c := range configurations { // before the copies go, so that no request misses a webhook
+	for _, c := range configurations { // before the copies are deleted, so that no request misses a webhook
 		if err := m.turnOn(ctx, c); err != nil {
 			return fmt.Errorf("turn on %s: %w", c.path, err)
 		}

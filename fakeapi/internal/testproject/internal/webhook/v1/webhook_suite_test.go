@@ -94,7 +94,7 @@ var _ = Describe("A Relay", func() {
 	})
 
 	It("gets a warning without replicas", func(ctx context.Context) {
-		warnings := &matchers.Warnings{}
+		warnings := &matchers.WarningRecorder{}
 		config := rest.CopyConfig(cfg)
 		config.WarningHandlerWithContext = warnings
 		warned, err := client.New(config, client.Options{Scheme: scheme})
