@@ -30,7 +30,7 @@ func withTimeout(next http.Handler, sink audit.Sink, policy audit.PolicyRuleEval
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		ctx := req.Context()
 		awaitFilter := func() {
-			if ctx.Err() == context.DeadlineExceeded {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				<-ctx.Value(endKey{}).(<-chan struct{})
 			}
 		}
