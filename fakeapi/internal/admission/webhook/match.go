@@ -34,13 +34,17 @@ func (o *Options) match(
 }
 
 // hasAddress reports whether the webhook's service or URL has an entry in
-// fakeapi.Options.ServiceAddresses.
+// fakeapi.Options.ServiceAddresses, or a handler.
 func (o *Options) hasAddress(config clientConfig) bool {
 	if service := config.service; service.name != "" {
 		return o.Clients.services.Address(service.namespace, service.name, service.port) != ""
 	}
 	server, err := config.server()
-	return err == nil && o.Clients.services.Addresses[server.address()] != ""
+	if err != nil {
+		return false
+	}
+	resolver, address := o.Clients.services, server.address()
+	return resolver.Addresses[address] != "" || resolver.Handlers.For(address) != nil
 }
 
 func (o *Options) matchRequest(
