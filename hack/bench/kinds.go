@@ -14,6 +14,7 @@ import (
 	apiextensionsclient "k8s.io/apiextensions-apiserver/pkg/client/clientset/clientset"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/dynamic"
@@ -25,13 +26,21 @@ type kind struct {
 	name     string
 	gvk      schema.GroupVersionKind
 	resource string
+	accept   string // the Accept header of requests
 	isCustom bool
 }
 
-var kinds = []kind{
-	{"Deployments", schema.GroupVersionKind{Group: "apps", Version: "v1", Kind: "Deployment"}, "deployments", false},
-	{"custom", schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "THING"}, "things", true},
-}
+// preferred is the Accept header of the generated clients.
+const preferred = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
+
+var (
+	deploymentKind = schema.GroupVersionKind{Group: "apps", Version: "v1", Kind: "Deployment"}
+	thingKind      = schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "THING"}
+
+	deployments       = kind{"Deployments", deploymentKind, "deployments", preferred, false}
+	deploymentsAsJSON = kind{"Deployments as JSON", deploymentKind, "deployments", runtime.ContentTypeJSON, false}
+	custom            = kind{"custom", thingKind, "things", runtime.ContentTypeJSON, true}
+)
 
 // object returns an object with a number of containers, which have 8 variables each.
 func (k kind) object(name string, size int) *unstructured.Unstructured {
@@ -100,7 +109,7 @@ func newKindClient(ctx context.Context, s *server, k kind) (kindClient, error) {
 // request returns a request for the objects of a namespace.
 func (c kindClient) request(method, namespace string) *rest.Request {
 	return c.server.client.AppsV1().RESTClient().Verb(method).AbsPath("apis", c.kind.gvk.GroupVersion().String()).
-		Namespace(namespace).Resource(c.kind.resource).SetHeader("Accept", preferred)
+		Namespace(namespace).Resource(c.kind.resource).SetHeader("Accept", c.kind.accept)
 }
 
 // requestFor returns a request for one object.
@@ -118,23 +127,30 @@ func (c kindClient) createOne(ctx context.Context, size int) (*unstructured.Unst
 }
 
 // fill returns a namespace with a number of objects. It creates them if no earlier row did.
-func (c kindClient) fill(ctx context.Context, count int) (string, error) {
-	namespace := fmt.Sprint(c.kind.resource, "-", count)
+func (c kindClient) fill(ctx context.Context, count, containers int) (string, error) {
+	namespace := fmt.Sprint(c.kind.resource, "-", count, "-", containers)
 	_, err := c.server.client.CoreV1().Namespaces().Create(ctx,
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}, metav1.CreateOptions{})
 	if err != nil {
 		return namespace, ignoreExisting(err)
 	}
+	return namespace, writeEach(count, func(name string) error {
+		_, err := c.dynamic.Namespace(namespace).Create(ctx, c.kind.object(name, containers), metav1.CreateOptions{})
+		return err
+	})
+}
+
+// objectName returns the name of an object that fill creates.
+func objectName(index int) string { return fmt.Sprint("o", index) }
+
+// writeEach calls write with the names of a number of objects, for eight at a time.
+func writeEach(count int, write func(name string) error) error {
 	var writing errgroup.Group
 	writing.SetLimit(8)
 	for i := range count {
-		writing.Go(func() error {
-			object := c.kind.object(fmt.Sprint("o", i), 2)
-			_, err := c.dynamic.Namespace(namespace).Create(ctx, object, metav1.CreateOptions{})
-			return err
-		})
+		writing.Go(func() error { return write(objectName(i)) })
 	}
-	return namespace, writing.Wait()
+	return writing.Wait()
 }
 
 // events is the response to a watch.
@@ -148,7 +164,7 @@ func (c kindClient) watch(ctx context.Context, namespace string, options metav1.
 	options.Watch = true
 	body, err := c.request("GET", namespace).
 		SpecificallyVersionedParams(&options, metav1.ParameterCodec, metav1.SchemeGroupVersion).Stream(ctx)
-	return events{body, bufio.NewReaderSize(body, 64<<10), c.kind.isCustom}, err
+	return events{body, bufio.NewReaderSize(body, 64<<10), c.kind.accept == runtime.ContentTypeJSON}, err
 }
 
 // skip reads a number of events without decoding them.

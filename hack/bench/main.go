@@ -34,7 +34,8 @@ type row struct {
 }
 
 // rows are in the order in which they are measured. They all use the same two servers, so the later
-// ones have the objects of the earlier ones. The rows of requestRows have two servers of their own.
+// ones have the objects of the earlier ones. The rows of requestRows and of firstReadRows have servers
+// of their own.
 var rows = []row{
 	{"start until the first response", "ms", startTime, startTime},
 	{"private memory when idle", "MB", idleMemory, idleMemory},
@@ -98,7 +99,7 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 	fmt.Println("| CPU time of the server, unless the row says otherwise | kube-apiserver and etcd | gatehouse | " +
 		"÷ kube-apiserver | ÷ bare HTTPS server |")
 	fmt.Println("|---|---:|---:|---:|---:|")
-	for _, group := range [][]row{slices.Clone(rows), requestRows()} {
+	for _, group := range [][]row{slices.Clone(rows), requestRows(), firstReadRows()} {
 		group = slices.DeleteFunc(group, func(r row) bool { return !selected.MatchString(r.name) })
 		if len(group) == 0 {
 			continue

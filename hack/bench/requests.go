@@ -9,7 +9,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
@@ -39,13 +38,10 @@ var requests = []request{
 	{"server-side apply, with %d containers", 2, apply},
 }
 
-// preferred is the Accept header of the generated clients. Custom resources are sent as JSON.
-const preferred = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
-
 // requestRows returns the rows of the requests and of discovery.
 func requestRows() []row {
 	var rows []row
-	for _, k := range kinds {
+	for _, k := range []kind{deployments, custom} {
 		for _, r := range requests {
 			for _, size := range []int{r.size, 10 * r.size} {
 				prepare := func(ctx context.Context, s *server) (operation, error) {
@@ -87,17 +83,18 @@ func requestRow(name string, prepare func(context.Context, *server) (operation, 
 		count := 0
 		for total < busyTime {
 			batch := max(count/4, 2)
-			before, beforeErr := s.usage()
-			for range batch {
-				if err := send(); err != nil {
-					return 0, err
+			cpu, err := s.cpuFor(func() error {
+				for range batch {
+					if err := send(); err != nil {
+						return err
+					}
 				}
-			}
-			after, err := s.usage()
-			if err := errors.Join(beforeErr, err); err != nil {
+				return nil
+			})
+			if err != nil {
 				return 0, err
 			}
-			total, count = total+after.cpu-before.cpu, count+batch
+			total, count = total+cpu, count+batch
 		}
 		return microseconds(total) / float64(count), nil
 	}}
@@ -116,27 +113,29 @@ func discard(ctx context.Context, request *rest.Request) error {
 
 func list(accept, selector string) func(context.Context, kindClient, int) (operation, error) {
 	return func(ctx context.Context, c kindClient, size int) (operation, error) {
-		namespace, err := c.fill(ctx, size)
+		namespace, err := c.fill(ctx, size, 2)
 		return func() error {
 			return discard(ctx, c.request("GET", namespace).SetHeader("Accept", accept).Param("labelSelector", selector))
 		}, err
 	}
 }
 
-// watchList reads the stored objects as an informer does.
 func watchList(ctx context.Context, c kindClient, size int) (operation, error) {
-	namespace, err := c.fill(ctx, size)
-	return func() error {
-		events, err := c.watch(ctx, namespace, metav1.ListOptions{
-			SendInitialEvents: new(true), AllowWatchBookmarks: true,
-			ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan,
-		})
-		if err != nil {
-			return err
-		}
-		defer events.Close()         // the server ends the watch
-		return events.skip(size + 1) // and the bookmark
-	}, err
+	namespace, err := c.fill(ctx, size, 2)
+	return func() error { return watchAll(ctx, c, namespace, size) }, err
+}
+
+// watchAll reads the objects of a namespace as an informer does.
+func watchAll(ctx context.Context, c kindClient, namespace string, objects int) error {
+	events, err := c.watch(ctx, namespace, metav1.ListOptions{
+		SendInitialEvents: new(true), AllowWatchBookmarks: true,
+		ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan,
+	})
+	if err != nil {
+		return err
+	}
+	defer events.Close()            // the server ends the watch
+	return events.skip(objects + 1) // and the bookmark
 }
 
 func patchWatched(ctx context.Context, c kindClient, size int) (operation, error) {

@@ -9,11 +9,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/go-logr/logr"
+	"golang.org/x/sys/unix"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -30,8 +30,8 @@ type server struct {
 	client *kubernetes.Clientset
 	// start is the time from the start of the program to the first response.
 	start time.Duration
-	// processes are the directories of its processes in /proc.
-	processes []string
+	// processes are the IDs of its processes.
+	processes []int
 	stop      func() error
 	// creates is the number of ConfigMaps that one measurement creates.
 	creates int
@@ -62,8 +62,7 @@ func startFake(ctx context.Context, program string, arguments ...string) (*serve
 			return nil, errors.Join(err, stop())
 		}
 		return connect(ctx, &server{
-			config: config, processes: []string{fmt.Sprint("/proc/", command.Process.Pid)}, stop: stop,
-			creates: createsOnFake,
+			config: config, processes: []int{command.Process.Pid}, stop: stop, creates: createsOnFake,
 		}, begin)
 	}
 	return nil, errors.Join(errors.New("gatehouse serve printed no kubeconfig"), stop())
@@ -86,25 +85,25 @@ func startReal(ctx context.Context) (*server, error) {
 	return connect(ctx, s, begin)
 }
 
-// children returns the directories in /proc of the processes that this process has started.
-func children() []string {
-	var found []string
-	directories, _ := filepath.Glob("/proc/[0-9]*") // fails only for an invalid pattern
-	for _, directory := range directories {
-		if stat, err := readStat(directory); err == nil && stat[1] == strconv.Itoa(os.Getpid()) {
-			found = append(found, directory)
+// children returns the IDs of the processes that this process has started.
+func children() []int {
+	var found []int
+	files, _ := filepath.Glob("/proc/[0-9]*/stat") // fails only for an invalid pattern
+	for _, file := range files {
+		stat, err := os.ReadFile(file)
+		if err != nil {
+			continue // the process has ended
+		}
+		var id, parent int
+		var state string
+		_, idErr := fmt.Sscan(string(stat), &id)
+		afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+		_, err = fmt.Sscan(string(afterName), &state, &parent)
+		if idErr == nil && err == nil && parent == os.Getpid() {
+			found = append(found, id)
 		}
 	}
 	return found
-}
-
-// readStat returns the fields of /proc/PID/stat after the name of the program: the state, the parent and so on.
-func readStat(process string) ([]string, error) {
-	stat, err := os.ReadFile(filepath.Join(process, "stat"))
-	if err != nil {
-		return nil, err
-	}
-	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])), nil
 }
 
 // connect creates the client of a server and waits for the first response.
@@ -131,34 +130,43 @@ type usage struct {
 	memory float64 // private memory in MB
 }
 
-// clockTick is the unit of the times in /proc/PID/stat, on all Linux platforms that Go supports.
-const clockTick = 10 * time.Millisecond
+// cpuTime returns the CPU time of a process. It is exact, unlike the steps of 10 ms in /proc/PID/stat.
+func cpuTime(process int) (time.Duration, error) {
+	clock := int32(^process<<3 | 2) // as clock_getcpuclockid(3) computes it on Linux
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
+		return 0, fmt.Errorf("read the CPU time of process %d: %w", process, err)
+	}
+	return time.Duration(used.Nano()), nil
+}
 
 // usage returns the sum for all processes of the server.
 func (s *server) usage() (usage, error) {
 	var used usage
 	for _, process := range s.processes {
-		stat, err := readStat(process)
+		cpu, err := cpuTime(process)
 		if err != nil {
 			return usage{}, err
 		}
-		for _, field := range stat[11:13] { // the time in user mode and in the kernel
-			ticks, err := strconv.Atoi(field)
-			if err != nil {
-				return usage{}, fmt.Errorf("%s/stat: %w", process, err)
-			}
-			used.cpu += time.Duration(ticks) * clockTick
-		}
-		status, err := os.ReadFile(filepath.Join(process, "status"))
+		used.cpu += cpu
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process))
 		if err != nil {
 			return usage{}, err
 		}
 		var kilobytes float64
 		_, private, _ := strings.Cut(string(status), "RssAnon:")
 		if _, err := fmt.Sscan(private, &kilobytes); err != nil {
-			return usage{}, fmt.Errorf("%s/status: RssAnon: %w", process, err)
+			return usage{}, fmt.Errorf("/proc/%d/status: RssAnon: %w", process, err)
 		}
 		used.memory += kilobytes * 1024 / 1e6
 	}
 	return used, nil
+}
+
+// cpuFor returns the CPU time that the server uses during an operation.
+func (s *server) cpuFor(run operation) (time.Duration, error) {
+	before, beforeErr := s.usage()
+	runErr := run()
+	after, err := s.usage()
+	return after.cpu - before.cpu, errors.Join(beforeErr, runErr, err)
 }
