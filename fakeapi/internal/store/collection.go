@@ -16,6 +16,8 @@ type collection struct {
 	// forgotten is the revision after which history begins. Clients cannot list or watch from an
 	// earlier revision.
 	forgotten uint64
+	// forgetting is closed and replaced when the oldest change is forgotten.
+	forgetting chan struct{}
 	// pauses holds the pauses in which idle watches wait for a change, by the key of the watched
 	// scope.
 	pauses map[string]*pause
@@ -26,7 +28,10 @@ type collection struct {
 // newCollection returns a collection whose history begins after the revision forgotten.
 func newCollection(entries []*entry, forgotten uint64) *collection {
 	const degree = 16 // as in the watch cache of kube-apiserver
-	c := &collection{entries: btree.New(degree, func(a, b *entry) bool { return a.key < b.key }), forgotten: forgotten}
+	c := &collection{
+		entries:   btree.New(degree, func(a, b *entry) bool { return a.key < b.key }),
+		forgotten: forgotten, forgetting: make(chan struct{}),
+	}
 	for _, e := range entries {
 		c.entries.ReplaceOrInsert(e)
 	}
@@ -98,6 +103,8 @@ func (c *collection) forgetOldest() change {
 		c.history = nil // frees the array
 	}
 	c.forgotten = oldest.revision
+	close(c.forgetting)
+	c.forgetting = make(chan struct{})
 	return oldest
 }
 

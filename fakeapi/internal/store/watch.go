@@ -76,10 +76,19 @@ func (r *Resource) Watch(ctx context.Context, key string, opts storage.ListOptio
 		endInitial = sendInitial && opts.Predicate.AllowWatchBookmarks && w.bookmarks
 	}
 	initial, err := w.start(sendInitial)
-	w.events = make(chan watch.Event, eventBuffer+min(len(initial), initialBuffer))
+	w.events = make(chan watch.Event, eventBuffer+initialRoom(initial))
 	go w.run(initial, endInitial, err)
 	flowcontrol.WatchInitialized(ctx)
 	return w, nil
+}
+
+// initialRoom returns the additional room for the first events, which is smaller for large objects.
+func initialRoom(initial []*entry) int {
+	room := min(len(initial), initialBuffer)
+	for _, e := range initial {
+		room = min(room, batchBytes/change{current: e}.size())
+	}
+	return room
 }
 
 // start returns the objects that the watch begins with, and sets the revision from which it
@@ -113,7 +122,7 @@ func (w *watcher) run(initial []*entry, endInitial bool, err error) {
 	if err == nil {
 		err = w.sendChanges()
 	}
-	_ = w.send(errorEvent(err)) // sends nothing if the client has stopped the watch
+	_, _ = w.offer(errorEvent(err), nil) // sends nothing if the client has stopped the watch
 }
 
 func (w *watcher) sendInitial(initial []*entry, endInitial bool) error {
@@ -157,9 +166,8 @@ func (w *watcher) next() ([]change, *pause, error) {
 	s, c := w.resource.store, w.resource.collection
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if oldest := max(c.forgotten, w.resource.config.WatchSince); w.revision < oldest {
-		return nil, nil, apierrors.NewResourceExpired(
-			fmt.Sprintf("too old resource version: %d (%d)", w.revision, oldest))
+	if err := w.checkHistory(); err != nil {
+		return nil, nil, err
 	}
 	var changes []change
 	size := 0
@@ -179,6 +187,16 @@ func (w *watcher) next() ([]change, *pause, error) {
 		return changes, nil, nil
 	}
 	return nil, c.pause(w.scope), nil
+}
+
+// checkHistory returns an error if the store has forgotten a change that the watcher has not read.
+// The caller must hold the lock of the store.
+func (w *watcher) checkHistory() error {
+	r := w.resource
+	if oldest := max(r.collection.forgotten, r.config.WatchSince); w.revision < oldest {
+		return apierrors.NewResourceExpired(fmt.Sprintf("too old resource version: %d (%d)", w.revision, oldest))
+	}
+	return nil
 }
 
 // wait blocks until there is a change in the watched scope, the watch ends, or a bookmark is due.
@@ -239,17 +257,36 @@ func (w *watcher) sendBookmark(annotate func(runtime.Object) error) error {
 	return w.send(watch.Event{Type: watch.Bookmark, Object: object})
 }
 
-// send waits until there is room for the event or the watch ends.
+// send waits until there is room for the event or the watch ends. It gives up when the watch
+// expires, because the unsent events would keep objects in memory that the store has forgotten.
 func (w *watcher) send(event watch.Event) error {
+	s, c := w.resource.store, w.resource.collection
+	for {
+		s.mu.RLock()
+		forgetting, err := c.forgetting, w.checkHistory()
+		s.mu.RUnlock()
+		if err != nil {
+			return err
+		}
+		if isSent, err := w.offer(event, forgetting); isSent || err != nil {
+			return err
+		}
+	}
+}
+
+// offer waits until there is room for the event, the watch ends, or until is closed.
+func (w *watcher) offer(event watch.Event, until <-chan struct{}) (isSent bool, err error) {
 	// select chooses at random, but a stopped watch must not skip an event and send the next.
 	if err := w.ctx.Err(); err != nil {
-		return err
+		return false, err
 	}
 	select {
 	case w.events <- event:
-		return nil
+		return true, nil
+	case <-until:
+		return false, nil
 	case <-w.ctx.Done():
-		return w.ctx.Err()
+		return false, w.ctx.Err()
 	}
 }
 
