@@ -24,6 +24,8 @@ import (
 // the store gives it an empty object or a list without items, and the reader then puts the encoded
 // objects into the response. This also works for custom resources, whose handler has no other hook.
 // If the response has a form that the reader does not know, the handler alone writes it.
+//
+// The reader also gives the store the response to a write, so that the first read encodes nothing.
 type reader struct {
 	next http.Handler
 	// scope negotiates the same media type as the handler.
@@ -53,6 +55,8 @@ func (r reader) serve(w http.ResponseWriter, req *http.Request, info *request.Re
 		r.serveObjects(w, req, info.Verb)
 	case info.Verb == "watch":
 		r.serveWatch(w, req)
+	case info.Verb == "create" || info.Verb == "update" || info.Verb == "patch":
+		r.serveWrite(w, req)
 	default:
 		r.next.ServeHTTP(w, req)
 	}
@@ -76,6 +80,21 @@ func (r reader) serveObjects(w http.ResponseWriter, req *http.Request, verb stri
 	send(w, req, response.code, response.parts)
 }
 
+// serveWrite handles a create, an update or a patch.
+func (r reader) serveWrite(w http.ResponseWriter, req *http.Request) {
+	accepted, info, err := negotiation.NegotiateOutputMediaType(req, r.scope.Serializer, r.scope)
+	if err != nil || accepted.Convert != nil || !isJoinable(info) {
+		r.next.ServeHTTP(w, req)
+		return
+	}
+	writing := &store.Writing{}
+	response := r.call(w.Header(), withoutCompression(req).WithContext(store.WithWriting(req.Context(), writing)))
+	if response.code == http.StatusOK || response.code == http.StatusCreated {
+		writing.Keep(r.encoder(info).Identifier(), bytes.Join(response.parts, nil))
+	}
+	send(w, req, response.code, response.parts)
+}
+
 // call returns the response of the handler.
 func (r reader) call(header http.Header, req *http.Request) *bufferedResponse {
 	response := &bufferedResponse{header: header, code: http.StatusOK}
@@ -89,8 +108,7 @@ var errNotJoinable = errors.New("cannot add the encoded objects to the response"
 // join returns the response of the handler, with objects that were encoded once.
 func (r reader) join(header http.Header, req *http.Request, verb string) (*bufferedResponse, error) {
 	accepted, info, err := negotiation.NegotiateOutputMediaType(req, r.scope.Serializer, r.scope)
-	isCompactJSON := info.MediaType == runtime.ContentTypeJSON && info.Serializer != info.PrettySerializer
-	if err != nil || isAudited(req) || (!isCompactJSON && info.MediaType != runtime.ContentTypeProtobuf) {
+	if err != nil || isAudited(req) || !isJoinable(info) {
 		return nil, errNotJoinable
 	}
 	reading := &store.Reading{Decorate: r.decorate}
@@ -112,12 +130,22 @@ func (r reader) join(header http.Header, req *http.Request, verb string) (*buffe
 		response.parts, err = joinTable(accepted.Convert.GroupVersion(), body, reading.Versions)
 		return response, err
 	}
-	encoder := r.scope.Serializer.EncoderForVersion(info.Serializer, r.scope.Kind.GroupVersion())
-	response.parts, err = encodeAll(reading.Versions, encoder)
+	response.parts, err = encodeAll(reading.Versions, r.encoder(info))
 	if err == nil && verb == "list" {
 		response.parts, err = joinList(info.MediaType, body, response.parts)
 	}
 	return response, err
+}
+
+// encoder returns an encoder that writes objects as the handler does.
+func (r reader) encoder(info runtime.SerializerInfo) runtime.Encoder {
+	return r.scope.Serializer.EncoderForVersion(info.Serializer, r.scope.Kind.GroupVersion())
+}
+
+// isJoinable reports whether a list in a format can be joined from its encoded objects.
+func isJoinable(info runtime.SerializerInfo) bool {
+	isCompactJSON := info.MediaType == runtime.ContentTypeJSON && info.Serializer != info.PrettySerializer
+	return isCompactJSON || info.MediaType == runtime.ContentTypeProtobuf
 }
 
 func isTable(accepted negotiation.MediaTypeOptions) bool {

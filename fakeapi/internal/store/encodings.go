@@ -48,8 +48,8 @@ func (e *encodings) find(f format) []byte {
 	return nil
 }
 
-// encodingCache keeps the encodings that clients have read. If they need more than maxBytes, it
-// drops those of the least recently used entries.
+// encodingCache keeps the encodings that clients have received. If they need more than maxBytes,
+// it drops those of the least recently used entries.
 type encodingCache struct {
 	maxBytes int
 

@@ -79,19 +79,26 @@ func (v Version) Encode(encoder runtime.Encoder) ([]byte, error) {
 
 // encoding returns what encode writes. It calls encode only if the store does not have the result.
 func (v Version) encoding(encoder runtime.Identifier, encode func(io.Writer) error) ([]byte, error) {
-	cache := &v.resource.store.encodings
-	f := format{codec: v.resource.config.Codec, revision: v.revision, encoder: encoder}
-	if data := cache.get(v.entry, f); data != nil {
+	if data := v.resource.store.encodings.get(v.entry, v.format(encoder)); data != nil {
 		return data, nil
 	}
 	var buffer bytes.Buffer
 	if err := encode(&buffer); err != nil {
 		return nil, err
 	}
-	if !v.resource.config.DecodeEachGet { // the result of a conversion webhook can change
-		cache.add(v.entry, encoding{f, buffer.Bytes()})
-	}
+	v.keep(encoder, buffer.Bytes())
 	return buffer.Bytes(), nil
+}
+
+// keep adds what an encoder has written for the object to the encodings of the store.
+func (v Version) keep(encoder runtime.Identifier, data []byte) {
+	if !v.resource.config.DecodeEachGet { // the result of a conversion webhook can change
+		v.resource.store.encodings.add(v.entry, encoding{v.format(encoder), data})
+	}
+}
+
+func (v Version) format(encoder runtime.Identifier) format {
+	return format{codec: v.resource.config.Codec, revision: v.revision, encoder: encoder}
 }
 
 // eventObject is the object of a watch event. Kubernetes' handler calls CacheEncode for the whole

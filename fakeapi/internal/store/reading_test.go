@@ -83,6 +83,23 @@ func TestReadsShareAnEncoding(t *testing.T) {
 	}
 }
 
+func TestReadsUseTheResponseToAWrite(t *testing.T) {
+	_, pods := newPods()
+	writing := &store.Writing{}
+	pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}}
+	if err := pods.Create(store.WithWriting(t.Context(), writing), key, pod, pod, 0); err != nil {
+		t.Fatal(err)
+	}
+	writing.Keep((&recordingEncoder{}).Identifier(), []byte("the response"))
+	if encoded := get(t, pods, "a"); len(encoded) > 0 {
+		t.Errorf("the first get has encoded %v", encoded)
+	}
+	label(t, pods, "x")
+	if encoded := get(t, pods, "a"); len(encoded) != 1 {
+		t.Errorf("the get after another write has encoded %v, want a", encoded)
+	}
+}
+
 func TestLimitOfEncodings(t *testing.T) {
 	s, pods := newPods()
 	s.LimitEncodings(25_000)

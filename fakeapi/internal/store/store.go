@@ -10,7 +10,7 @@
 // the resource version. A revision is forgotten when its change is dropped from the history.
 //
 // An object never changes at one revision, so the store also keeps it as it was encoded for clients.
-// Get, list and watch share these encodings: see Reading.
+// Get, list and watch share these encodings: see Reading and Writing.
 package store
 
 import (

@@ -215,6 +215,9 @@ func (r *Resource) write(ctx context.Context, previous, next *entry) (runtime.Ob
 		return nil, false, err
 	}
 	object, err := r.decode(next)
+	if writing := writingFrom(ctx); writing != nil && err == nil {
+		writing.written = new(r.version(next, object))
+	}
 	return object, true, err
 }
 
