@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,22 +15,33 @@ import (
 type firstRead struct {
 	name                string
 	objects, containers int
+	// accept is the Accept header of the writes, if it is not that of the reads.
+	accept string
 	// read reads all objects of the namespace.
 	read func(ctx context.Context, c kindClient, namespace string, objects int) error
 }
 
+// onlyMetadata asks for a response that a later read cannot use, whatever its format.
+const onlyMetadata = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"
+
 var firstReads = []firstRead{
-	{"50 gets, with 2 containers", 50, 2, getEach},
-	{"50 gets, with 20 containers", 50, 20, getEach},
-	{"list 200", 200, 2, listAll},
-	{"list 2000", 2000, 2, listAll},
-	{"watch the first 200 events", 200, 2, watchAll},
-	{"watch the first 2000 events", 2000, 2, watchAll},
+	{name: "50 gets, with 2 containers", objects: 50, containers: 2, read: getEach},
+	{name: "50 gets, with 20 containers", objects: 50, containers: 20, read: getEach},
+	{name: "list 200", objects: 200, containers: 2, read: listAll},
+	{name: "list 2000", objects: 2000, containers: 2, read: listAll},
+	{name: "watch the first 200 events", objects: 200, containers: 2, read: watchAll},
+	{name: "watch the first 2000 events", objects: 2000, containers: 2, read: watchAll},
+	{name: "list 200, written in another format", objects: 200, containers: 2, accept: onlyMetadata, read: listAll},
 }
 
-// rounds is the number of times that a row changes its objects and reads them. The result is the
-// median, because one run of the garbage collector can take longer than all the reads.
-const rounds = 5
+// rounds returns how often the row changes its objects and reads them. The writes take most of the
+// time, so large rows have fewer rounds.
+func (r firstRead) rounds() int {
+	if r.objects*r.containers >= 1000 {
+		return 3
+	}
+	return 7
+}
 
 // firstReadRows returns the rows of firstReads for each kind.
 func firstReadRows() []row {
@@ -50,15 +62,16 @@ func firstReadRows() []row {
 	return rows
 }
 
-// measure returns the CPU time of the reads, without that of the writes.
+// measure returns the CPU time of the reads, without that of the writes. It is the median of the
+// rounds, because one run of the garbage collector can take longer than all the reads.
 func (r firstRead) measure(ctx context.Context, c kindClient) (time.Duration, error) {
 	namespace, err := c.fill(ctx, r.objects, r.containers)
 	if err != nil {
 		return 0, err
 	}
-	times := make([]time.Duration, rounds)
+	times := make([]time.Duration, r.rounds())
 	for i := range times {
-		if err := c.changeEach(ctx, namespace, r.objects); err != nil {
+		if err := r.changeEach(ctx, c, namespace); err != nil {
 			return 0, err
 		}
 		times[i], err = c.server.cpuFor(func() error { return r.read(ctx, c, namespace, r.objects) })
@@ -67,15 +80,16 @@ func (r firstRead) measure(ctx context.Context, c kindClient) (time.Duration, er
 		}
 	}
 	slices.Sort(times)
-	return times[rounds/2], nil
+	return times[len(times)/2], nil
 }
 
-// changeEach changes an annotation of the objects that fill has created.
-func (c kindClient) changeEach(ctx context.Context, namespace string, objects int) error {
+// changeEach changes an annotation of each object.
+func (r firstRead) changeEach(ctx context.Context, c kindClient, namespace string) error {
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"changed":"%d"}}}`, time.Now().UnixNano())
-	return writeEach(objects, func(name string) error {
-		return discard(ctx, c.request("PATCH", namespace).Name(name).
-			SetHeader("Content-Type", string(types.MergePatchType)).Body(patch))
+	return writeEach(r.objects, func(name string) error {
+		return discard(ctx, c.request("PATCH", namespace).Name(name).Body(patch).
+			SetHeader("Content-Type", string(types.MergePatchType)).
+			SetHeader("Accept", cmp.Or(r.accept, c.kind.accept)))
 	})
 }
 

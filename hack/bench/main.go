@@ -34,8 +34,8 @@ type row struct {
 }
 
 // rows are in the order in which they are measured. They all use the same two servers, so the later
-// ones have the objects of the earlier ones. The rows of requestRows and of firstReadRows have servers
-// of their own.
+// ones have the objects of the earlier ones. The rows of requestRows and of firstReadRows have
+// servers of their own.
 var rows = []row{
 	{"start until the first response", "ms", startTime, startTime},
 	{"private memory when idle", "MB", idleMemory, idleMemory},

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -88,22 +88,19 @@ func startReal(ctx context.Context) (*server, error) {
 // children returns the IDs of the processes that this process has started.
 func children() []int {
 	var found []int
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // fails only for an invalid pattern
-	for _, file := range files {
-		stat, err := os.ReadFile(file)
-		if err != nil {
-			continue // the process has ended
-		}
-		var id, parent int
-		var state string
-		_, idErr := fmt.Sscan(string(stat), &id)
-		afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
-		_, err = fmt.Sscan(string(afterName), &state, &parent)
-		if idErr == nil && err == nil && parent == os.Getpid() {
+	directories, _ := os.ReadDir("/proc") // the bench runs only on Linux
+	for _, directory := range directories {
+		if id, err := strconv.Atoi(directory.Name()); err == nil && isChild(id) {
 			found = append(found, id)
 		}
 	}
 	return found
+}
+
+// isChild reports whether a process exists and was started by this one.
+func isChild(process int) bool {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process))
+	return err == nil && bytes.Contains(status, fmt.Appendf(nil, "\nPPid:\t%d\n", os.Getpid()))
 }
 
 // connect creates the client of a server and waits for the first response.
@@ -130,7 +127,7 @@ type usage struct {
 	memory float64 // private memory in MB
 }
 
-// cpuTime returns the CPU time of a process. It is exact, unlike the steps of 10 ms in /proc/PID/stat.
+// cpuTime returns the CPU time of a process. /proc/PID/stat has it only in steps of 10 ms.
 func cpuTime(process int) (time.Duration, error) {
 	clock := int32(^process<<3 | 2) // as clock_getcpuclockid(3) computes it on Linux
 	var used unix.Timespec
