@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/apis/example"
+	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/storage"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
@@ -80,6 +81,20 @@ func TestReadsShareAnEncoding(t *testing.T) {
 	}
 	if len(encoder.names) > 0 || events != 1 {
 		t.Errorf("a list and two watches have encoded %v and %d events, want only one event", encoder.names, events)
+	}
+}
+
+func TestNestedRequestDoesNotGetTheResponse(t *testing.T) {
+	_, pods := newPods()
+	writing := &store.Writing{}
+	nested := request.WithRequestInfo(store.WithWriting(t.Context(), writing), &request.RequestInfo{})
+	pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}}
+	if err := pods.Create(nested, key, pod, pod, 0); err != nil {
+		t.Fatal(err)
+	}
+	writing.Keep((&recordingEncoder{}).Identifier(), []byte("another object"))
+	if encoded := get(t, pods, "a"); len(encoded) != 1 {
+		t.Errorf("the first get has encoded %v, want a", encoded)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/endpoints/request"
 )
 
 // Writing is a request that creates or updates one object, and whose response is that object as a
@@ -21,15 +22,22 @@ func (w *Writing) Keep(encoder runtime.Identifier, response []byte) {
 	}
 }
 
-type writingKey struct{}
+// writingKey belongs to one request. The server's own clients pass the values of a context on, and their
+// writes must not get the response of the request that caused them.
+type writingKey struct{ request *request.RequestInfo }
 
-// WithWriting returns a context with a Writing. Do not use it for writes of other objects.
+func writingKeyOf(ctx context.Context) writingKey {
+	info, _ := request.RequestInfoFrom(ctx)
+	return writingKey{info}
+}
+
+// WithWriting returns a context with a Writing for the request of ctx.
 func WithWriting(ctx context.Context, writing *Writing) context.Context {
-	return context.WithValue(ctx, writingKey{}, writing)
+	return context.WithValue(ctx, writingKeyOf(ctx), writing)
 }
 
 // writingFrom returns the Writing of a request, or nil.
 func writingFrom(ctx context.Context) *Writing {
-	writing, _ := ctx.Value(writingKey{}).(*Writing)
+	writing, _ := ctx.Value(writingKeyOf(ctx)).(*Writing)
 	return writing
 }
