@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path"
@@ -36,6 +37,8 @@ func TestOldReportsOpenWhole(t *testing.T) {
 		check(t, json.Unmarshal([]byte(old), &want))
 		check(t, json.Unmarshal([]byte(readFile(t, path.Join(c.dir, "new.json"))), &got))
 		want["exitStatus"] = float64(status)
+		// The summary is derived from the other fields, and the webhook of partial.json has answered.
+		want["summary"] = strings.Replace(fmt.Sprint(want["summary"]), "0 of 1 webhook", "1 of 1 webhook", 1)
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-old +new):\n%s", file, diff)
 		}

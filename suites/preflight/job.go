@@ -88,6 +88,11 @@ func (j *job) report(result *reports.Result) {
 		result.Add(rules[ruleOperators], reports.Finding{Message: message})
 	}
 	result.Target.Version, result.Statistics = j.version, j.statistics()
+	for _, tally := range result.Tallies() {
+		if tally.Checked > 0 && (tally.Kind == kindWorkload || tally.Kind == kindDeletion) {
+			result.Statistics = append(result.Statistics, "also checked "+reports.Count(tally.Checked, tally.Kind))
+		}
+	}
 }
 
 // reportPart adds the findings of one checker to result, and its objects to the checklist.

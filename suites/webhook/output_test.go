@@ -31,7 +31,7 @@ func TestKindWithoutAnAllowedSample(t *testing.T) {
 	}{
 		"the only kind": {namedStruct, "agents", "", []string{gap}, map[string]int{
 			"example.com/v1 Agent: denied: no release": 1, "--samples": 1, `^Agent v1 +0 +0 +0 +[1-9]`: 1,
-			"^partial: .*checked 1 of 1 webhook and 0 of 1 kind": 1,
+			"^partial: .*checked 1 of 1 webhook, .*0 of 1 kind": 1,
 		}},
 		"one of two kinds": {namedStruct, "agents, configmaps", "", []string{gap}, map[string]int{
 			`^ConfigMap v1 +0 +[1-9]\d* +0 +0$`: 1, "^partial: .*checked 1 of 1 webhook and 1 of 2 kinds": 1,
@@ -105,9 +105,15 @@ func TestTwoBugsOfOneOperationAreTwoEntries(t *testing.T) {
 
 func TestCrashingWebhookCountsAsChecked(t *testing.T) {
 	t.Parallel()
-	report := project{samples: blue, bug: needsShape, only: "contract.answers$", inputs: 10}.check(t)
+	crashesForUpdates := func(r request) admission.Response {
+		if r.Operation == "UPDATE" {
+			panic("no old object")
+		}
+		return admission.Allowed("")
+	}
+	report := project{samples: blue, review: crashesForUpdates, only: "contract.answers$", inputs: 1}.check(t)
 	wantMatches(t, text(report), map[string]int{
-		"^NOT CHECKED webhook": 1, "^failed: 1 failure, 1 gap; checked 1 of 1 webhook$": 1,
+		"^NOT CHECKED webhook": 1, "^failed: 1 failure, 1 gap; checked 1 of 1 webhook ": 1,
 	})
 }
 
