@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -98,6 +99,12 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 // newServer returns a server that is not running yet. It creates the parts that survive a Restart,
 // such as the store and the credentials.
 func newServer(options Options, data data) (*Server, error) {
+	for address := range options.Admission.Handlers {
+		if _, _, err := net.SplitHostPort(address); err != nil || strings.Contains(address, "/") {
+			return nil, fmt.Errorf("options: Admission.Handlers has the address %q: want a host and a port, such as "+
+				"name.namespace.svc:443", address)
+		}
+	}
 	host, _, err := net.SplitHostPort(options.Serving.Address)
 	if err != nil {
 		return nil, fmt.Errorf("options: Serving.Address %q is not host:port: %w", options.Serving.Address, err)

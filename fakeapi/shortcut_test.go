@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -87,6 +88,17 @@ func TestWebhookHandlers(t *testing.T) {
 			s.must("POST "+podsPath, podWith("skipped", ""))
 			s.server.HandleWebhooks(address, http.HandlerFunc(deny))
 			s.expect("POST "+podsPath, podWith("a", ""), "called at /")
+			s.server.HandleWebhooks(address, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("boom") }))
+			s.expect("POST "+podsPath, podWith("b", ""), "failed calling webhook", "the handler panicked: boom")
 		})
+	}
+
+	for _, address := range []string{"a.default.svc", "default/a:443"} {
+		_, err := fakeapi.Start(t.Context(), fakeapi.Options{
+			Admission: fakeapi.Admission{Handlers: map[string]http.Handler{address: http.HandlerFunc(deny)}},
+		})
+		if err == nil || !strings.Contains(err.Error(), "name.namespace.svc:443") {
+			t.Errorf("%s: got the error %v, want one with the right form", address, err)
+		}
 	}
 }

@@ -108,7 +108,7 @@ func TestConformance(t *testing.T) {
 
 func TestKnownFaultOfFakeAPIIsANote(t *testing.T) {
 	t.Parallel()
-	got := runConformance(t, t.Context(), "--strict", "--focus", "^custom-resources/known-faults/")
+	got := runConformance(t, t.Context(), "--strict", "--all", "--focus", "^custom-resources/known-faults/")
 	if got.status != 0 {
 		t.Errorf("got the exit status %d, want 0:\n%s", got.status, got.stdout)
 	}
@@ -125,7 +125,7 @@ func TestConformanceWithFailure(t *testing.T) {
 		got.outcomes()); diff != "" {
 		t.Errorf("outcomes (-want +got):\n%s", diff)
 	}
-	if !strings.Contains(got.stderr, "FAIL demo-objects/read/wrong: steps[0].expect.object.data.x: has the wrong") {
+	if !strings.Contains(got.stderr, "FAIL demo-objects/read/wrong: object.data.x: has the wrong") {
 		t.Errorf("the failure was not shown while it ran:\n%s", got.stderr)
 	}
 	if !strings.Contains(got.stdout, "expect.object.data.x") || !strings.Contains(got.junit, "expect.object.data.x") {

@@ -148,8 +148,8 @@ func randomWebhookCheck(random *rand.Rand, webhooks int) (r reports.Result, answ
 		}
 		r.Decisions = append(r.Decisions, reports.Decisions{Webhook: item.Name, Allowed: 1000, Changed: 1000})
 		for j := range random.IntN(4) {
-			rule := reports.Rule{ID: pick(random, "a", "b"), Level: pick(random, reports.LevelFailure, reports.LevelWarning)}
-			r.Add(rule, reports.Finding{
+			level := pick(random, reports.LevelFailure, reports.LevelWarning)
+			r.Add(reports.Rule{ID: pick(random, "a", "b"), Level: level}, reports.Finding{
 				Key: fmt.Sprint(i, j), Item: item, Message: "it crashes", Cause: pick(random, "", "", "one", "two"),
 			})
 		}

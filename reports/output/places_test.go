@@ -17,8 +17,9 @@ func enterProject(t *testing.T) string {
 	t.Helper()
 	root, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
 	project := filepath.Join(root, "hooks/guard")
-	if err := errors.Join(os.MkdirAll(project, 0o700), os.Mkdir(filepath.Join(root, ".git"), 0o700),
-		os.WriteFile(filepath.Join(project, "main.py"), []byte("\n\n\n"), 0o600), os.Symlink(project, link)); err != nil {
+	err := errors.Join(os.MkdirAll(project, 0o700), os.Mkdir(filepath.Join(root, ".git"), 0o700),
+		os.WriteFile(filepath.Join(project, "main.py"), []byte("\n\n\n"), 0o600), os.Symlink(project, link))
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Chdir(link)

@@ -148,7 +148,7 @@ func TestOneBugIsOneRow(t *testing.T) {
 		const flags = "--long-waits --focus ^vap-evaluation/authorizer/(the-administrator|paths|selectors)$"
 		server := startCluster(t, fakeapi.Options{}, rewriting(`\.allowed\(\)`, ".errored()"))
 		got := server.expect(t, flags, reports.VerdictNotConformant,
-			"WHAT HAPPENED 3 vap-evaluation/authorizer denied, but must be allowed; this breaks: ")
+			"WHAT HAPPENED 3 vap-evaluation/authorizer warnings: got 2 warnings, want 0 (in 2 cases); this breaks: ")
 		expectTexts(t, "the progress", got.stderr, "FAIL")
 		expectTexts(t, "report.html", readFile(t, got.out, "report.html"), "<title>Gatehouse: Admission of API server v1.")
 

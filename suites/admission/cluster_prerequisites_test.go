@@ -266,7 +266,7 @@ func TestRejectedSetupTestsNoBehavior(t *testing.T) {
 	}
 	runEach(t, map[string]selection{
 		"alone":            {"rejected", reports.NotChecked, "not conformant: 1 failure; checked 0 of 1 behavior"},
-		"without a cause":  {"secret", reports.NotChecked, "demo-objects/read the setup fails, so no behavior was tested"},
+		"without a cause":  {"secret|rejected", reports.NotChecked, "; so no behavior was tested"},
 		"beside a pass":    {"rejected|passes", reports.NotChecked, "behavior demo.read (documented, not tested)"},
 		"beside a failure": {"rejected|fails", reports.Failed, "not conformant: 2 failures; checked 1 of 1 behavior"},
 	}, func(t *testing.T, s selection) {

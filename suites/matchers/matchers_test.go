@@ -27,7 +27,7 @@ func TestMatchers(t *testing.T) {
 	})
 	skipped := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Skipped, Reason: "no rule"}}}
 	called := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Allowed,
-		Call: &decision.Call{}, Warnings: []string{"a is old"}}}}
+		Call: &decision.Call{}}}}
 	warnings := &WarningRecorder{}
 	warnings.HandleWarningHeaderWithContext(t.Context(), 299, "-", "a is old")
 	warnings.HandleWarningHeaderWithContext(t.Context(), 299, "-", "b is slow")
@@ -69,9 +69,7 @@ func TestMatchers(t *testing.T) {
 		"another warning":   {warnings, HaveWarning("new"), "contains \"new\", but the warnings are\n    a is old"},
 		"no warning":        {&WarningRecorder{}, HaveWarning(""), "received no warnings"},
 		"not warned":        {warnings, Not(HaveWarning("old")), "Expected no warning"},
-		"a decided warning": {[]decision.Record{skipped, called}, HaveWarning("old"), ""},
-		"why no warning":    {skipped, HaveWarning("old"), "no rule"},
-		"no request":        {[]decision.Record{}, Not(HaveWarning("old")), "got no decisions"},
+		"no recorder":       {(*WarningRecorder)(nil), Not(HaveWarning("old")), "want a *WarningRecorder"},
 		"not warnings":      {webhook, Not(HaveWarning("old")), "want a *WarningRecorder"},
 		"passed":            {reports.Case{Outcome: reports.Pass}, HavePassed(), ""},
 		"failed":            {failed, HavePassed(), "is absent"},

@@ -10,14 +10,10 @@ import (
 	"github.com/onsi/gomega/format"
 	"github.com/onsi/gomega/types"
 	"k8s.io/client-go/rest"
-
-	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
-// HaveWarning succeeds if a request caused a warning. expected is a string that the warning must
-// contain, or a matcher for the warning. The actual value is the *[WarningRecorder] of a client, with
-// any API server. It can also be decisions of fakeapi, as for [HaveCalledWebhook], which contain the
-// warnings of webhooks, policies and admission plugins.
+// HaveWarning succeeds if a client received a warning. expected is a string that the warning must
+// contain, or a matcher for the warning. The actual value is the client's *[WarningRecorder].
 func HaveWarning(expected any) types.GomegaMatcher {
 	matcher, description := textMatcher(expected)
 	return warned{matcher, "warning " + description}
@@ -55,11 +51,11 @@ type warned struct {
 }
 
 func (m warned) Match(actual any) (bool, error) {
-	warnings, err := warningsOf(actual)
-	if err != nil {
-		return false, err
+	recorder, _ := actual.(*WarningRecorder)
+	if recorder == nil {
+		return false, fmt.Errorf("want a *WarningRecorder, got\n%s", format.Object(actual, 1))
 	}
-	return matchAny(m.text, warnings)
+	return matchAny(m.text, recorder.All())
 }
 
 func (m warned) FailureMessage(actual any) string {
@@ -70,30 +66,10 @@ func (m warned) NegatedFailureMessage(actual any) string {
 	return fmt.Sprintf("Expected no %s, but %s", m.description, describeWarnings(actual))
 }
 
-func warningsOf(actual any) (warnings []string, _ error) {
-	switch actual := actual.(type) {
-	case *WarningRecorder:
-		return actual.All(), nil
-	case decision.Record, []decision.Record:
-		records, err := recordsOf(actual)
-		for _, record := range records {
-			for _, step := range record.Steps {
-				warnings = append(warnings, step.Warnings...)
-			}
-		}
-		return warnings, err
-	}
-	return nil, fmt.Errorf("want a *WarningRecorder, a decision.Record or a slice of them, got\n%s",
-		format.Object(actual, 1))
-}
-
-// describeWarnings returns the end of a failure message. Without warnings, decisions show the reason.
+// describeWarnings returns the end of a failure message, for a value that Match has accepted.
 func describeWarnings(actual any) string {
-	if warnings, _ := warningsOf(actual); len(warnings) > 0 { // Match has accepted the value
+	if warnings := actual.(*WarningRecorder).All(); len(warnings) > 0 {
 		return "the warnings are\n" + indent(strings.Join(warnings, "\n"))
-	}
-	if records, err := recordsOf(actual); err == nil {
-		return "the server decided:\n" + explain(records)
 	}
 	return "the client received no warnings"
 }

@@ -25,7 +25,7 @@ func (s *Sandbox) build(directory string) (built buildResponse, err error) {
 	file := s.kustomizationFile(directory)
 	defer s.Begin(file)()
 	if s == nil {
-		built = kustomizeQuietly(directory)
+		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk()}, directory)
 	} else {
 		built, err = s.builder.build(buildRequest{Directory: directory, Confinement: s.confinement, Reach: s.reach})
 	}
@@ -133,7 +133,7 @@ func kustomize(files *buildFiles, directory string) buildResponse {
 			"--load-restrictor LoadRestrictionsNone %s | gatehouse webhook --image --manifests -",
 			outside, argument(directory))
 	default:
-		*files = buildFiles{FileSystem: files.FileSystem, sandbox: files.sandbox, modernizes: files.modernizes}
+		*files = buildFiles{FileSystem: files.FileSystem, sandbox: files.sandbox}
 		built, err = runKustomize(files, directory, types.LoadRestrictionsNone)
 		built.IsUnrestricted = true
 	}
@@ -198,8 +198,6 @@ type buildFiles struct {
 	// plugins use them.
 	filesys.FileSystem
 	sandbox *Sandbox
-	// modernizes means that kustomize gets each kustomization without its deprecated fields.
-	modernizes bool
 
 	// rejection is the error for a file that is too large or outside the Sandbox. It is kept here
 	// because kustomize would report some such files as missing.
@@ -242,25 +240,19 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 }
 
 // adapt adds originAnnotations to the buildMetadata of the top-level kustomization, so that
-// kustomize records the source file of each object. It replaces deprecated fields if f.modernizes is
-// set. It also notes whether a kustomization needs Helm.
+// kustomize records the source file of each object. It returns other kustomizations unchanged. It
+// also notes whether a kustomization needs Helm.
 func (f *buildFiles) adapt(data []byte) ([]byte, error) {
 	var k types.Kustomization
 	if f.FileSystem == nil || k.Unmarshal(data) != nil || k.CheckEmpty() != nil { // no build, or one that fails
 		return data, nil
 	}
 	f.hasCharts = f.hasCharts || len(k.HelmCharts)+len(k.HelmChartInflationGenerator) > 0
-	isTopLevel := len(f.kustomizations) == 1
-	if !isTopLevel && !f.modernizes {
+	if len(f.kustomizations) > 1 {
 		return data, nil
 	}
-	if isTopLevel {
-		f.wantsOrigins = slices.Contains(k.BuildMetadata, types.OriginAnnotations)
-		k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
-	}
-	if f.modernizes {
-		modernize(&k)
-	}
+	f.wantsOrigins = slices.Contains(k.BuildMetadata, types.OriginAnnotations)
+	k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
 	return json.Marshal(k)
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
@@ -59,6 +60,27 @@ func TestDecisionsHaveTheUsersNames(t *testing.T) {
 		g.Expect(decisions).To(HaveCalledWebhook("colors.example.com"))
 		g.Expect(decisions[0].Steps).To(HaveLen(1))
 	}
+}
+
+func TestProgramMayRestoreItsConfiguration(t *testing.T) {
+	t.Parallel()
+	g := NewWithT(t)
+	var first []admissionregistrationv1.ValidatingWebhook
+	instance := project{more: administrator, start: func(client *kubernetes.Clientset) error {
+		read, err := client.AdmissionregistrationV1().ValidatingWebhookConfigurations().
+			Get(t.Context(), "colors", metav1.GetOptions{})
+		first = read.Webhooks
+		return err
+	}}.startServers(t)
+
+	all := kubernetes.NewForConfigOrDie(instance.RESTConfig()).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+	restored := &admissionregistrationv1.ValidatingWebhookConfiguration{Name: "colors", Webhooks: first}
+	current, err := all.Get(t.Context(), "colors", metav1.GetOptions{})
+	g.Expect(err).NotTo(HaveOccurred())
+	restored.ResourceVersion = current.ResourceVersion
+	g.Expect(all.Update(t.Context(), restored, metav1.UpdateOptions{})).Error().NotTo(HaveOccurred())
+	_, err = createRed(t, instance, "a")
+	g.Expect(err).To(BeDeniedBy("colors.example.com"))
 }
 
 func TestDecisionsShowAnIgnoredFailure(t *testing.T) {

@@ -21,6 +21,7 @@ func TestOneCauseFailsOneSpec(t *testing.T) {
 		"no sample":     {review: denyAll},
 		"denied sample": {review: denyAll, samples: blue},
 		"dead rule":     {webhook: named("colors", "configmap")},
+		"broken sample": {cases: redIsDenied, samples: documents(blue, "{apiVersion: v1, kind: ConfigMap, metadata: [}")},
 		"no start":      {cases: twoCases, isProcess: true},
 	}
 	if name := os.Getenv("SPECS_OF"); name != "" {
@@ -41,12 +42,14 @@ func TestOneCauseFailsOneSpec(t *testing.T) {
 		{"denied sample", "", "contract.samples.admitted", "denies the object: never"},
 		{"dead rule", "", "contract.registration.rules-match", "the resource is configmaps"},
 		{"dead rule", "contract.answers:", "contract.answers", "the resource is configmaps"},
+		{"broken sample", "verdict$", "verdict", "input.valid"},
 		{"no start", "", "test/red", "exit status 7"},
 	} {
 		t.Run(test.project+" "+test.focus, func(t *testing.T) {
 			t.Parallel()
 			command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestOneCauseFailsOneSpec$",
-				"-ginkgo.no-color", "-ginkgo.flake-attempts=2", "-ginkgo.focus="+test.focus) // a retry must fail too
+				"-ginkgo.no-color", "-ginkgo.flake-attempts=2", "-ginkgo.focus="+test.focus, // a retry must fail too
+				"-ginkgo.label-filter=case || rule")
 			command.Env = append(os.Environ(), "SPECS_OF="+test.project)
 			output, _ := command.CombinedOutput()
 			wantContains(t, string(output), "| 1 Failed |", "[FAIL] webhook [It] "+test.failed)

@@ -86,9 +86,10 @@ type test struct {
 
 // tests returns a test for each case and each rule, and finally one for the verdict.
 func (s *suite) tests() (all []test) {
-	verdict := test{"verdict", "", ginkgo.Label(string(reports.LevelFailure)), s.testVerdict}
+	// The verdict has the label of the rules, because it reports what none of them does, such as a broken sample.
+	verdict := test{"verdict", "", ginkgo.Label("rule", string(reports.LevelFailure)), s.testVerdict}
 	if s.load() != nil {
-		verdict.labels = append(verdict.labels, "case", "rule") // so that no filter hides the error
+		verdict.labels = append(verdict.labels, "case") // so that no filter hides the error
 		return []test{verdict}
 	}
 	baseline, _ := driver.ReadBaseline(s.Baseline, s.WriteBaseline) // the verdict reports the error

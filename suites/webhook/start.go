@@ -18,11 +18,13 @@ type Instance struct {
 }
 
 // Start starts an API server and a webhook as Check does, and returns when the webhook is registered. It
-// sends no cases and no samples. ctx limits only the start: both servers run until Stop is called.
+// sends no cases and no samples, and does not check the manifests. fakeapi skips the webhooks of other
+// servers. ctx limits only the start: both servers run until Stop is called.
 // The error is a *reports.InputError if the options or the files that they name are invalid.
 func Start(ctx context.Context, o Options) (*Instance, error) {
 	o.Focus, o.Inputs = "", 0
 	j := newJob(o)
+	j.webhook.HandsOver = true
 	err := j.launch(ctx)
 	for _, rejected := range j.webhook.Rejected {
 		err = errors.Join(err, rejected)

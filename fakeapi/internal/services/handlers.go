@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -38,9 +39,19 @@ type handlerTransport struct {
 func (t handlerTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	address := net.JoinHostPort(req.URL.Hostname(), cmp.Or(req.URL.Port(), "443"))
 	if handler := t.handlers.For(address); handler != nil {
-		return direct.RoundTrip(context.Background(), handler, req)
+		return call(handler, req)
 	}
 	return t.next.RoundTrip(req)
+}
+
+// call calls a handler. A panic fails only the call, as it does behind an http.Server.
+func call(handler http.Handler, req *http.Request) (_ *http.Response, err error) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = fmt.Errorf("the handler panicked: %v", reason)
+		}
+	}()
+	return direct.RoundTrip(context.Background(), handler, req)
 }
 
 // CloseIdleConnections is called by http.Client.CloseIdleConnections.

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -21,8 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/apiclient"
 )
 
-// HandOver prepares the API server for the user's own tests. It turns the program's webhook
-// configurations on and deletes Gatehouse's, so that decisions have the user's names and later changes
+// HandOver prepares the API server for the user's own tests. It gives the program's webhooks
+// their addresses and deletes Gatehouse's copies, so that decisions have the user's names and later changes
 // of a configuration take effect. After it, call only Stop.
 //
 // It does nothing unless the target is fakeapi: no other server can call a handler in this process.
@@ -31,6 +30,17 @@ func (m *Manager) HandOver(ctx context.Context) error {
 	if server == nil {
 		return nil
 	}
+	configurations, err := m.reader.list(ctx)
+	if err != nil {
+		return err
+	}
+	var stored []*installation.Webhook
+	for _, c := range configurations {
+		if err := m.removePlaceholders(ctx, c); err != nil {
+			return fmt.Errorf("remove the placeholder caBundle of %s: %w", c.path, err)
+		}
+		stored = append(stored, c.webhooks...)
+	}
 	byAddress := map[string][]*installation.Webhook{}
 	for _, h := range m.project.Served() {
 		byAddress[addressOf(h)] = append(byAddress[addressOf(h)], h)
@@ -38,18 +48,7 @@ func (m *Manager) HandOver(ctx context.Context) error {
 	for address, webhooks := range byAddress {
 		server.HandleWebhooks(address, m.forwarder.Relay(webhooks))
 	}
-	configurations, err := m.reader.list(ctx)
-	if err != nil {
-		return err
-	}
-	var stored []*installation.Webhook
-	for _, c := range configurations { // before the copies are deleted, so that no request misses a webhook
-		if err := m.turnOn(ctx, c); err != nil {
-			return fmt.Errorf("turn on %s: %w", c.path, err)
-		}
-		stored = append(stored, c.webhooks...)
-	}
-	m.deleteCopies(ctx, stored)
+	m.deleteCopies(ctx, stored) // last, so that no request misses a webhook
 	return m.releaseConversions(ctx)
 }
 
@@ -64,21 +63,16 @@ func addressOf(h *installation.Webhook) string {
 	return net.JoinHostPort(h.ServerName(), port)
 }
 
-// turnOn removes the match condition never from the webhooks of a configuration. It also removes each
-// caBundle that an injector would have replaced, because the API server could not load it.
-func (m *Manager) turnOn(ctx context.Context, c configuration) error {
-	changes := []Object{}
+// removePlaceholders removes each caBundle of a configuration that an injector would have replaced, because
+// the API server could not load it.
+func (m *Manager) removePlaceholders(ctx context.Context, c configuration) error {
+	var changes []Object
 	for _, h := range c.webhooks {
-		change := Object{"name": h.Name}
-		if slices.Contains(h.MatchConditions, never()) {
-			change["matchConditions"] = []Object{{"name": never().Name, "$patch": "delete"}}
+		if bundle := h.ClientConfig.CABundle; len(bundle) > 0 && !x509.NewCertPool().AppendCertsFromPEM(bundle) {
+			changes = append(changes, Object{"name": h.Name, "clientConfig": Object{"caBundle": nil}})
 		}
-		if !x509.NewCertPool().AppendCertsFromPEM(h.ClientConfig.CABundle) {
-			change["clientConfig"] = Object{"caBundle": nil}
-		}
-		changes = append(changes, change)
 	}
-	if len(changes) == 0 { // the configuration is not the program's
+	if changes == nil {
 		return nil
 	}
 	request := apiclient.NewRequest(apiclient.SetupUser(), http.MethodPatch, c.path, Object{"webhooks": changes})

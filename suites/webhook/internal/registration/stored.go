@@ -55,14 +55,19 @@ func turnedOn(e entry) entry {
 	return e
 }
 
-// install creates the configurations of the manifests, turned off.
+// install creates the configurations of the manifests, turned off. Before a hand-over it leaves them on,
+// because the program might later restore what it has read. fakeapi skips them until they have an address.
 func (s *storedWebhooks) install(ctx context.Context) {
+	initial := turnedOff
+	if s.project.HandsOver && s.api.FakeAPI() != nil {
+		initial = turnedOn
+	}
 	for _, written := range s.project.Manifests.Configurations {
 		isMutating := written.GetKind() == "MutatingWebhookConfiguration"
 		var entries []entry
 		for _, h := range s.project.Manifests.Webhooks {
 			if h.Configuration == written.GetName() && h.Mutating == isMutating {
-				entries = append(entries, turnedOff(accepted(h)))
+				entries = append(entries, initial(accepted(h)))
 			}
 		}
 		configuration := newConfiguration(written.GetName(), isMutating, entries...)

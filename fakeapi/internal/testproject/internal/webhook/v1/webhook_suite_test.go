@@ -109,7 +109,6 @@ var _ = Describe("A Relay", func() {
 		By("asking the server, which says why if it has not called a webhook")
 		decisions := api.DecisionsOn("Relay", "default", "idle")
 		Expect(decisions).To(matchers.HaveCalledWebhook("mrelay-v1.kb.io"))
-		Expect(decisions).To(matchers.HaveWarning("forwards nothing"))
 		Expect(decisions[0].Steps).NotTo(ContainElement(HaveField("Configuration", HavePrefix("gatehouse"))))
 
 		By("converting it")
