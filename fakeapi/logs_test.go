@@ -49,7 +49,7 @@ func (s script) abandonRequest() {
 	defer cancel()
 	body, sender := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = sender.CloseWithError(ctx.Err()) }) // it returns no error
-	trace := &httptrace.ClientTrace{Got100Continue: cancel} // the handler has begun to read
+	trace := &httptrace.ClientTrace{Got100Continue: cancel}                 // the handler has begun to read
 	err := clientFor(s.T, s.server.RESTConfig()).RESTClient().Post().AbsPath(configMapsPath).Body(body).
 		SetHeader("Expect", "100-continue").Do(httptrace.WithClientTrace(ctx, trace)).Error()
 	if !errors.Is(err, context.Canceled) {
