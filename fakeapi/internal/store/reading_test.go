@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -84,17 +85,26 @@ func TestReadsShareAnEncoding(t *testing.T) {
 	}
 }
 
-func TestNestedRequestDoesNotGetTheResponse(t *testing.T) {
-	_, pods := newPods()
-	writing := &store.Writing{}
-	nested := request.WithRequestInfo(store.WithWriting(t.Context(), writing), &request.RequestInfo{})
-	pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}}
-	if err := pods.Create(nested, key, pod, pod, 0); err != nil {
-		t.Fatal(err)
-	}
-	writing.Keep((&recordingEncoder{}).Identifier(), []byte("another object"))
-	if encoded := get(t, pods, "a"); len(encoded) != 1 {
-		t.Errorf("the first get has encoded %v, want a", encoded)
+// requestFor returns the context of a new request for a resource.
+func requestFor(ctx context.Context, resource string) context.Context {
+	return request.WithRequestInfo(ctx, &request.RequestInfo{Resource: resource})
+}
+
+func TestOtherRequestsDoNotGiveTheResponse(t *testing.T) {
+	nested, binding := &store.Writing{}, &store.Writing{}
+	for writing, ctx := range map[*store.Writing]context.Context{
+		nested:  requestFor(store.WithWriting(requestFor(t.Context(), "pods"), nested), "pods"),
+		binding: store.WithWriting(requestFor(t.Context(), "bindings"), binding),
+	} {
+		_, pods := newPods()
+		pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}}
+		if err := pods.Create(ctx, key, pod, pod, 0); err != nil {
+			t.Fatal(err)
+		}
+		writing.Keep((&recordingEncoder{}).Identifier(), []byte("another object"))
+		if encoded := get(t, pods, "a"); len(encoded) != 1 {
+			t.Errorf("the first get has encoded %v, want a", encoded)
+		}
 	}
 }
 
@@ -102,7 +112,7 @@ func TestReadsUseTheResponseToAWrite(t *testing.T) {
 	_, pods := newPods()
 	writing := &store.Writing{}
 	pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}}
-	if err := pods.Create(store.WithWriting(t.Context(), writing), key, pod, pod, 0); err != nil {
+	if err := pods.Create(store.WithWriting(requestFor(t.Context(), "pods"), writing), key, pod, pod, 0); err != nil {
 		t.Fatal(err)
 	}
 	writing.Keep((&recordingEncoder{}).Identifier(), []byte("the response"))

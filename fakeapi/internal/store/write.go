@@ -215,7 +215,7 @@ func (r *Resource) write(ctx context.Context, previous, next *entry) (runtime.Ob
 		return nil, false, err
 	}
 	object, err := r.decode(next)
-	if writing := writingFrom(ctx); writing != nil && err == nil {
+	if writing := writingFrom(ctx, r.config.GroupResource); writing != nil && err == nil {
 		writing.written = new(r.version(next, object))
 	}
 	return object, true, err

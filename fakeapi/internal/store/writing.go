@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/endpoints/request"
 )
 
@@ -36,8 +37,13 @@ func WithWriting(ctx context.Context, writing *Writing) context.Context {
 	return context.WithValue(ctx, writingKeyOf(ctx), writing)
 }
 
-// writingFrom returns the Writing of a request, or nil.
-func writingFrom(ctx context.Context) *Writing {
-	writing, _ := ctx.Value(writingKeyOf(ctx)).(*Writing)
+// writingFrom returns the Writing of a request that is for a resource, or nil. A request for another
+// resource, such as a Binding that changes a pod, does not respond with the written object.
+func writingFrom(ctx context.Context, written schema.GroupResource) *Writing {
+	key := writingKeyOf(ctx)
+	if info := key.request; info == nil || info.APIGroup != written.Group || info.Resource != written.Resource {
+		return nil
+	}
+	writing, _ := ctx.Value(key).(*Writing)
 	return writing
 }
