@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
 // flagGroup is a group of flags that the help lists under a title. names is separated by spaces.
@@ -27,7 +29,7 @@ func flagGroups() []flagGroup {
 func groupFlags(command *cobra.Command) {
 	const list = "{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}"
 	command.InitDefaultHelpFlag()
-	shortenSwitches(command)
+	output.ShortenSwitches(command.Flags())
 	rest := pflag.NewFlagSet("", pflag.ContinueOnError)
 	groups, sets := flagGroups(), map[string]*pflag.FlagSet{"": rest}
 	for _, group := range groups {
@@ -52,16 +54,4 @@ func groupFlags(command *cobra.Command) {
 	for _, sub := range command.Commands() {
 		sub.SetUsageTemplate(usual) // otherwise it would inherit its parent's list of flags
 	}
-}
-
-// plainValue hides all but the basic methods of a flag's value.
-type plainValue struct{ pflag.Value }
-
-// shortenSwitches makes the help of a command show --strict, instead of --strict[=true|false].
-func shortenSwitches(command *cobra.Command) {
-	command.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.Value.Type() == "bool" {
-			f.Value = plainValue{f.Value}
-		}
-	})
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/limit"
 	_ "github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/tempdir"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -187,7 +188,7 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.SetFlagErrorFunc(flagError)
 	usage := root.UsageFunc()
 	root.SetUsageFunc(func(command *cobra.Command) error {
-		shortenSwitches(command)
+		output.ShortenSwitches(command.Flags())
 		return usage(command)
 	})
 	addGroup(root, "Main Commands:", conformanceCommand(), webhookCommand(), serveCommand())

@@ -62,6 +62,18 @@ func AddJUnitFlags(set *pflag.FlagSet, flavor, prefix *string) {
 		"the `FORMAT` of junit.xml: portable, or for gitlab, github or testgrid")
 }
 
+// plainValue hides all but the basic methods of a flag's value.
+type plainValue struct{ pflag.Value }
+
+// ShortenSwitches makes the help for some flags show --strict, instead of --strict[=true|false].
+func ShortenSwitches(set *pflag.FlagSet) {
+	set.VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" {
+			f.Value = plainValue{f.Value}
+		}
+	})
+}
+
 // Check returns a *reports.InputError if Output or JUnitFlavor is invalid.
 func (f Flags) Check() error {
 	check := func(flag, value string, known []string, advice string) error {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/launcher"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 )
@@ -58,6 +59,7 @@ func (f *Flags) parse(args []string) error {
 		}
 		*list = append(*list, argument)
 	}
+	output.ShortenSwitches(f.set)
 	if err := cmp.Or(f.set.Parse(ours), flag.CommandLine.Parse(others)); err != nil || f.set.NArg() == 0 {
 		return err
 	}
