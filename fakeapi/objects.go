@@ -41,7 +41,7 @@ func toUnstructured(object runtime.Object, types *runtime.Scheme) (*unstructured
 	if object == nil {
 		return nil, errors.New("the object is nil")
 	}
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object.DeepCopyObject()) // Load changes it
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
 	if err != nil {
 		return nil, fmt.Errorf("encode a %T: %w", object, err)
 	}

@@ -110,3 +110,14 @@ func TestObjectsKeepTheirStatus(t *testing.T) {
 
 	script{t, start(t, options)}.get(podsPath+"/running", `"phase":"Succeeded"`) // a stored object stays as it is
 }
+
+// Users write numbers as int, for which the DeepCopy of an Unstructured panics.
+func TestUnstructuredObjectMayHaveAnInt(t *testing.T) {
+	t.Parallel()
+	service := &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": "v1", "kind": "Service", "metadata": map[string]any{"name": "a"},
+		"spec": map[string]any{"ports": []any{map[string]any{"port": 80}}},
+	}}
+	s := script{t, start(t, fakeapi.Options{Objects: []runtime.Object{service}})}
+	s.get("/api/v1/namespaces/default/services/a", "^200")
+}
