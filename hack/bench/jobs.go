@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 )
 
@@ -26,12 +27,12 @@ type job struct {
 }
 
 var jobs = []job{
-	{name: "gatehouse conformance", arguments: fixed("conformance")},
+	{name: "gatehouse conformance", arguments: fixed("conformance"), showsWallTime: true},
 	{name: "gatehouse behaviors ID", arguments: fixed("behaviors", "webhook.rules.operation.create"),
 		isOnlyFake: true, showsWallTime: true},
 	{name: "a webhook check, with the Python example",
 		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml",
-			"--tests", "suites/webhook/example/test.yaml"), status: 1},
+			"--tests", "suites/webhook/example/test.yaml"), status: 1, showsWallTime: true},
 	{name: "50 webhook cases, with the Python example", arguments: webhookCases, isOnlyFake: true},
 	{name: "a webhook check, with controller-runtime and a large CRD", arguments: operatorCheck, isOnlyFake: true},
 	{name: "24 webhook cases, with a controller and informers", arguments: controllerCheck("--inputs", "0"),
@@ -80,23 +81,34 @@ func webhookCases(directory string) ([]string, error) {
 
 // measureJobs prints a row for each selected job.
 func measureJobs(ctx context.Context, program string, selected *regexp.Regexp, onlyFake bool) error {
-	for _, j := range jobs {
-		if !selected.MatchString(j.name) {
-			continue
+	const loadName = "`serve --load` of 190 large CRDs, and the deletion of a namespace"
+	selectedJobs := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !selected.MatchString(j.name) })
+	if len(selectedJobs) > 0 || selected.MatchString(loadName) {
+		printHeading(jobsHeading)
+	}
+	if selected.MatchString(loadName) {
+		value, err := loadCRDs(ctx, program)
+		if err != nil {
+			return fmt.Errorf("%s: %w", loadName, err)
 		}
+		printRow(loadName, "s", 0, value, 0)
+	}
+	for _, j := range selectedJobs {
 		var real float64
+		var realWallTime time.Duration
 		start := time.Now()
 		fake, err := j.run(ctx, program, "fakeapi")
-		wallTime := time.Since(start)
+		fakeWallTime := time.Since(start)
 		if err == nil && !onlyFake && !j.isOnlyFake {
 			real, err = j.run(ctx, program, "envtest")
+			realWallTime = time.Since(start) - fakeWallTime
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", j.name, err)
 		}
 		printRow(j.name, "s", real, fake, 0)
 		if j.showsWallTime {
-			printRow("… its wall time", "s", 0, wallTime.Seconds(), 0)
+			printRow("… its wall time", "s", realWallTime.Seconds(), fakeWallTime.Seconds(), 0)
 		}
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Command bench compares the fake API server with a real kube-apiserver and its etcd, and with a bare HTTPS
-// server. It prints a table in Markdown.
+// server. It prints the page docs/reference/benchmarks.md, or the selected rows of it.
 // It measures the CPU time of the servers' processes, because other programs affect it less than the
 // time that clients wait.
 //
@@ -13,14 +13,9 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"os/exec"
 	"regexp"
-	"runtime"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
 // row is one measurement, which is printed as a row of the Markdown table.
@@ -33,9 +28,14 @@ type row struct {
 	bare func(ctx context.Context, s *server) (float64, error)
 }
 
-// rows are in the order in which they are measured. They all use the same two servers, so the later
-// ones have the objects of the earlier ones. The rows of requestRows and of firstReadRows have
-// servers of their own.
+// section is a table whose rows share their servers, so the later rows have the objects of the
+// earlier ones.
+type section struct {
+	heading string
+	rows    []row
+}
+
+// rows are in the order in which they are measured.
 var rows = []row{
 	{"start until the first response", "ms", startTime, startTime},
 	{"private memory when idle", "MB", idleMemory, idleMemory},
@@ -92,28 +92,18 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 	if err != nil {
 		return err
 	}
-	describe()
-	defer func(start time.Time) {
-		fmt.Printf("\nThe run took %.0f minutes.\n", time.Since(start).Minutes())
-	}(time.Now())
-	fmt.Println("| CPU time of the server, unless the row says otherwise | kube-apiserver and etcd | gatehouse | " +
-		"÷ kube-apiserver | ÷ bare HTTPS server |")
-	fmt.Println("|---|---:|---:|---:|---:|")
-	for _, group := range [][]row{slices.Clone(rows), requestRows(), firstReadRows()} {
-		group = slices.DeleteFunc(group, func(r row) bool { return !selected.MatchString(r.name) })
-		if len(group) == 0 {
+	fmt.Printf(introduction, describeMachine())
+	for _, s := range []section{
+		{serverHeading, slices.Clone(rows)}, {requestsHeading, requestRows()}, {firstReadsHeading, firstReadRows()},
+	} {
+		s.rows = slices.DeleteFunc(s.rows, func(r row) bool { return !selected.MatchString(r.name) })
+		if len(s.rows) == 0 {
 			continue
 		}
-		if err := measureRows(ctx, program, group, onlyFake); err != nil {
+		printHeading(s.heading)
+		if err := measureRows(ctx, program, s.rows, onlyFake); err != nil {
 			return err
 		}
-	}
-	if name := "`serve --load` of 190 large CRDs, and the deletion of a namespace"; selected.MatchString(name) {
-		value, err := loadCRDs(ctx, program)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		printRow(name, "s", 0, value, 0)
 	}
 	return measureJobs(ctx, program, selected, onlyFake)
 }
@@ -158,42 +148,4 @@ func measureRows(ctx context.Context, program string, rows []row, onlyFake bool)
 		printRow(r.name, r.unit, values[0], values[1], values[2])
 	}
 	return nil
-}
-
-// printRow prints a row of the table. A value of 0 means that the server was not measured.
-func printRow(name, unit string, real, fake, bare float64) {
-	cells := []string{name, "", format(fake, unit), "", ""}
-	if real > 0 {
-		cells[1], cells[3] = format(real, unit), fmt.Sprintf("%.2g", fake/real)
-	}
-	if bare > 0 {
-		cells[4] = fmt.Sprintf("%.1f", fake/bare)
-	}
-	fmt.Printf("| %s |\n", strings.Join(cells, " | "))
-}
-
-// describe prints the machine and the versions.
-func describe() {
-	commit, err := exec.Command("git", "describe", "--always", "--dirty").Output()
-	if err != nil {
-		commit = []byte("unknown")
-	}
-	cpu := runtime.GOARCH
-	if info, err := os.ReadFile("/proc/cpuinfo"); err == nil {
-		if _, rest, ok := strings.Cut(string(info), "model name"); ok {
-			name, _, _ := strings.Cut(rest, "\n")
-			cpu = strings.TrimLeft(name, "\t :")
-		}
-	}
-	fmt.Printf("Commit %s, kube-apiserver %s, %d cores (%s), %s:\n\n", strings.TrimSpace(string(commit)), assets.Version,
-		runtime.NumCPU(), cpu, runtime.Version())
-}
-
-// format returns a value with three significant digits.
-func format(value float64, unit string) string {
-	digits := 0
-	for limit := 100.0; value < limit && digits < 2; limit /= 10 {
-		digits++
-	}
-	return fmt.Sprintf("%.*f %s", digits, value, unit)
 }

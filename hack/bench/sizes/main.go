@@ -21,6 +21,17 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 )
 
+const heading = `
+## The Go packages, conversion and images
+
+Each job runs at a usual size N and at ten times that. DecisionsOn searches the whole history, so it
+slows down until the history is full. The row for images needs GATEHOUSE_ENGINE, and its CPU time
+excludes the container.
+
+| | N | CPU time | wall time | CPU time for 10 N | wall time for 10 N |
+|---|---:|---:|---:|---:|---:|
+`
+
 // row is a job whose size can be chosen.
 type row struct {
 	name  string
@@ -67,8 +78,7 @@ func run(ctx context.Context, gatehouse, focus string) error {
 	if len(selected) == 0 {
 		return nil
 	}
-	fmt.Println("\n| | N | CPU time | wall time | CPU time for 10 N | wall time for 10 N |")
-	fmt.Println("|---|---:|---:|---:|---:|---:|")
+	fmt.Print(heading)
 	for _, r := range selected {
 		usual, usualErr := r.run(ctx, r.usual)
 		large, largeErr := r.run(ctx, 10*r.usual)
