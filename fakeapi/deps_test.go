@@ -36,7 +36,7 @@ func TestDependencies(t *testing.T) {
 		}
 		for _, imported := range imports {
 			if !mayImport(strings.TrimPrefix(path, ours), strings.TrimPrefix(imported, ours)) {
-				t.Errorf("%s imports %s: see the map in ARCHITECTURE.md", path, imported)
+				t.Errorf("%s imports %s: see the map in docs/architecture.md", path, imported)
 			}
 			switch {
 			case below(imported, "k8s.io/kubernetes") && !slices.Contains(allowed, path):

@@ -38,7 +38,8 @@
 // IPAddresses of Services. A policy or webhook that matches too much can deny them. The last three
 // tasks in the list finish before the client gets its response, unless they call a webhook.
 //
-// DEVIATIONS.md, in the directory of this package, lists the differences from a kube-apiserver.
+// The manual lists the differences from a kube-apiserver:
+// https://github.com/gatehouse-dev/gatehouse/blob/main/docs/fakeapi-differences.md
 //
 // # Admission
 //

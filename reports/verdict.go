@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 //go:generate go run ../hack/generate/reports-schema
@@ -201,7 +203,9 @@ func summary(r Result, verdict Verdict) string {
 	var remarks []string
 	if r.Conformance != nil {
 		tallies = tallies[:1] // omit the tally of cases, which would count only the cases in gaps
-		remarks = append(remarks, "profile "+string(r.Conformance.Profile))
+		if r.Conformance.Profile == model.ProfileAPI {
+			remarks = append(remarks, "only those that a client can observe")
+		}
 	}
 	text += "checked " + describeTallies(tallies)
 	if verdict == VerdictFailed && n.failures == 0 {
@@ -211,11 +215,11 @@ func summary(r Result, verdict Verdict) string {
 	switch selection := r.Selection.String(); {
 	case selection == "":
 	case len(selection) <= maxSelection:
-		remarks = append(remarks, "a selection: "+selection)
+		remarks = append(remarks, "not a full run: "+selection)
 	case r.Conformance != nil && r.Selection.Without != "": // the user has not typed this part
-		remarks = append(remarks, "a selection, without "+r.Selection.Without)
+		remarks = append(remarks, "not a full run: without "+r.Selection.Without)
 	default:
-		remarks = append(remarks, "a selection")
+		remarks = append(remarks, "not a full run")
 	}
 	isCounted := n.errors > 0 && r.Error == ""
 	if problem, _, _ := strings.Cut(r.Problem(), "\n"); problem != "" && !isCounted {

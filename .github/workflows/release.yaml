@@ -1,5 +1,5 @@
 # Publishes a release when its tag is pushed. A run that is started by hand is a rehearsal: it builds
-# and tries everything, and publishes nothing. hack/release/README.md has the checklist.
+# and tries everything, and publishes nothing. docs/releasing.md has the checklist.
 name: release
 on:
   push:
@@ -47,6 +47,6 @@ jobs:
         GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
         PACKAGES_TOKEN: ${{ secrets.PACKAGES_TOKEN }}
       run: |
-        : "${IMAGE:?set this variable of the repository: see hack/release/README.md}"
+        : "${IMAGE:?set this variable of the repository: see docs/releasing.md}"
         docker login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GITHUB_TOKEN"
         hack/release/run --publish

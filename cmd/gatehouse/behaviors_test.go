@@ -121,7 +121,7 @@ Cases:       rules/create/one (dir/rules/create.yaml:6)
 
 Level:   note
 Fix:     Fix the finding or gap, or give its baseline entry a later expiry date.
-Source:  reports/README.md
+Source:  https://github.com/gatehouse-dev/gatehouse/blob/main/docs/results.md
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {

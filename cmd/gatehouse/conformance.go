@@ -29,8 +29,8 @@ it must have the features of the emulated version and the bug fixes of its binar
 Kubernetes does not guarantee are compared with those of the newest version; a difference is a note, and a failure
 only with --exact.
 
-Selection. --focus and --skip select cases by id or title; --labels by area, behavior, level (must, should, may),
-serial, and by what they need from the target. The verdict of a run with a selection is "passed", never
+Part of the suite. --focus and --skip select cases by id or title; --labels by area, behavior, level (must,
+should, may), serial, and by what they need from the target. The best verdict of such a run is "passed", never
 "conformant". --shard runs one of N parts, for example on several machines; gatehouse report merges their
 reports.
 

@@ -15,7 +15,7 @@ type flagGroup struct{ title, names string }
 
 func flagGroups() []flagGroup {
 	return []flagGroup{
-		{"Flags for the Selection", "focus skip labels shard inputs dry-run"},
+		{"Flags to Select What Runs", "focus skip labels shard inputs dry-run"},
 		{"Flags for the API Server", "target assets kubernetes-version emulated-version feature-gates"},
 		{"Flags for an Existing Cluster", "kubeconfig context webhook-address namespace-label long-waits yes"},
 		{"Flags for the Verdict and the Reports",

@@ -1,6 +1,3 @@
-// Command gatehouse runs a fake Kubernetes API server for tests, runs the admission conformance
-// suite, checks admission webhooks, and tests admission policies. `gatehouse --help` lists its
-// commands.
 package main
 
 import (
@@ -172,6 +169,7 @@ func rootCommand() *cobra.Command {
 		Short: "Test Kubernetes admission: API servers, webhooks and policies",
 		Long: `Gatehouse tests Kubernetes admission. It contains a fake API server for tests, a conformance
 suite for API servers, and checks for manifests, webhooks and admission policies.
+Manual: ` + reports.Home + `#readme
 
 ` + exitStatuses,
 		Example: `  gatehouse conformance --out out

@@ -25,7 +25,7 @@ func TestPolicyTest(t *testing.T) {
 		"passed":              {[]string{examples + "required-labels"}, 0, "passed: ", ""},
 		"a failure":           {[]string{decided, "--focus", "not-as-expected"}, 1, "FAIL case " + decided + "/test/not-as-expected", ""},
 		"too little coverage": {[]string{decided, "--coverage-min", "100"}, 1, "but at least 100% is required", ""},
-		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: checked 1 of 1 case (a selection: --focus /denied)", ""},
+		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: checked 1 of 1 case (not a full run: --focus /denied)", ""},
 		"no binding": {[]string{"../../suites/policy/testdata/unbound"}, exitUsage, "",
 			"unbound/policy.yaml:1:1: the policy unbound has no binding, so it has no effect"},
 		"bound by a flag": {[]string{"../../suites/policy/testdata/unbound", "--bind", "--all"}, 0,

@@ -53,7 +53,7 @@ func TestPreflightStatus(t *testing.T) {
 		{[]string{filepath.Join(dir, "chart")}, exitEnvironment, "helm template"},
 		{[]string{changed, old, "--each", "--apply", "server-side"}, 0, "2 API servers, applied server-side"},
 		{[]string{deprecated, "--from", old, "--prune"}, 0, "1 deletion"},
-		{[]string{deprecated, old, "--exclude", "end*", "--strict"}, 0, "a selection: --exclude end*"},
+		{[]string{deprecated, old, "--exclude", "end*", "--strict"}, 0, "not a full run: --exclude end*"},
 		{[]string{rendered, "--chart", filepath.Join(dir, "chart")}, exitNotConformant, "chart/templates/a.yaml ("},
 		{[]string{old, "--service", "a/b=c"}, exitUsage, "--service a/b: want HOST:PORT"},
 		{[]string{old, "--kubernetes-version", "1.20"}, exitUsage, "use 1.34 to"},

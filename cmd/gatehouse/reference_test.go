@@ -28,7 +28,9 @@ func TestGeneratedFiles(t *testing.T) {
 	skipIfShort(t, "it runs cases for the picture")
 	t.Parallel()
 	for file, generate := range map[string]func(*testing.T) string{
-		"README.md": commandReference, "../../reports/RULES.md": ruleReference, "../../.github/run.svg": picture,
+		"../../docs/reference/commands.md": commandReference,
+		"../../docs/reference/rules.md":    ruleReference,
+		"../../docs/images/run.svg":        picture,
 	} {
 		want := generatedNotice + generate(t)
 		if *update {
@@ -64,12 +66,9 @@ func commandReference(*testing.T) string {
 		help := strings.TrimSpace(command.Long) + "\n\n" + command.UsageString()
 		fmt.Fprintf(&entries, "\n## %s\n\n```text\n%s```\n", path, help)
 	}
-	return "# Commands and flags\n\n`gatehouse COMMAND --help` prints the same texts.\n\n" +
+	return "# Commands and flags\n\nThis page is generated from the output of `gatehouse COMMAND --help`.\n\n" +
 		"| Command | Purpose |\n|---|---|\n" + index.String() + entries.String()
 }
-
-// ownPage matches the path of a page in this repository, with or without a heading.
-var ownPage = regexp.MustCompile(`^[\w./-]+\.md(#[\w-]+)?$`)
 
 func ruleReference(t *testing.T) string {
 	set, err := format.Builtin()
@@ -78,14 +77,14 @@ func ruleReference(t *testing.T) string {
 	slices.SortFunc(rules, func(a, b reports.Rule) int { return strings.Compare(a.ID, b.ID) })
 	escape := strings.NewReplacer("<", "&lt;", "*", `\*`, "[", `\[`, "_", `\_`).Replace
 	var b strings.Builder
-	b.WriteString("# Rules\n\nEach finding breaks one of these rules. [README.md](README.md) explains the levels, " +
-		"and `gatehouse behaviors ID` prints an entry.\n")
+	b.WriteString("# Rules\n\nThis page is generated from the program: `gatehouse behaviors ID` prints the same entries. " +
+		"Each finding breaks one of these rules. [Read a result](../results.md) explains their levels.\n")
 	for _, rule := range rules {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", rule.ID, escape(rule.Statement))
 		for _, fact := range factsOf(rule) {
 			text := escape(fact.text)
-			if ownPage.MatchString(text) {
-				text = fmt.Sprintf("[%s](../%[1]s)", text)
+			if page, isOurs := strings.CutPrefix(text, reports.Manual); isOurs {
+				text = fmt.Sprintf("[%s](../%[1]s)", page)
 			}
 			fmt.Fprintf(&b, "- **%s:** %s\n", fact.name, text)
 		}

@@ -82,11 +82,11 @@ func TestReport(t *testing.T) {
 		verdict  string
 	}{
 		"conformant": {[]reports.Outcome{reports.Pass, reports.Pass}, 0,
-			"\nconformant: checked 2 of 2 behaviors (profile server)\n"},
+			"\nconformant: checked 2 of 2 behaviors\n"},
 		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1,
-			"\nnot conformant: 1 failure; checked 2 of 2 behaviors (profile server)\n"},
+			"\nnot conformant: 1 failure; checked 2 of 2 behaviors\n"},
 		"error": {[]reports.Outcome{reports.Pass, reports.Error}, 3,
-			"\nerror: 1 error, 1 gap; checked 1 of 2 behaviors (profile server)\n"},
+			"\nerror: 1 error, 1 gap; checked 1 of 2 behaviors\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			whole, shards := shardReports(t, tc.outcomes...)

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// This file draws scenarios from the dimensions of fixtures/GRID.md. testdata/scenario.tmpl has their objects.
+// This file draws scenarios from the dimensions of fixtures/pairs.csv. testdata/scenario.tmpl has their objects.
 
 // scenario has two to four webhooks and policies, and some requests, in a namespace of its own.
 type scenario struct {

@@ -1,4 +1,4 @@
-# What a release consists of, for goreleaser. README.md explains it.
+# What a release consists of, for goreleaser. docs/releasing.md explains it.
 version: 2
 project_name: gatehouse
 dist: out/release
@@ -55,4 +55,4 @@ changelog:
   disable: true
 release:
   github: {owner: gatehouse-dev, name: gatehouse}
-  header: "[Changes](https://github.com/gatehouse-dev/gatehouse/blob/{{.Tag}}/.github/CHANGELOG.md)"
+  header: "[Changes](https://github.com/gatehouse-dev/gatehouse/blob/{{.Tag}}/docs/changelog.md)"

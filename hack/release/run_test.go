@@ -12,7 +12,7 @@ import (
 // fakeRepository is a script that creates a repository with the real script run. Fakes replace the
 // programs that it calls. The fake of try exits with TRY_STATUS.
 const fakeRepository = `
-mkdir -p .github bin hack/ci/action hack/release out/release
+mkdir -p docs bin hack/ci/action hack/release out/release
 cp "$RUN" hack/release/run
 fake() { printf '#!/bin/sh\n%s\n' "$2" >"$1"; chmod +x "$1"; }
 fake hack/go ''
@@ -21,8 +21,8 @@ fake hack/release/try 'echo try "$@" $GITHUB_TOKEN $PACKAGES_TOKEN >>out/calls; 
 fake bin/goreleaser 'case $* in *--snapshot* | *--skip=publish*) echo build ;; *) echo upload ;; esac >>out/calls'
 touch out/calls out/release/a.tar.gz out/release/a.zip
 echo /out >.gitignore
-echo '## v1.2.3' >.github/CHANGELOG.md
-echo '## v1.2.2' >>.github/CHANGELOG.md
+echo '## v1.2.3' >docs/changelog.md
+echo '## v1.2.2' >>docs/changelog.md
 echo '    default: v1.2.3' >hack/ci/action/action.yaml
 git init
 git config user.name test

@@ -9,13 +9,16 @@ import (
 	"testing"
 )
 
+// root is the top of the repository.
+const root = "../.."
+
 // skipped are directories with texts of other programs, generated files and build results.
 var skipped = []string{".git", "bin", "out", "testdata", "mutants"}
 
 // eachFile calls check for each file of the repository with an extension.
 func eachFile(t *testing.T, extension string, check func(path string, data []byte)) {
 	t.Helper()
-	err := filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err

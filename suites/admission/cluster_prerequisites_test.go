@@ -109,7 +109,7 @@ func TestMechanismIgnoresNamespaceSelector(t *testing.T) {
 		"the same for the webhook": {model.MutatingWebhooks, "mutatingwebhook", one, ofWebhooks},
 	}, func(t *testing.T, s server) {
 		cluster := startCluster(t, fakeapi.Options{}, only("/"+s.resource, rewriting(s.fields, `"ignored"`)))
-		cause := fmt.Sprintf("the mechanism %s ignores namespaceSelector", s.mechanism)
+		cause := fmt.Sprintf("the feature %s ignores namespaceSelector", s.mechanism)
 		got := cluster.expect(t, focus, reports.VerdictNotConformant, string(s.mechanism)+" ignores namespaceSelector;")
 		expectList(t, "causes", sets.List(causesIn(got.report)), cause)
 		expectList(t, "failed behaviors", behaviorsWith(got.report, reports.Failed), s.fails)

@@ -12,7 +12,7 @@ import (
 
 func orderRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.order", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.order", Level: reports.LevelWarning, Source: guide,
 		Statement: "A case also passes if the mutating policies and their bindings run in the reverse order.",
 		Effect:    "kube-apiserver runs mutating policies in no fixed order, so the result in a cluster can vary.",
 		Fix: "Put mutations that need an order into one policy, or set a default only if the field is absent. " +

@@ -1,10 +1,3 @@
-// Package policy tests admission policies and the validation rules of custom resources, without a cluster.
-//
-// [Test] runs tables of cases, reports which expression decided each case and which expressions no
-// case covers, and looks for bugs in the manifests. [Specs] does the same in a Ginkgo suite.
-// README.md says how their tables differ from the format in suites/webhook/CASES.md.
-//
-// The API of this package may change.
 package policy
 
 import (

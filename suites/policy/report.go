@@ -20,11 +20,11 @@ import (
 
 // This file turns what a run has found into a result.
 
-const readme = "suites/policy/README.md"
+const guide = reports.Manual + "experimental.md#test-policies"
 
 func coverageRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.coverage", Level: reports.LevelNote, Source: readme,
+		ID: "policy.coverage", Level: reports.LevelNote, Source: guide,
 		Statement: "Each expression is true for one case, and false for another.",
 		Fix:       "Add a case in which the expression has the missing result.",
 	}
@@ -32,7 +32,7 @@ func coverageRule() reports.Rule {
 
 func notAppliedRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.not-applied", Level: reports.LevelNote, Source: readme,
+		ID: "policy.not-applied", Level: reports.LevelNote, Source: guide,
 		Statement: "If a case expects a request to be allowed, at least one policy applies to that request.",
 		Fix:       "Correct the request, so that the policy applies to it. If it must not apply, write expect: skipped.",
 	}
@@ -40,7 +40,7 @@ func notAppliedRule() reports.Rule {
 
 func bindingRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.binding", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.binding", Level: reports.LevelWarning, Source: guide,
 		Statement: "Each binding names a policy among the manifests.",
 		Effect:    "API servers accept the binding, but it has no effect.",
 		Fix:       "Correct spec.policyName, or add the policy.",
@@ -49,7 +49,7 @@ func bindingRule() reports.Rule {
 
 func minimumRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.coverage-min", Level: reports.LevelFailure, Source: readme,
+		ID: "policy.coverage-min", Level: reports.LevelFailure, Source: guide,
 		Statement: "The cases cover as many outcomes of expressions as --coverage-min requires.",
 		Fix:       "Add cases. --all lists the outcomes that are missing.",
 	}

@@ -29,7 +29,7 @@ import (
 
 func violationRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.violation", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.violation", Level: reports.LevelWarning, Source: guide,
 		Statement: "If a request violates a policy whose binding only warns or audits, the case " +
 			"expects that violation.",
 		Effect: "With the action Deny, the request would be denied.",

@@ -56,11 +56,11 @@ func Rules() []reports.Rule {
 		Effect:    "kubectl apply -k rejects it. Flux does not.",
 		Fix:       "Move the file, or give its directory a kustomization and list that directory in resources.",
 	}, {
-		ID: ruleOperators, Level: reports.LevelNote, Source: "suites/preflight/README.md",
+		ID: ruleOperators, Level: reports.LevelNote, Source: reports.Manual + "experimental.md#check-manifests",
 		Statement: "The manifests have no custom resource from which an operator creates more objects. Gatehouse " +
 			"cannot check those objects.",
 	}, {
-		ID: ruleAssumptions, Level: reports.LevelNote, Source: "suites/preflight/README.md",
+		ID: ruleAssumptions, Level: reports.LevelNote, Source: reports.Manual + "experimental.md#check-manifests",
 		Statement: "The check uses the same Kubernetes version and namespaces as the cluster, and applies " +
 			"all of the manifests.",
 	}}

@@ -36,7 +36,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	fmt.Println(report.Summary)
-	// Output: passed: checked 1 of 1 rule (a selection: --focus contract.answers --inputs 5)
+	// Output: passed: checked 1 of 1 rule (not a full run: --focus contract.answers --inputs 5)
 }
 
 // limitReplicas is the webhook of the directory example, in Go.

@@ -23,7 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-// This file tests the laws in REFERENCE.md, mostly with pairs of runs. Packages check and samples
+// This file tests the laws in the comment of package check, mostly with pairs of runs. Packages check and samples
 // test the planned variations.
 
 // stores lacks the conversion, and whether v2 is served.

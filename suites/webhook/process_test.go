@@ -346,7 +346,7 @@ func TestProcessThatDoesNotStartIsNotAFailure(t *testing.T) {
 	for want, o := range map[string]webhook.Options{
 		"before it was ready (exit status 0)":            operator{mode: "exits"}.options(t),
 		"set run.ready.timeout":                          neverReady,
-		"REFERENCE.md#troubleshooting":                   wrongKey,
+		"docs/troubleshooting.md#the-webhook-does-not":   wrongKey,
 		"GET /apis/example.com/v1/settings/default: 404": operator{settings: "other"}.options(t),
 	} {
 		report, err := webhook.Check(t.Context(), o)

@@ -32,11 +32,11 @@ func TestSmallerRunIsASelection(t *testing.T) {
 		{0, nil, nil, "webhook"},
 		{webhook.DefaultInputs, nil, nil, "webhook"},
 		{webhook.DefaultInputs + 1, nil, nil, "webhook"},
-		{3, nil, nil, "webhook (a selection: --inputs 3)"},
-		{webhook.NoInputs, nil, nil, "case (a selection: --inputs 0)"},
-		{webhook.NoInputs, []string{absolute, "more/sea.yaml"}, []string{"."}, "case (a selection: --inputs 0)"},
-		{webhook.NoInputs, []string{"more/sea.yaml"}, nil, "case (a selection: --inputs 0 without blue.yaml)"},
-		{webhook.NoInputs, nil, []string{"more"}, "case (a selection: --inputs 0 without test.yaml)"},
+		{3, nil, nil, "webhook (not a full run: --inputs 3)"},
+		{webhook.NoInputs, nil, nil, "case (not a full run: --inputs 0)"},
+		{webhook.NoInputs, []string{absolute, "more/sea.yaml"}, []string{"."}, "case (not a full run: --inputs 0)"},
+		{webhook.NoInputs, []string{"more/sea.yaml"}, nil, "case (not a full run: --inputs 0 without blue.yaml)"},
+		{webhook.NoInputs, nil, []string{"more"}, "case (not a full run: --inputs 0 without test.yaml)"},
 	} {
 		o.ConfigFile, o.Samples, o.Tests, o.Inputs = "gatehouse.yaml", test.samples, test.tests, test.inputs
 		selection, unit, err := webhook.SelectionOf(o)

@@ -59,7 +59,7 @@ func TestHarmlessFilesAreOneNote(t *testing.T) {
 	p.inputs, p.only = 3, "answers$|samples.admitted"
 	report := p.check(t)
 	want := map[string]int{
-		"^passed": 1, "^NOTE input.unused 12 inputs reached no webhook": 1, `^ConfigMap v1 +3 `: 1,
+		"^passed": 1, "^NOTE input.unused no webhook received 12 of your files and objects": 1, `^ConfigMap v1 +3 `: 1,
 		"^NOTE contract.samples.admitted v1 ConfigMap sky: .*no kustomization lists: not red$": 1,
 	}
 	wantMatches(t, text(report), want)
@@ -75,7 +75,7 @@ func TestChartAmongTheSamplesIsANote(t *testing.T) {
 		"s/a.yaml": blue, "s/chart/Chart.yaml": "{apiVersion: v2, name: a, version: 1.0.0}",
 		"s/chart/templates/a.yaml": "apiVersion: v1\nkind: ConfigMap\n{{ end }}",
 	}}
-	wantMatches(t, text(p.check(t)), map[string]int{"^passed": 1, "1 input reached no webhook: .*s/chart$": 1})
+	wantMatches(t, text(p.check(t)), map[string]int{"^passed": 1, "received 1 of your files and objects: .*s/chart$": 1})
 }
 
 func TestWhatStaysRedAmongTheSamples(t *testing.T) {

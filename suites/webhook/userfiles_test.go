@@ -302,5 +302,5 @@ func TestConfigurationEndsInYML(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.ConfigFile, o.Inputs = dir, webhook.NoInputs
-	wantMatches(t, text(check(t, o)), map[string]int{`^passed: checked 1 of 1 case \(a selection: --inputs 0\)$`: 1})
+	wantMatches(t, text(check(t, o)), map[string]int{`^passed: checked 1 of 1 case \(not a full run: --inputs 0\)$`: 1})
 }

@@ -1,4 +1,4 @@
-# .github/workflows/conformance.yaml: runs the conformance suite on your API server. README.md says what to replace.
+# .github/workflows/conformance.yaml: runs the conformance suite on your API server. Change the lines marked REPLACE.
 name: conformance
 on:
   pull_request:

@@ -1,5 +1,5 @@
 # .gitlab-ci.yml: runs three shards, each on its own instance of your API server, and merges their reports. The test report
-# has links to the files of failed cases. README.md says what to replace.
+# has links to the files of failed cases. Change the lines marked REPLACE.
 stages: [conformance, report]
 
 default:

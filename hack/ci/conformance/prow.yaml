@@ -1,4 +1,4 @@
-# A periodic Prow job that runs the conformance suite on your API server. README.md says what to replace.
+# A periodic Prow job that runs the conformance suite on your API server. Change the lines marked REPLACE.
 # TestGrid shows the junit.xml in its artifacts: one row for each case with the metric duration-seconds, and the row "run"
 # with the metrics of the run: case-p50-seconds, case-p90-seconds and case-p99-seconds.
 periodics:

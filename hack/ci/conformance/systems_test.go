@@ -186,7 +186,7 @@ func TestProw(t *testing.T) {
 // TestRelease checks that all samples and their pages name the newest release in the changelog. An
 // older one could reject the baselines and the tables that the pages describe.
 func TestRelease(t *testing.T) {
-	newest := regexp.MustCompile(`(?m)^## v.*`).Find(read(t, "../../../.github/CHANGELOG.md"))
+	newest := regexp.MustCompile(`(?m)^## v.*`).Find(read(t, "../../../docs/changelog.md"))
 	if string(newest) != "## "+release {
 		t.Errorf("the newest release in the changelog is %q, but the samples use %s", newest, release)
 	}

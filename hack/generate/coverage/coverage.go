@@ -11,7 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/hack/internal/apireference"
 )
 
-// coverage is the content of COVERAGE.md.
+// coverage is the content of coverage.md.
 type coverage struct {
 	Documents documents
 	// Differences and Reasons hold the documented statements that no case requires. Differences
@@ -21,7 +21,7 @@ type coverage struct {
 	// Reference lists the types and fields of the API reference, sorted by name.
 	Reference []string
 	// Rows maps each place in the documentation (Type, Type.field or page#anchor) to its row in
-	// COVERAGE.md.
+	// coverage.md.
 	Rows map[string]*row
 
 	BehaviorCount, OmissionCount int
@@ -31,7 +31,7 @@ type coverage struct {
 	problems []string
 }
 
-// row is a row of COVERAGE.md. It lists the behaviors that cite one API type, API field or section
+// row is a row of coverage.md. It lists the behaviors that cite one API type, API field or section
 // of the documentation.
 type row struct {
 	Behaviors []string
@@ -108,7 +108,7 @@ func (c *coverage) addBehavior(b model.Behavior) {
 }
 
 // placeOf converts an entry of a behavior's sources to a key of Rows. It returns "" if the source
-// is outside the documentation that COVERAGE.md covers.
+// is outside the documentation that coverage.md covers.
 func (c *coverage) placeOf(source string) string {
 	for _, p := range c.Documents.Pages {
 		if fragment, ok := strings.CutPrefix(source, p.URL); ok {

@@ -13,7 +13,7 @@ var documentsFile string
 // documents is the content of documents.yaml.
 type documents struct {
 	Pages []page `json:"pages"`
-	// SharedFields are the types and fields of k8s.io/apimachinery that get a row in COVERAGE.md,
+	// SharedFields are the types and fields of k8s.io/apimachinery that get a row in coverage.md,
 	// such as LabelSelector.
 	SharedFields []string `json:"sharedFields"`
 }

@@ -1,4 +1,4 @@
-# The documentation that fixtures/COVERAGE.md covers. documents.go explains the fields.
+# The documentation that docs/reference/coverage.md covers. documents.go explains the fields.
 # Headings without text of their own are not listed.
 pages:
 - name: webhooks

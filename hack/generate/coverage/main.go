@@ -1,4 +1,4 @@
-// Command coverage writes fixtures/COVERAGE.md, which maps the Kubernetes documentation to the
+// Command coverage writes docs/reference/coverage.md, which maps the Kubernetes documentation to the
 // tables that cover it. It reads the sources of the behaviors, and documents.yaml.
 //
 // Usage: coverage FILE

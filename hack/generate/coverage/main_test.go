@@ -22,12 +22,12 @@ func TestDocumentationIsCovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile("../../../fixtures/COVERAGE.md")
+	got, err := os.ReadFile("../../../docs/reference/coverage.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("fixtures/COVERAGE.md is out of date: run hack/go generate ./fixtures")
+		t.Error("docs/reference/coverage.md is out of date: run hack/go generate ./fixtures")
 	}
 }
 

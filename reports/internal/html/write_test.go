@@ -74,7 +74,7 @@ func TestWrite(t *testing.T) {
 		},
 		"a selection that has passed": {
 			[]reports.Report{reports.New(samples.Selected(reports.Selection{Labels: "!slow"}, samples.Passing()...))},
-			[]string{"Nothing failed in this selection. A whole run may find more."},
+			[]string{"Nothing failed, but a full run may find more."},
 			[]string{"nothing is left to check"},
 		},
 		"what a server sent is shown, never run": {

@@ -69,7 +69,7 @@ func KnownFaults(r reports.Report) string {
 }
 
 // MechanismsHeading says why the lines of the mechanisms do not add up to the total.
-const MechanismsHeading = "Behaviors by mechanism (a behavior can need several, or none):"
+const MechanismsHeading = "Behaviors by feature (a behavior can involve several, or none):"
 
 // MechanismLine summarizes the results for one part of admission, such as validating-webhooks: how
 // many of its behaviors passed and failed.

@@ -89,7 +89,10 @@ func (e *Entry) setCase(c reports.Case, behaviors map[string]model.Behavior) {
 	for _, id := range c.Behaviors {
 		text := id
 		if b, isListed := behaviors[id]; isListed {
-			remark := string(b.Kind)
+			remark := "documented"
+			if b.Kind != model.Documented {
+				remark = "undocumented"
+			}
 			if c.LeftUntested(id) {
 				remark += ", not tested"
 			}
@@ -165,13 +168,10 @@ func (e Entry) Heading() string {
 	return Line(e.Rule + " " + e.Item.Name)
 }
 
-// Home is the URL of the project.
-const Home = "https://github.com/gatehouse-dev/gatehouse"
-
-// RuleURL returns the URL of a rule's entry in RULES.md. GitHub omits the dots of a heading from
+// RuleURL returns the URL of a rule's entry in the manual. GitHub omits the dots of a heading from
 // its anchor.
 func RuleURL(id string) string {
-	return Home + "/blob/main/reports/RULES.md#" + url.QueryEscape(strings.ReplaceAll(id, ".", ""))
+	return reports.Manual + "reference/rules.md#" + url.QueryEscape(strings.ReplaceAll(id, ".", ""))
 }
 
 // Place returns the position of the finding as file:line. If that file was generated, the

@@ -34,7 +34,7 @@ func Meaning(r reports.Report) string {
 		return "Admission on this API server differs from what is documented."
 	case reports.VerdictPassed:
 		if r.Selection.Partial() {
-			return "Nothing failed in this selection" + except + ". A whole run may find more."
+			return "Nothing failed" + except + ", but a full run may find more."
 		}
 		return "Nothing failed, and nothing is left to check" + except + "."
 	case reports.VerdictPartial:

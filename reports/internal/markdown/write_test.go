@@ -37,7 +37,7 @@ func TestWrite(t *testing.T) {
 	several := write(t, reports.New(samples.Run(samples.Passing()...)),
 		reports.New(samples.Run(append(samples.Passing(), fenced)...)))
 	for _, want := range []string{
-		"✅ **Admission of envtest v1.37.4 (1)**: conformant: checked 6 of 6 behaviors (profile server)\n",
+		"✅ **Admission of envtest v1.37.4 (1)**: conformant: checked 6 of 6 behaviors\n",
 		"❌ **Admission of envtest v1.37.4 (2)**: not conformant:",
 		"  got @everyone | <b>\n",
 		"  a: 1\n- '''\n-   b: 2\n+   b: 3\n```\n",

@@ -78,7 +78,7 @@ func TestWrite(t *testing.T) {
 				if *rule.ID != *r.RuleID || *rule.Help.Text == "" {
 					t.Errorf("the rule of %s is %s with the help %q", *r.RuleID, *rule.ID, *rule.Help.Text)
 				}
-				want := "reports/RULES.md#" + strings.ReplaceAll(*rule.ID, ".", "")
+				want := "docs/reference/rules.md#" + strings.ReplaceAll(*rule.ID, ".", "")
 				if !strings.HasSuffix(*rule.HelpURI, want) {
 					t.Errorf("the rule %s links to %s, want %s", *rule.ID, *rule.HelpURI, want)
 				}

@@ -140,7 +140,7 @@ func TestTextManyFailures(t *testing.T) {
 	if got := strings.Count(out, "FAIL "); got != 500 {
 		t.Errorf("%d cases named, want 500", got)
 	}
-	if !strings.HasSuffix(out, "\nnot conformant: 500 failures, 1 gap; checked 1 of 6 behaviors (profile server)\n") {
+	if !strings.HasSuffix(out, "\nnot conformant: 500 failures, 1 gap; checked 1 of 6 behaviors\n") {
 		t.Error("the verdict is not the last line")
 	}
 }

@@ -62,9 +62,9 @@ func failIfMechanismIsMissing(result *reports.Case, c *format.LoadedCase, probes
 		if !probe.IsMissing() || (probe.Effect != reports.EffectNotStored && !c.NeedsEffect) {
 			continue
 		}
-		cause, fix := fmt.Sprintf("the mechanism %s has no effect", m), "implement or enable it"
+		cause, fix := fmt.Sprintf("the feature %s has no effect", m), "implement or enable it"
 		if probe.Effect == reports.EffectEverywhere {
-			cause = fmt.Sprintf("the mechanism %s ignores namespaceSelector", m)
+			cause = fmt.Sprintf("the feature %s ignores namespaceSelector", m)
 			fix = "implement namespaceSelector, which keeps the cases apart"
 			refuted = append(refuted, selectorBehavior(m))
 		} else {

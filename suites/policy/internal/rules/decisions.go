@@ -120,7 +120,7 @@ func effectOf(step decision.Step, failed Place) string {
 // ErrorRule returns the rule of the findings of Errors.
 func ErrorRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.error", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.error", Level: reports.LevelWarning, Source: guide,
 		Statement: "No expression ends in an error for the request of a case, and each patch applies.",
 		Fix: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
 			"oldObject is null for CREATE, and object is null for DELETE.",

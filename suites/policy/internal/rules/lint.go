@@ -25,7 +25,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-const readme = "suites/policy/README.md"
+const guide = reports.Manual + "experimental.md#test-policies"
 
 // Finding is a bug in a manifest.
 type Finding struct {
@@ -43,7 +43,7 @@ type Finding struct {
 // TypesRule returns the rule that the expressions of a policy must pass a type check.
 func TypesRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.types", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.types", Level: reports.LevelWarning, Source: guide,
 		Statement: "The expressions fit the schemas of the kinds that the policy matches.",
 		Fix:       "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
 	}
@@ -52,7 +52,7 @@ func TypesRule() reports.Rule {
 // ResourcesRule returns the rule that the resources named in a policy or a binding must exist.
 func ResourcesRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.resources", Level: reports.LevelWarning, Source: guide,
 		Statement: "The resources that a policy or a binding names in its resource rules exist.",
 		Fix:       "Use the group, the version and the plural name that kubectl api-resources shows.",
 	}
@@ -62,7 +62,7 @@ func ResourcesRule() reports.Rule {
 // CRD must not have an invalid caBundle.
 func ServedRule() reports.Rule {
 	return reports.Rule{
-		ID: "policy.served", Level: reports.LevelWarning, Source: readme,
+		ID: "policy.served", Level: reports.LevelWarning, Source: guide,
 		Statement: "API servers serve a policy, a binding or a CRD as it is written.",
 		Fix:       "Use version v1 for a policy or a binding. In a CRD, omit caBundle if another program writes it.",
 	}

@@ -196,7 +196,7 @@ func TestOutcomes(t *testing.T) {
 		"none is checked":         {skipped, other, "gap rule r w (validating): w (validating): no time"},
 		"a part is never checked": {check.Join(passed, skipped), other, "gap rule r w (validating): w (validating): no time"},
 		"some are checked": {
-			passed, skipped, "checked; 2 of 3 inputs were not checked for w (validating); the first one: no time",
+			passed, skipped, "checked; 2 of 3 objects were not checked for w (validating); the first one: no time",
 		},
 		"only the sample is not checked": {skipped, passed, "gap rule r v1 Disk a: v1 Disk a: no time"},
 		"another one is checked":         {passed, skipped.For("second"), "gap rule r second: second: no time"},

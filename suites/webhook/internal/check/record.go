@@ -16,7 +16,7 @@ import (
 // CallsRule returns the rule for the wrong responses that no check reports.
 func CallsRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
+		ID: "webhook.calls", Level: reports.LevelNote, Source: reports.Manual + "webhook.md",
 		Statement: "Each call of a webhook gets a valid response, even for an invalid request. The finding is a " +
 			"warning if Gatehouse knows no harmless reason for a failed call, and no selected rule reports it.",
 		Fix: "Look for the reason in the webhook's output. To deny an invalid object, answer with a message.",

@@ -60,7 +60,7 @@ func (t tally) with(p part) tally {
 // note returns a note that says how many inputs were not checked, and why. suffix, such as " for
 // NAME", follows the count in the message.
 func (t tally) note(item reports.Item, key, suffix string) reports.Finding {
-	count := fmt.Sprintf("%d of %d inputs were not checked", t.notChecked, t.notChecked+t.checked)
+	count := fmt.Sprintf("%d of %d objects were not checked", t.notChecked, t.notChecked+t.checked)
 	if t.notChecked > 1 { // the others may have other reasons
 		suffix += "; the first one"
 	}
@@ -232,7 +232,7 @@ func (s Summary) stateFor(tested string) reports.TestState {
 // InputsRule returns the rule of the notes that List adds.
 func InputsRule() reports.Rule {
 	return reports.Rule{
-		ID: "rule.inputs", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md",
+		ID: "rule.inputs", Level: reports.LevelNote, Source: reports.Manual + "webhook.md",
 		Statement: "A rule is checked for each sample and each generated request to which it applies.",
 		Fix:       "Remove the cause that the note names.",
 	}

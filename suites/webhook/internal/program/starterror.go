@@ -51,7 +51,7 @@ func (e *StartError) Error() string {
 		lines = append(lines, "it does not run exactly as in its pod:", indent(strings.Join(e.Differences, "\n")))
 	}
 	if e.Cause == "" && e.Forbidden == "" {
-		lines = append(lines, "for common causes, see the table in suites/webhook/REFERENCE.md#troubleshooting")
+		lines = append(lines, "for common causes, see "+reports.Manual+"troubleshooting.md#the-webhook-does-not-start")
 	}
 	return strings.Join(lines, "\n")
 }

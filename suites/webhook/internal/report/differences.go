@@ -65,7 +65,7 @@ func (b *builder) noteRequestDifferences(result *reports.Result) {
 	if unserved := b.UnservedSetup; len(unserved) > 0 {
 		result.Add(podRule(), reports.Finding{
 			Key: "setup",
-			Message: "Gatehouse checked the properties without these setup objects of your cases, because the " +
+			Message: "Gatehouse sent the variations without these setup objects of your cases, because the " +
 				"API server does not serve their kinds: " + reports.Some(unserved, maxNames),
 			Fix: "Add their CRDs to the manifests, or, if the program creates a CRD for another object, put " +
 				"that object first.",

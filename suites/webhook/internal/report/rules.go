@@ -15,7 +15,7 @@ func Rules() []reports.Rule {
 
 func podRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/RUNNING.md",
+		ID: "webhook.pod", Level: reports.LevelNote, Source: reports.Manual + "reference/programs.md",
 		Statement: "The webhook runs as it does in its pod, and gets the requests that it gets in a cluster.",
 		Effect:    "The run does not test code that depends on the difference.",
 	}
@@ -23,7 +23,7 @@ func podRule() reports.Rule {
 
 func remoteRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.side-effects", Level: reports.LevelNote, Source: "suites/webhook/README.md#from-a-url",
+		ID: "webhook.side-effects", Level: reports.LevelNote, Source: reports.Manual + "webhook.md#check-a-running-webhook",
 		Statement: "A webhook at a URL that declares side effects gets only dry runs, except for the steps of your cases.",
 		Effect: "The run does not test what the webhook does for other real requests. The side effects of your " +
 			"cases stay, because their cleanup is a dry run too.",
@@ -33,7 +33,7 @@ func remoteRule() reports.Rule {
 func storedRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.stored", Level: reports.LevelNote,
-		Source:    "suites/webhook/RUNNING.md#programs-that-change-their-webhooks",
+		Source:    reports.Manual + "reference/programs.md#self-registration",
 		Statement: "The manifests show the configuration that a cluster uses.",
 		Effect:    "A program can change its own configuration. Once it runs, the check uses what it has stored.",
 	}
@@ -41,7 +41,7 @@ func storedRule() reports.Rule {
 
 func raceRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/REFERENCE.md#variations",
+		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: reports.Manual + "webhook.md",
 		Statement: "Gatehouse can reproduce each finding.",
 		Effect: "A wrong response that does not occur again is a gap, unless the webhook's process has changed " +
 			"the object in the meantime. This note shows the request.",
@@ -50,7 +50,7 @@ func raceRule() reports.Rule {
 
 func cacheRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.slow-cache", Level: reports.LevelNote, Source: "suites/webhook/RUNNING.md#waits",
+		ID: "webhook.slow-cache", Level: reports.LevelNote, Source: reports.Manual + "reference/programs.md#caches",
 		Statement: "A case gets the same answer right after a write as it does later.",
 		Effect:    "A request that follows a change at once can be denied, and succeed when it is sent again.",
 		Fix: "Nothing, if the webhook reads a cache: cacheWait: 1s in gatehouse.yaml then spares the repetitions. " +
@@ -60,7 +60,7 @@ func cacheRule() reports.Rule {
 
 func orderRule() reports.Rule {
 	return reports.Rule{
-		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: "suites/webhook/CASES.md#samples",
+		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: reports.Manual + "reference/tables.md#samples",
 		Statement: "Each sample comes after the samples that it needs.",
 		Effect:    "The first kubectl apply of the samples fails.",
 		Fix: "Put the sample after the samples that it refers to. The files of a directory are read in the " +
@@ -70,7 +70,7 @@ func orderRule() reports.Rule {
 
 func stackTracesRule() reports.Rule {
 	return reports.Rule{
-		ID: check.TracesRule, Level: reports.LevelWarning, Source: "suites/webhook/REFERENCE.md#what-counts-as-a-crash",
+		ID: check.TracesRule, Level: reports.LevelWarning, Source: reports.Manual + "webhook.md#the-rules",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
 		Fix: "Look for the reason in the stack trace. During the check, some objects are stored without admission, " +

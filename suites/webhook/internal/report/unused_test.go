@@ -65,14 +65,14 @@ func TestUnusedFiles(t *testing.T) {
 			"s/kustomization.yaml": onlyA, "s/ops.yaml": "[{op: add, path: /a}]",
 			"s/README.md": "Try:\n\n    apiVersion: v1\n    kind: Pod\n\nand more", "s/VERSION": "1.0 final",
 			"s/values.yaml": "a: b",
-		}, counts{"^passed": 1, "4 inputs reached no webhook: s/README.md, s/VERSION, s/ops.yaml, s/values.yaml$": 1}},
+		}, counts{"^passed": 1, "received 4 of your files and objects: s/README.md, s/VERSION, s/ops.yaml, s/values.yaml$": 1}},
 		"a case uses the unlisted sample": {files{
 			"s/kustomization.yaml": onlyA, "s/b.yaml": configMap("b"), "t/test.yaml": "cases: [{create: ../s/b.yaml}]",
 		}, counts{"^passed": 1, "input.unused": 0}},
 		"a case uses one object of a file": {files{
 			"t/red.yaml": configMap("fire") + configMap("other"), "t/testdata/a.yaml": configMap("a"),
 			"t/test.yaml": "cases: [{create: red.yaml#fire}]",
-		}, counts{"^passed": 1, `1 input reached no webhook: t/red.yaml \(ConfigMap other\)$`: 1}},
+		}, counts{"^passed": 1, `received 1 of your files and objects: t/red.yaml \(ConfigMap other\)$`: 1}},
 		"manifests of a table that are not installed": {files{
 			"t/test.yaml": "{manifests: [../b.yaml, ../policy.yaml], cases: [{create: ../red.yaml}]}",
 			"m/b.yaml":    configMap("b"), "b.yaml": configMap("b, labels: {a: b}"),
@@ -92,7 +92,7 @@ func TestUnusedFiles(t *testing.T) {
 		"objects among the tests with a typo, and with the name of a manifest": {files{
 			"m/b.yaml": configMap("sky, labels: {a: b}"), "t/a.yaml": configMap("sky"),
 			"t/b.yaml": "{apiVersion: v1, kind: Configmap, metadata: {name: b}}",
-		}, counts{"^passed": 1, "2 inputs reached no webhook": 1}},
+		}, counts{"^passed": 1, "received 2 of your files and objects": 1}},
 		"two overlays differ in a webhook": {files{
 			"m/a.yaml": configMap("b"), "m/a/kustomization.yaml": onlyA, "m/a/a.yaml": usual,
 			"m/b/kustomization.yaml": onlyA, "m/b/a.yaml": webhookFor("Validating", "secrets"),
