@@ -229,7 +229,8 @@ func (s *Server) start(ctx context.Context) error {
 
 // Restart stops the server and starts it again. The address, the objects and the credentials stay
 // the same. All connections are closed. Clients can continue a watch from the resource version that
-// they last saw.
+// they last saw. That includes custom resources, which they would have to list again after a
+// kube-apiserver restarts.
 func (s *Server) Restart(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -109,7 +109,7 @@ type Admission struct {
 
 	// ReverseMutatingPolicies runs the mutating policies and their bindings in descending instead
 	// of ascending order of their names. A kube-apiserver has no fixed order, so a test should pass
-	// with both orders.
+	// with both orders. The order of params does not change.
 	ReverseMutatingPolicies bool
 
 	// TraceExpressions records the values of all parts of policy expressions in Server.Decisions.

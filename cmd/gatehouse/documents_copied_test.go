@@ -42,13 +42,12 @@ type walkStep struct {
 const serverPort = "8443"
 
 const (
-	webhookGuide    = "suites/webhook/README.md"
-	casesPage       = "suites/webhook/CASES.md"
-	runningPage     = "suites/webhook/RUNNING.md"
-	kubebuilderPage = "suites/webhook/KUBEBUILDER.md"
-	chartsPage      = "suites/webhook/CHARTS.md"
-	policyPage      = "suites/policy/README.md"
-	preflightPage   = "suites/preflight/README.md"
+	webhookGuide    = "docs/webhook.md"
+	tablesPage      = "docs/reference/tables.md"
+	programsPage    = "docs/reference/programs.md"
+	kubebuilderPage = "docs/kubebuilder.md"
+	chartsPage      = "docs/charts.md"
+	policyPage      = "docs/experimental.md"
 )
 
 func walks() []pageWalk {
@@ -86,18 +85,22 @@ func walks() []pageWalk {
 			{block: "--ca tls.crt", status: 1, want: "FAIL contract.answers"}, // the bug of the example
 		}},
 		tableWalk("mutation", webhookGuide, "injection: enabled", 1),
-		tableWalk("requests", casesPage, "name: label-removed", 5),
-		tableWalk("expectations", casesPage, "name: negative-size", 4),
-		tableWalk("steps", casesPage, "name: default-account", 3),
-		{"steps for a policy", casesPage, nil, []walkStep{
+		tableWalk("requests", tablesPage, "name: label-removed", 5),
+		tableWalk("expectations", tablesPage, "name: negative-size", 4),
+		tableWalk("steps", tablesPage, "name: default-account", 3),
+		{"steps for a policy", tablesPage, nil, []walkStep{
 			{command: `cp "$SUITES"/policy/examples/service-account-use/policy.yaml .`},
 			{block: "name: default-account", file: "test.yaml"},
 			{command: "gatehouse policy test .", want: "passed: checked 3 of 3 cases"},
 		}},
-		{"gatehouse.yaml", runningPage, python, []walkStep{
+		{"gatehouse.yaml", programsPage, python, []walkStep{
 			copyOperator, {block: "samples: [config/samples]", file: "gatehouse.yaml"},
 			{command: "mkdir -p test/admission/allowed && cp config/samples/* test/admission/allowed"},
 			{command: "gatehouse webhook --inputs 0 --focus allowed/", want: "passed: checked 1 of 1 case"},
+		}},
+		{"troubleshooting", "docs/troubleshooting.md", python, []walkStep{
+			copyExample, {block: "ready: {timeout", file: "gatehouse.yaml"},
+			{command: `cp "$SUITES"/webhook/example/test.yaml . && ` + runCases, want: "passed: checked 3 of 3 cases"},
 		}},
 		{"kubebuilder", kubebuilderPage, python, []walkStep{
 			copyOperator, {block: "webhook init --manifests"},
@@ -124,7 +127,7 @@ func walks() []pageWalk {
 					"--manifests manifests.yaml --baseline baseline.yaml -- python3 webhook.py",
 				status: 1, want: "test/exception",
 			}),
-		{"baseline", "reports/README.md", python, []walkStep{
+		{"baseline", "docs/results.md", python, []walkStep{
 			copyExample, {block: "origin: [gatehouse webhook", file: "baseline.yaml"},
 			{command: `cp "$SUITES"/webhook/example/test.yaml .`},
 			{
@@ -170,7 +173,7 @@ func blocksToCopy(t *testing.T, page string) []block {
 // TestEachBlockIsCopied checks that the walks leave out no block of their pages.
 func TestEachBlockIsCopied(t *testing.T) {
 	t.Parallel()
-	copied := map[string][]block{preflightPage: nil, "suites/webhook/REFERENCE.md": nil}
+	copied := map[string][]block{}
 	for _, w := range walks() {
 		for _, step := range w.steps {
 			if step.block != "" {

@@ -1,5 +1,5 @@
 // Package api_test records the Go API of the stable packages in api.txt. After a change that you
-// intend, run hack/go test ./hack/api -update, and describe incompatible changes in the changelog.
+// intend, run hack/go test ./hack/api -update, and describe incompatible changes in docs/upgrading.md.
 package api_test
 
 import (

@@ -2,28 +2,31 @@ package release
 
 import (
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 )
 
 var notPublished = regexp.MustCompile(
-	`(is )?(not )?((published|released) yet|yet (published|released))|until it is (published|released)`)
+	`(?i)(is )?(not )?((published|released) yet|yet (published|released))|until it is (published|released)`)
 
-// TestReleaseChecklist checks that the checklist has each line that says that nothing is published.
+// TestReleaseChecklist checks that the checklist links to each page that says that nothing is published.
 func TestReleaseChecklist(t *testing.T) {
-	list := exec.CommandContext(t.Context(), "git", "ls-files", "../../*.md", ":!README.md")
-	paths, err := list.Output()
+	paths, err := exec.CommandContext(t.Context(), "git", "ls-files", "../../*.md").Output()
 	if err != nil {
 		t.Fatalf("git ls-files: %v", err)
 	}
-	checklist := readFile(t, "README.md")
+	const docs = "../../docs"
+	checklist := readFile(t, docs+"/releasing.md")
 	for path := range strings.FieldsSeq(string(paths)) {
-		unwrapped := strings.Join(strings.Fields(readFile(t, path)), " ")
-		for _, phrase := range notPublished.FindAllString(unwrapped, -1) {
-			if !strings.Contains(checklist, "("+path+") | `"+phrase+"`") {
-				t.Errorf("%s says %q: add it to the table in hack/release/README.md", path, phrase)
-			}
+		link, err := filepath.Rel(docs, path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		phrase := notPublished.FindString(strings.Join(strings.Fields(readFile(t, path)), " "))
+		if phrase != "" && !strings.Contains(checklist, "("+filepath.ToSlash(link)+")") {
+			t.Errorf("%s says %q: add it to the steps before the first release in docs/releasing.md", path, phrase)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"testing/fstest"
 )
 
-// TestModule uses Gatehouse in a new module inside a project, with the commands of the guide for
-// kubebuilder, and with the commands and the code in the guide of fakeapi.
+// TestModule uses Gatehouse in a new module inside a project, with the commands and the code in
+// the guide of fakeapi.
 func TestModule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: it builds a module of its own")
@@ -32,12 +32,9 @@ func TestModule(t *testing.T) {
 		os.CopyFS(filepath.Join(dir, "policies"), os.DirFS("../../suites/policy/examples/first-test"))); err != nil {
 		t.Fatal(err)
 	}
-	guide, err := os.ReadFile("../../fakeapi/README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	guide := readFile(t, "../../docs/fakeapi.md")
 	var blocks []any
-	for _, match := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(guide, -1) {
+	for _, match := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(guide, -1) {
 		blocks = append(blocks, match[1])
 	}
 	code := fmt.Appendf(nil, readFile(t, "testdata/guide_test.go.tmpl"), blocks...) // one block more does not compile
@@ -45,10 +42,7 @@ func TestModule(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := []string{"set -e"}
-	pages := readFile(t, "../../suites/webhook/KUBEBUILDER.md") + string(guide)
-	for _, match := range regexp.MustCompile(`(?m)^(?:\$ )?(go mod .*|PROJECT=.*)$`).FindAllStringSubmatch(pages, -1) {
-		script = append(script, match[1])
-	}
+	script = append(script, regexp.MustCompile(`(?m)^(go mod|PROJECT=).*`).FindAllString(guide, -1)...)
 	script = append(script, `"$CHECKOUT/hack/go" test ./...`) // it has the settings of this test's build
 	command := exec.CommandContext(t.Context(), "sh", "-xc", strings.Join(script, "\n"))
 	command.Dir, command.Env = dir, append(os.Environ(), "CHECKOUT="+root)

@@ -16,6 +16,9 @@ import (
 // one execution of one case. Once a run has seen a wrong response, the case cannot pass: it ends as
 // a failure, an error, a warning or a gap. Only an optional behavior, or a known fault of fakeapi,
 // ends as a note.
+//
+// A new exception, by which a wrong response is not a failure, needs evidence from the run itself,
+// and a test in which the most similar real bug still fails.
 
 const (
 	// passesAfterFailure is how many times a case must pass after a wrong response to count as

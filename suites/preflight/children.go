@@ -27,7 +27,9 @@ type controllers struct {
 }
 
 // admitHookPods sends the pods of a Job that is a Helm hook. They finish before Helm continues, so
-// their quota usage is released afterwards. command is install or upgrade.
+// their quota usage is released afterwards. command is install or upgrade. A post- hook must fit
+// beside the workloads. A pre- hook must fit only beside the usage that no known object explains,
+// which excludes the old pods of an upgrade.
 func (c controllers) admitHookPods(ctx context.Context, s *submission, command string) error {
 	defer s.stored.releaseChildren()
 	events := hookEvents(s.Object)

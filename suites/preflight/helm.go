@@ -64,7 +64,7 @@ func newRelease(manifests, old []manifest.Object, snapshot snapshotInfo) release
 }
 
 // phaseOf returns the phase in which Helm creates an object. Objects that do not come from Helm are
-// in the main phase.
+// in the main phase. A hook that is both pre- and post- is checked only for its first run.
 func (r release) phaseOf(o manifest.Object) phase {
 	if source.IsInCRDs(o) {
 		return phaseFirst
@@ -142,7 +142,7 @@ func (r release) check(s *submission, initial initialState, inventory *inventory
 
 // checkCRD adds a failure for a custom resource if Helm looks up its kind before the CRD exists.
 // Helm looks up the kinds of all ordinary objects before it creates any of them, and the kind of a
-// hook when it runs the hook.
+// hook when it runs the hook. checkCRD does not check whether the CRD is established by then.
 func (r release) checkCRD(s *submission, definedKinds sets.Set[schema.GroupKind]) {
 	kind := s.ID().GroupKind
 	if !isFromHelm(s.Object) || definedKinds.Has(kind) || manifest.IsBuiltIn(kind.Group) {

@@ -22,7 +22,7 @@ import (
 
 // This file does the work of the quota controller: it adds up the resources that objects use, and
 // writes the sum to the status of each ResourceQuota. The API server checks requests against that
-// status.
+// status. Objects count in the order in which they are applied, so the last ones exceed a quota.
 
 // charge is the quota usage of count identical objects, such as the pods of a Deployment.
 type charge struct {

@@ -37,6 +37,7 @@ func (b *Builtin) apiServiceTasks(ctx context.Context, namespace string) []task 
 
 // registerVersions keeps an APIService for each version that the CRDs of a group serve, as
 // k8s.io/kube-aggregator/pkg/controllers/autoregister does. Discovery lists only those versions.
+// Unlike in a cluster, built-in versions have no APIService.
 func (b *Builtin) registerVersions(ctx context.Context, t task) error {
 	if _, isServed := b.registry.ForKind(apiServiceKind); !isServed {
 		return nil

@@ -58,7 +58,8 @@ func hasItsNames(d *crd) bool {
 	return equality.Semantic.DeepEqual(d.Spec.Names, d.Status.AcceptedNames)
 }
 
-// syncCRD sets the accepted names and the conditions of a CRD, in one write.
+// syncCRD sets the accepted names and the conditions of a CRD, in one write. A kube-apiserver needs
+// two or three. syncCRD never sets NonStructuralSchema, which only CRDs from before v1.22 can need.
 func (b *Builtin) syncCRD(ctx context.Context, t task) error {
 	stored, err := b.registry.CRD(t.name)
 	if err != nil {
@@ -69,7 +70,8 @@ func (b *Builtin) syncCRD(ctx context.Context, t task) error {
 	establish(d)
 	checkApproval(d)
 	// Write the status directly to the store if no webhook, policy or log can see the write. The
-	// API handler would double the time that it takes to create a large CRD.
+	// API handler would double the time that it takes to create a large CRD. The admission
+	// metrics do not count a direct write.
 	isReplaced := !equality.Semantic.DeepEqual(stored.Status, d.Status) && !b.isObserved(apiextensions.GroupName) &&
 		b.registry.ReplaceCRDStatus(ctx, stored, d.Status)
 	if !isReplaced {

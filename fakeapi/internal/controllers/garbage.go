@@ -33,6 +33,10 @@ const (
 // StartGarbageCollector starts the controller that deletes objects when their owners are gone. admin
 // configures a client for the administrator of the server. kindsChanged receives a value after the
 // served kinds have changed. stop returns when all goroutines have ended.
+//
+// fakeapi.Access.Authorizer sees the collector's requests. The collector never stops the informer
+// of a deleted CRD, so each CRD name keeps about ten goroutines until stop is called:
+// https://github.com/kubernetes/kubernetes/issues/79610
 func StartGarbageCollector(
 	admin *rest.Config, kindsChanged <-chan struct{}, logger logr.Logger,
 ) (stop func(), _ error) {

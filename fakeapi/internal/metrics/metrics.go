@@ -1,5 +1,8 @@
 // Package metrics has the admission metrics of one server, with the names, labels and buckets of a
 // kube-apiserver. Kubernetes' own metrics are global, so the servers of a process would share them.
+//
+// The help texts differ, apiserver_id_hash depends on the server's address, and
+// apiserver_admission_step_admission_duration_seconds_summary is missing.
 package metrics
 
 import (

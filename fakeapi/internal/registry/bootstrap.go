@@ -31,6 +31,11 @@ import (
 // Bootstrap creates the objects that every kube-apiserver creates when it starts: namespaces,
 // roles, priority classes and others. The address is that of the server. clientAuthority is the PEM
 // certificate of the authority that signs client certificates.
+//
+// It omits a kube-apiserver's Lease, its ConfigMap
+// kube-apiserver-legacy-service-account-token-tracking, and the condition Dangling of FlowSchemas.
+// The ConfigMap extension-apiserver-authentication contains only clientAuthority, even if the
+// server accepts other authorities too.
 func (r *Registry) Bootstrap(ctx context.Context, address string, clientAuthority []byte) error {
 	service, err := serviceObjects(address, r.options.ServiceRanges, metav1.Now().Rfc3339Copy())
 	if err != nil {

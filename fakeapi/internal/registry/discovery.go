@@ -56,7 +56,7 @@ func (r *Registry) Resources() []*Resource {
 }
 
 // Groups returns the served groups in the order of a kube-apiserver: first the built-in groups,
-// then those of custom resources by name.
+// then those of custom resources by name. The priorities in APIServices have no effect.
 func (r *Registry) Groups() []Group {
 	var groups []Group
 	at := map[string]int{}
@@ -106,7 +106,9 @@ func (r *Registry) ListedGroups() []Group {
 }
 
 // IsAggregated reports whether a group version belongs to an aggregated API server, that is,
-// whether its APIService refers to a Service.
+// whether its APIService refers to a Service. Unlike in a cluster, discovery does not list such a
+// version as failed, so it does not block the deletion of namespaces. Nor does it hide a version
+// that this server serves itself.
 func (r *Registry) IsAggregated(gv schema.GroupVersion) bool {
 	services := r.apiServiceTable()
 	found, err := services.Find(services.key("", gv.Version+"."+gv.Group))

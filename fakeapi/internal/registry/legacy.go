@@ -52,7 +52,8 @@ func (r *Registry) extensionsStorages() (storages, error) {
 }
 
 // legacyWorkloads returns storages that behave as in a version before apps/v1: by default, a
-// deletion orphans dependents, and in some versions the selector can change.
+// deletion orphans dependents, and in some versions the selector can change. The OpenAPI documents
+// do not describe these versions.
 func legacyWorkloads(current map[string]rest.Storage, selectorChanges bool,
 	resources ...string) map[string]rest.Storage {
 	served := map[string]rest.Storage{}
@@ -153,6 +154,8 @@ func (r *Registry) addV1beta1Configurations(built storages) error {
 // v1beta1Configurations validates webhook configurations without the restrictions that v1
 // introduced, such as unique webhook names. It validates each object as an update of itself,
 // because Kubernetes does not enforce these restrictions if the old object already violates them.
+// It accepts matchConditions, which the Go types contain although no kube-apiserver that served
+// v1beta1 supported them.
 type v1beta1Configurations struct{ rest.RESTCreateUpdateStrategy }
 
 // Validate implements rest.RESTCreateStrategy.

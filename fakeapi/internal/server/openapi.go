@@ -97,7 +97,7 @@ func (o *openAPI) serveV2(w http.ResponseWriter, req *http.Request) {
 	})).ServeHTTP(w, req)
 }
 
-// serveV3Root serves the list of OpenAPI 3.0 documents.
+// serveV3Root serves the list of OpenAPI 3.0 documents. A kube-apiserver sends it as text/plain.
 func (o *openAPI) serveV3Root(w http.ResponseWriter, req *http.Request) {
 	list, err := o.list()
 	if err != nil {

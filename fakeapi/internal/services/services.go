@@ -103,7 +103,9 @@ func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int3
 	return "", apierrors.NewServiceUnavailable(reason)
 }
 
-// loopbackEndpoint returns a ready endpoint of a port that has a loopback address.
+// loopbackEndpoint returns a ready endpoint of a port that has a loopback address. As in a cluster,
+// the API rejects such an address in an EndpointSlice of type IPv4 or IPv6, so a test must store
+// that slice with fakeapi.Server.StoreRaw.
 func (r Resolver) loopbackEndpoint(
 	ctx context.Context, service *corev1.Service, port corev1.ServicePort,
 ) (string, error) {

@@ -41,6 +41,11 @@ func (r *Resource) Create(ctx context.Context, key string, object, out runtime.O
 
 // GuaranteedUpdate implements storage.Interface. It ignores the suggested object, because reading
 // the stored one costs nothing.
+//
+// A kube-apiserver starts with the object in its cache. If that differs from the stored one, it
+// runs the update again, and so calls the webhooks twice. This is common when a pod is deleted. It
+// also happens if a CRD has a status subresource and a default for the status, and the first patch
+// of an object changes nothing.
 func (r *Resource) GuaranteedUpdate(
 	ctx context.Context, key string, out runtime.Object, ignoreNotFound bool,
 	preconditions *storage.Preconditions, update storage.UpdateFunc, _ runtime.Object,

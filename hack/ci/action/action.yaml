@@ -1,3 +1,5 @@
+# Installs a release of Gatehouse on Linux or macOS, adds it to PATH, and runs a check for each of the inputs manifests,
+# webhook, policies and crds that is set. The summary of the job shows the results.
 name: Gatehouse
 description: Check manifests and admission webhooks, test admission policies and custom resources, or run envtest suites without downloads
 branding: {icon: check-circle, color: blue}
@@ -9,26 +11,26 @@ inputs:
   namespace:
     description: For manifests, the namespace of the objects, as for kubectl apply -n
   webhook:
-    description: The gatehouse.yaml file of a webhook to check
+    description: The gatehouse.yaml file of a webhook to check. Build the program in an earlier step, or set run.image in that file.
   policies:
     description: A directory with admission policies and their tests
   crds:
     description: A directory with CustomResourceDefinitions and their tests
   strict:
-    description: If true, warnings fail the job too
+    description: If true, warnings fail the job, as failures and gaps always do
   baseline:
-    description: A file with the findings and gaps to accept.
+    description: A file with the findings and gaps to accept. All checks share it.
   assets:
     description: If true, suites that use envtest run on the fake API server in later steps
     default: "false"
   version:
-    description: The release to install. The default is the one that the action belongs to.
+    description: The release to install, as vX.Y.Z. The default is the action's own release, even if the action is pinned by commit.
     default: v0.2.0
   releases:
-    description: The address from which releases are downloaded. A mirror must have VERSION/FILE below it.
+    description: The address of a mirror that serves VERSION/FILE. The default is github.com, even on GitHub Enterprise Server.
     default: https://github.com/gatehouse-dev/gatehouse/releases/download
   out:
-    description: The directory for reports
+    description: The directory for reports. Each check writes to a subdirectory that is named after its input.
     default: gatehouse-reports
 runs:
   using: composite

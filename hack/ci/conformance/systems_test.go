@@ -191,7 +191,7 @@ func TestRelease(t *testing.T) {
 		t.Errorf("the newest release in the changelog is %q, but the samples use %s", newest, release)
 	}
 	version := regexp.MustCompile(`\bv\d+\.\d+\.\d+`)
-	for _, pattern := range []string{"../*/*.yaml", "../*/README.md", "Containerfile", "Jenkinsfile"} {
+	for _, pattern := range []string{"../*/*.yaml", "../../../docs/ci.md", "Containerfile", "Jenkinsfile"} {
 		names, err := filepath.Glob(pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("no file matches %s: %v", pattern, err)

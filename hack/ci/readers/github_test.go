@@ -2,6 +2,7 @@ package readers
 
 import (
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -43,6 +44,23 @@ func TestGitHubWorkflows(t *testing.T) {
 		for _, e := range found {
 			t.Error(e)
 		}
+	}
+}
+
+// TestWorkflowOfPage checks that actionlint accepts the first job on the page about CI.
+func TestWorkflowOfPage(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/ci.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "```yaml\n")
+	workflow, _, _ := strings.Cut(rest, "```")
+	found, err := newLinter(t).Lint("conformance.yaml", []byte(workflow), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range found {
+		t.Error(e)
 	}
 }
 

@@ -1,6 +1,6 @@
-// Command fixtures-schema writes the JSON Schemas of fixture files, and of tables that test
-// policies, for editors. It reads the Go types of the format and their comments. `go generate` runs
-// it in the directory fixtures/format.
+// Command fixtures-schema writes the JSON Schemas of fixture files, and of users' tables, for
+// editors. It reads the Go types of the format and their comments. `go generate` runs it in the
+// directory fixtures/format.
 package main
 
 import (
@@ -25,8 +25,8 @@ func main() {
 	schema.Write("fixtures-schema", tablesFile, func() ([]byte, error) { return generate(true) })
 }
 
-// generate returns the schema of fixture files, or, if tables is true, the schema of tables that
-// test policies. It reads the comments of package format in the working directory.
+// generate returns the schema of fixture files, or, if tables is true, the schema of users'
+// tables. It reads the comments of package format in the working directory.
 func generate(tables bool) ([]byte, error) {
 	r := &jsonschema.Reflector{Anonymous: true, ExpandedStruct: true, Mapper: customSchema}
 	if err := r.AddGoComments("github.com/gatehouse-dev/gatehouse/fixtures/format", "./",
@@ -51,6 +51,7 @@ func generate(tables bool) ([]byte, error) {
 	}
 	if tables {
 		addShortForms(document)
+		describeTables(document)
 	}
 	return schema.Encode(document)
 }

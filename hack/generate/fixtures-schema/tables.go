@@ -9,26 +9,33 @@ import (
 // objectFields are the fields of a step that can name a file instead of an object.
 var objectFields = []string{"create", "update", "patch", "delete", "get", "connect", "apply", "raw"}
 
-// addShortForms changes the schema of fixture files into that of tables that test policies. Such
-// tables list no behaviors, and allow short forms such as {create: bad.yaml, expect: denied}: see
-// suites/internal/cases/tables.
+// addShortForms changes the schema of fixture files into that of users' tables, which test
+// webhooks, policies and CRDs. Such tables list no behaviors, and allow short forms such as
+// {create: bad.yaml, expect: denied}: see suites/internal/cases/tables.
 func addShortForms(document *jsonschema.Schema) {
-	document.Title = "Gatehouse table of policy tests"
+	document.Title = "Gatehouse table of cases"
 	document.Required = []string{"cases"}
-	document.Properties.Delete("behaviors")
 	document.Properties.Set("manifests", &jsonschema.Schema{
 		Type: "array", Items: &jsonschema.Schema{Type: "string"},
-		Description: "The policies and the objects that they need: files, FILE#NAME for the objects with a name, or " +
-			"directories. Paths are relative to the table. The default is the directory of the table.",
+		Description: "Manifests lists files and directories with objects that exist in each case, such as " +
+			"CRDs, policies and their params. `FILE#NAME` selects the objects with that name. Missing " +
+			"namespaces are added. The default is the manifests in the table's directory, or those of " +
+			"`--policies`. `gatehouse webhook` installs no policies or webhook configurations from here, and " +
+			"by default only the CRDs in the table's directory.",
 	})
 	document.Properties.Set("bind", &jsonschema.Schema{
 		Type: "boolean",
-		Description: "Binds each policy that has no binding, so that it applies to all requests. If it is false, such " +
-			"a policy has no effect. If it is absent, such a policy is an error.",
+		Description: "Bind generates a binding for each policy that lacks one, so that the policy applies to " +
+			"all requests. If it is `false`, such a policy has no effect. If it is absent, such a policy is an " +
+			"error, unless you pass `--bind`.",
 	})
 	entry, step := document.Definitions["Case"], document.Definitions["Step"]
 	entry.Required = nil
-	entry.Properties.Delete("behaviors")
+	for _, name := range []string{"behaviors", "fault", "faultAt"} {
+		document.Properties.Delete(name)
+		entry.Properties.Delete(name)
+	}
+	document.Definitions["Response"].Properties.Delete("write")
 	step.Properties.Delete("http")
 	step.Properties.Delete("staticFile")
 	step.Properties.Delete("staticOrder")

@@ -19,7 +19,8 @@ const (
 
 // marshalWithinLimit returns the XML of a file. While that is too large, it halves the length that a
 // text may have, so that short texts stay whole. A property of the first suite states that length.
-// The result exceeds fileLimit only if the tests do so without their texts.
+// The result exceeds fileLimit only if the tests do so without their texts. That takes about
+// 100,000 tests.
 func marshalWithinLimit(out *suitesElement) ([]byte, error) {
 	run := out.Suites[0].Properties
 	own := run.Properties

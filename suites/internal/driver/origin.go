@@ -14,6 +14,11 @@ import (
 
 // This file decides whether a run has tested an entry of the baseline again. The key alone cannot
 // show that: it names no sample, and several commands can have it. So an entry records its origin.
+//
+// --write-baseline removes an entry that accepts nothing if the run has the command and all items
+// of its origin. It removes an entry without an origin only if the key names a case that ran, or
+// the gap of an item that was checked. It never removes a sporadic entry. All standard inputs look
+// the same, so each pipeline needs its own baseline.
 
 // Scope says what a run has tested, beyond what its result lists.
 type Scope struct {

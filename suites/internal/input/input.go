@@ -39,9 +39,10 @@ func has(o manifest.Object, field string) bool {
 	return !edit.IsZero(edit.Get(o.Object, "metadata", field))
 }
 
-// Clean returns an object without what a cluster has written into it, so that it is like the file from
-// which it was created. Defaults and the patches of webhooks stay. It returns an object that was not
-// saved from a cluster as it is.
+// Clean returns an object without what a cluster has written into it, so that it is like the file
+// from which it was created. Defaults and the patches of webhooks stay. It returns an object that
+// was not saved from a cluster as it is. A value that kubectl apply has recorded stays too; without
+// that record, a nodePort or a nodeName counts as the cluster's.
 func Clean(o manifest.Object) manifest.Object {
 	if !IsSaved(o) {
 		return o

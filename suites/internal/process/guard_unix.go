@@ -91,7 +91,8 @@ func startGuard(dir string, cleanup []string) (*guard, error) {
 	return g, nil
 }
 
-// adopt makes a command start as a member of the group.
+// adopt makes a command start as a member of the group. That is not the foreground process group,
+// so the command cannot read from the terminal.
 func (g *guard) adopt(cmd *exec.Cmd) {
 	cmd.Env = append(cmd.Environ(), g.marker)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}

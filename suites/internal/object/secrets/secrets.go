@@ -1,16 +1,3 @@
-// Package secrets keeps credentials and the values of Secrets out of reports.
-//
-// Code that describes a Secret must omit its values: [Omit] does that for objects, [OmitAt] for a
-// field, and [Redactor.Status] for an error of the API server. In other texts, a [Redactor]
-// searches for the values: in what a webhook or a policy has written, and in messages about objects
-// that may have a copy of a value.
-//
-// Code decides on raw text, and redacts it where it leaves a run, before it is cut. [Redactor.All] is
-// the last step for each result.
-//
-// A credential is a value whose name or look says so, such as that of --api-token, or a JWT. A
-// Redactor finds those in each text. A program can also print one alone, so [InVariables],
-// [InArguments] and [InObjects] collect them from its input for [Redactor.WithCredentials].
 package secrets
 
 import (

@@ -15,6 +15,10 @@ import (
 
 // This file decides how long a case waits for the program's caches. A step gets the full wait only if a
 // slow cache could make it pass wrongly. A case that fails without it runs again with it.
+//
+// Unless cacheWait is set, a slow cache can still let two wrong cases pass: one whose update
+// depends on the cached copy of the same object, and one that names a denial which only an object
+// of the previous case causes.
 
 // pace says how the steps of a run of a case wait.
 type pace int

@@ -31,8 +31,10 @@ func (w Writer) AcceptingCase(f check.Finding) string {
 	return text
 }
 
-// RegressionCases returns cases that should fail for the bug of some findings, and pass after its fix.
-// The shortest is the first. Some requests get no case, such as one that needs a simulated webhook.
+// RegressionCases returns cases that should fail for the bug of some findings, and pass after its
+// fix. The shortest is the first. Some requests get no case, such as one that needs a simulated
+// webhook. Nor is there a case that would contain a credential, or one for what a single request
+// cannot show, such as a flaky result, load or side effects.
 func (w Writer) RegressionCases(forms []check.Finding) (texts []string) {
 	for _, form := range forms {
 		if expect := w.expectationOf(form); expect != nil {

@@ -8,9 +8,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// effects has what edits have done to the samples on which all checks have run, by the kind and the edits.
-// If they do the same to another sample, its updates and deletions would show little, so it gets none. It
-// still gets the first request, because a bug may need that sample.
+// effects has what edits have done to the samples on which all checks have run, by the kind and the
+// edits. If they do the same to another sample, its updates and deletions would show little, so it
+// gets none. It still gets the first request, because a bug may need that sample. So a run can miss
+// a bug that needs a certain sample, a certain edit and a second request.
 type effects map[string]sets.Set[string]
 
 func editsOf(in Input) string {

@@ -7,6 +7,9 @@
 //
 // A whole run uses generated variations, as a real run does, instead of only that edit. A widget is
 // an object of the custom resource Widget, which most of the test webhooks handle.
+//
+// To send only the input of one Bug, and then check its fixed webhook, run its subtest, as with
+// -run TestChecks/omits_a_zero in package properties.
 package checktest
 
 import (

@@ -5,6 +5,12 @@
 //
 // The subpackages read gatehouse.yaml and the webhook's pod, run containers, and proxy the
 // webhook's requests to the API server.
+//
+// A local program is led away from the user's clusters and credentials (environment.go and
+// home.go), but it is not sandboxed. It can still reach them through a path in its own code or
+// settings, the home directory in the system's list of users (as with Go's user.Current), the
+// identity of the machine, a service without credentials, or an address in its arguments. The
+// settings of language tools, which it keeps, can contain tokens for package registries.
 package deploy
 
 import (

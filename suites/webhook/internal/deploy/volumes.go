@@ -21,6 +21,7 @@ func CertificateTemplate(names []string) *x509.Certificate {
 }
 
 // CertificateFiles returns tls.crt, tls.key and ca.crt for a new certificate of a webhook server.
+// The key is an ECDSA key in PKCS #8.
 func CertificateFiles(authority *certs.Authority, names []string) (pod.Files, error) {
 	pair, err := authority.Sign(CertificateTemplate(names))
 	if err != nil {

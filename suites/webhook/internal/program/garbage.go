@@ -12,8 +12,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
-// This file removes objects with what the program's controllers have made for them. It stands in for
-// the garbage collector of a cluster, which envtest lacks, and for which no request could wait.
+// This file removes objects with what the program's controllers have made for them. It stands in
+// for the garbage collector of a cluster, which envtest lacks, and for which no request could wait.
+// No webhook gets the deletion of a dependent. Nothing removes the finalizers that the propagation
+// policies Foreground and Orphan add, so such a deletion in a case never finishes.
 
 // maxDepth limits the levels of dependents, because a controller may create an object again and again.
 const maxDepth = 10

@@ -10,7 +10,11 @@ import (
 )
 
 // Waits has the times for which a run waits for a webhook. They are guesses, so a finding that
-// depends on one is at most a warning.
+// depends on one is at most a warning. A run can miss what the process does after a wait has ended.
+//
+// Users can change only Caches (cacheWait) and Rotation (--rotation-wait). The limits for the start
+// and for a response are elsewhere: see [config.DefaultReadyTimeout] and ResponseLimit in package
+// check.
 type Waits struct {
 	Clock clock.WithDelayedExecution
 	// Spent adds up the waits by their purposes; see For.

@@ -44,7 +44,8 @@ func raceRule() reports.Rule {
 		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: reports.Manual + "webhook.md",
 		Statement: "Gatehouse can reproduce each finding.",
 		Effect: "A wrong response that does not occur again is a gap, unless the webhook's process has changed " +
-			"the object in the meantime. This note shows the request.",
+			"the object in the meantime. This note shows the request. A crash with a stack trace or an exit " +
+			"of the process still counts as a finding, and a timeout as a warning.",
 	}
 }
 

@@ -16,7 +16,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
-// This file derives pods from workloads, as their controllers do.
+// This file derives pods from workloads, as their controllers do. Webhooks get only the first pod,
+// and no request for the ReplicaSet, the Job or the claims. Unlike in a cluster, no
+// ControllerRevision exists, the label controller-revision-hash has another value, the owners have
+// no status, managedFields name Gatehouse, and the pod gets no pull secrets from its service
+// account.
 
 // pods returns the pods that controllers create for the workloads in the manifests and in
 // the samples. It returns nil if the program serves no webhook for pods.

@@ -6,8 +6,6 @@ import (
 	"flag"
 	"os"
 	"reflect"
-	"regexp"
-	"slices"
 	"testing"
 
 	"github.com/invopop/jsonschema"
@@ -18,6 +16,9 @@ import (
 )
 
 //go:generate go test -run TestSchemaIsUpToDate -update
+
+// The reference of fields is made from all schemas, and go generate ./... writes this one last.
+//go:generate go -C ../../../../.. run ./hack/generate/fields
 
 const schemaFile = "../../../schema.json"
 
@@ -84,34 +85,5 @@ func TestSchema(t *testing.T) {
 		if err := schema.Validate(value); (err == nil) != test.valid {
 			t.Errorf("%q: %v", test.text, err)
 		}
-	}
-}
-
-// fieldsOf returns the paths of the fields in a schema, such as run.ready.port.
-func fieldsOf(s *jsonschema.Schema, prefix string) (paths []string) {
-	for name, field := range s.Properties.FromOldest() {
-		if field.Properties == nil {
-			paths = append(paths, prefix+name)
-		} else {
-			paths = append(paths, fieldsOf(field, prefix+name+".")...)
-		}
-	}
-	return paths
-}
-
-func TestReferenceListsEachField(t *testing.T) {
-	page, err := os.ReadFile("../../../RUNNING.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := bytes.Cut(page, []byte("\n## gatehouse.yaml\n"))
-	section, _, _ = bytes.Cut(section, []byte("\n## "))
-	var got []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([\\w.]+)` \\|").FindAllSubmatch(section, -1) {
-		got = append(got, string(row[1]))
-	}
-	want := fieldsOf((&jsonschema.Reflector{DoNotReference: true}).Reflect(File{}), "")
-	if !slices.Equal(got, want) {
-		t.Errorf("the reference lists %q, but the schema has %q", got, want)
 	}
 }

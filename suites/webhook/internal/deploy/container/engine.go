@@ -8,6 +8,11 @@
 // size limit and a timeout.
 //
 // Call [FindEngine], [Engine.Image], [Engine.Start] and [Container.Run].
+//
+// The isolation has limits. The engine adds what its own settings say, such as /etc/hosts, and the
+// manifests can name any image that it already has. An image that makes the engine's daemon hang
+// can keep its container. Unlike in a pod, the program is not process 1, so SIGTERM ends it even if
+// it has no signal handler.
 package container
 
 import (

@@ -45,8 +45,8 @@ func (c *Container) copyIn(ctx context.Context, archive io.Reader) error {
 }
 
 // archiveFor returns a tar archive with the files that a container needs before it starts: the
-// agent, the mount points, the working directory, and /etc/resolv.conf. The paths below varRun
-// are moved to runDir.
+// agent, the mount points, the working directory, and /etc/resolv.conf. The paths below varRun are
+// moved to runDir. No name server answers in the container.
 func (e *Engine) archiveFor(o Options, runDir string) io.Reader {
 	var buffer bytes.Buffer
 	archive := tar.NewWriter(&buffer)
