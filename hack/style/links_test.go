@@ -113,3 +113,16 @@ func anchorsOf(t *testing.T, path string) []string {
 	}
 	return anchors
 }
+
+// TestFilesOfBenchmarks checks that the files that the benchmarks read exist, because CI does not
+// run the benchmarks.
+func TestFilesOfBenchmarks(t *testing.T) {
+	quotedPath := regexp.MustCompile(`"((?:cmd|fakeapi|fixtures|suites)/[\w./-]+)"`)
+	eachFile(t, ".go", func(path string, data []byte) {
+		if strings.HasPrefix(filepath.ToSlash(path), root+"/hack/bench/") {
+			for _, match := range quotedPath.FindAllStringSubmatch(string(data), -1) {
+				checkLink(t, path, filepath.Join(root, match[1]))
+			}
+		}
+	})
+}

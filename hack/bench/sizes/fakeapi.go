@@ -60,7 +60,7 @@ func startWith(ctx context.Context, directory, manifests string, count int) (cos
 
 // assertDenials does what a suite does that tests a policy on one server.
 func assertDenials(ctx context.Context, _ string, count int) (cost, error) {
-	server, err := fakeapi.Start(ctx, fakeapi.Options{Load: []string{"suites/matchers/testdata/admission.yaml"}})
+	server, err := fakeapi.Start(ctx, fakeapi.Options{Load: []string{"fakeapi/testdata/matchers.yaml"}})
 	if err != nil {
 		return cost{}, err
 	}
