@@ -69,7 +69,7 @@ func behaviorsOf(listed *model.BehaviorList, target TargetInfo, results []Case) 
 			b.Verdict, b.Reason = NotApplicable, excluded
 		}
 		if !target.Profile().Has(entry) {
-			b.Verdict, b.Reason = NotApplicable, "only in the profile "+string(entry.Profile)
+			b.Verdict, b.Reason = NotApplicable, "a client cannot observe it safely"
 		}
 		behaviors[i] = b
 	}

@@ -5,6 +5,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -31,6 +32,7 @@ func TestVerdict(t *testing.T) {
 		return r
 	}
 	strict := func(r *reports.Result) { r.Strict = true }
+	onCluster := func(r *reports.Result) { r.Conformance.Profile = model.ProfileAPI }
 	interrupted := func(r *reports.Result) { r.Error = "signal: interrupt\nmore" }
 	unchecked := func(r *reports.Result) { r.Checked = []reports.Item{{Kind: reports.KindRule, Name: "rule"}} }
 	accepted := func(r *reports.Result) {
@@ -68,6 +70,8 @@ func TestVerdict(t *testing.T) {
 			"passed: checked 1 of 1 webhook (not a full run: --focus x)"},
 
 		{samples.Run(samples.Passing()...), 0, "conformant: checked 6 of 6 behaviors"},
+		{with(samples.Run(samples.Passing()...), onCluster), 0,
+			"conformant: checked 6 of 6 behaviors (only those that a client can observe)"},
 		{samples.Run(samples.Passing()[:2]...), 4, "partial: 1 gap; checked 3 of 6 behaviors"},
 		{samples.Selected(selection, samples.Passing()[:2]...), 0,
 			"passed: checked 3 of 3 behaviors (not a full run: --focus x)"},

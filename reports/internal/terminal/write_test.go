@@ -200,7 +200,7 @@ func TestTextIsAListOfWork(t *testing.T) {
 	}
 	run.AddConformance(listed)
 	want := regexp.MustCompile(
-		`(?s)FAIL case first.*\(documented\).*1 more case.*case second.*case last.*\(observed\).*` + area)
+		`(?s)FAIL case first.*\(documented\).*1 more case.*case second.*case last.*\(undocumented\).*` + area)
 	for _, options := range []reports.TextOptions{{Width: 40}, {OmitsSteps: true}} {
 		if got := write(t, reports.New(run), options); !want.MatchString(got) {
 			t.Errorf("with %+v, want a match for %s:\n%s", options, want, got)

@@ -13,7 +13,7 @@
       <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
 NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
 ran 3 of 5 cases in 83.0s on envtest v1.37.4
-not conformant: 1 failure, 1 error, 3 gaps, 1 accepted by the baseline; checked 3 of 6 behaviors (profile server)
+not conformant: 1 failure, 1 error, 3 gaps, 1 accepted by the baseline; checked 3 of 6 behaviors
 </system-out>
     </testcase>
   </testsuite>
@@ -41,7 +41,7 @@ left out: steps[3]: target cannot: audit
 fixtures/matching-rules/operations.yaml:24
 Rules select by operation: update
 behavior webhook.match.scope.namespaced (documented): Something is so.
-behavior webhook.match.wildcard (observed): Something is so.
+behavior webhook.match.wildcard (undocumented): Something is so.
 steps[1].expect.object.metadata.labels: label first is missing
   fixtures/matching-rules/operations.yaml:31
   expected (-), actual (+):
@@ -103,7 +103,7 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
       <error message="webhook.order.by-name: setup[1]: connection refused" type="environment">webhook.order.by-name: setup[1]: connection refused
 fixtures/matching-rules/operations.yaml:60
 Rules select by operation: connect
-behavior webhook.order.by-name (observed): Something is so.
+behavior webhook.order.by-name (undocumented): Something is so.
 setup[1]: connection refused
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/connect$'
 </error>
