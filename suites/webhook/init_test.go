@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"gomodules.xyz/jsonpatch/v2"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
@@ -252,6 +253,25 @@ func TestShortRunUpdatesAndDeletesEachSample(t *testing.T) {
 	wantMatches(t, strings.Join(keys(report, reports.LevelFailure), "\n"), map[string]int{
 		"^contract.answers colors.example.com update-annotation": 1, "^contract.answers colors.example.com delete": 1,
 	})
+}
+
+// TestShortRunHasTheKeysOfTheFullRun has the case that Gatehouse saves for a crash, which is not
+// fixed yet. The baseline of the full run must accept the short run.
+func TestShortRunHasTheKeysOfTheFullRun(t *testing.T) {
+	t.Parallel()
+	p := project{
+		samples: blue, cases: "{name: empty, create: blue.yaml, merge: {data: null}, expect: answered}", inputs: 1,
+		review: func(r request) admission.Response {
+			panicIf(!r.has("color"), "no color")
+			return admission.Allowed("")
+		},
+	}
+	full := keys(p.check(t), reports.LevelFailure)
+	p.inputs = webhook.NoInputs
+	short := keys(p.check(t), reports.LevelFailure)
+	if len(short) < 2 || !sets.New(full...).HasAll(short...) {
+		t.Errorf("the short run has the keys %q, want those of the case and the crash, among %q", short, full)
+	}
 }
 
 // TestInitLeavesOnlyTheCredentialsOut has an injector for a Deployment. Both have a password.
