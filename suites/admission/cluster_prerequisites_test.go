@@ -253,6 +253,15 @@ steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: "${metadata}"}, exp
 	})
 }
 
+func TestCauseOfWrongCode(t *testing.T) {
+	dir := writeTable(t, `{title: t, behaviors: [demo.read], cases: [{name: a}, {name: b}],
+steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: A}}, expect: {error: {code: 403}}}]}`)
+	inBubble(t, func(t *testing.T) {
+		startCluster(t, fakeapi.Options{}, nil).expect(t, "--builtin "+dir, reports.VerdictNotConformant,
+			"POST configmaps: the error has the code 422, not 403")
+	})
+}
+
 func TestRejectedSetupTestsNoBehavior(t *testing.T) {
 	t.Parallel()
 	dir := writeTable(t, `{title: t, behaviors: [demo.read], steps: [{http: {path: /version}}], cases: [

@@ -244,7 +244,10 @@ func newNotes(r reports.Report) (notes []listData) {
 		}
 		list := listData{
 			Label: strings.ToLower(first.Label), Title: layout.Line(first.Rule),
-			Description: layout.Line(first.Effect + " " + first.Fix), RuleURL: layout.RuleURL(first.Rule),
+			Description: layout.Line(first.Effect), RuleURL: layout.RuleURL(first.Rule),
+		}
+		if first.Fix != "" {
+			list.Description = layout.Line(first.Effect + " Fix: " + first.Fix)
 		}
 		for i, line := range layout.DistinctLines(group, layout.Entry.OneLine) {
 			if reason := group[i].Accepted; reason != "" {

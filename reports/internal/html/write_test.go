@@ -60,6 +60,10 @@ func TestWrite(t *testing.T) {
 	merged := samples.WebhookRun()
 	merged.Subject, merged.Findings[0].Cause, merged.Findings[1].Cause = "nodes.example.com", "uid", "uid"
 
+	noted := samples.WebhookRun()
+	noted.Add(reports.Rule{ID: "a.note", Level: reports.LevelNote, Effect: "It differs.", Fix: "Nothing."},
+		reports.Finding{Key: "k", Message: "m"})
+
 	other := reports.New(samples.Run(samples.Passing()...))
 	other.Target.Version = "v1.36.0"
 	for name, tc := range map[string]struct {
@@ -72,6 +76,7 @@ func TestWrite(t *testing.T) {
 				"checked 6 of 6 behaviors", "The slowest cases"},
 			[]string{`id="problems"`},
 		},
+		"the fix of a note": {[]reports.Report{reports.New(noted)}, []string{"It differs. Fix: Nothing."}, nil},
 		"a selection that has passed": {
 			[]reports.Report{reports.New(samples.Selected(reports.Selection{Labels: "!slow"}, samples.Passing()...))},
 			[]string{"Nothing failed, but a full run may find more."},

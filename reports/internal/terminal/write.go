@@ -227,7 +227,7 @@ func (p *writer) sectionSummary(s *reports.Section) {
 		rows := slices.DeleteFunc(slices.Clone(table.Rows), func(r reports.Row) bool { return r.Summary.Name == "" })
 		title := p.Paint(layout.SGRBold, table.Title)
 		if len(rows) < len(table.Rows) {
-			title += fmt.Sprintf(" (%d of %d highlighted)", len(rows), len(table.Rows))
+			title += fmt.Sprintf(" (%d of %d shown)", len(rows), len(table.Rows))
 		}
 		p.Line("  " + title)
 		for _, row := range rows {

@@ -119,7 +119,7 @@ func causeOfMismatch(r *run, rejection string) string {
 	case f.Path == "expect.error.code" && ending == Mismatch, f.Path == "expect.error.reason":
 		name := strings.TrimPrefix(f.Path, "expect.error.")
 		rejecter := generalize(rejecterOf(r.last), r.vars)
-		return fmt.Sprintf("the error has the %s %s, not %s, for %s", name, f.Actual, f.Expected, rejecter)
+		return fmt.Sprintf("%s: the error has the %s %s, not %s", rejecter, name, f.Actual, f.Expected)
 	case isOtherError && !isDenial && got.Code == http.StatusUnprocessableEntity:
 		return "the object is invalid: " + generalize(rejection, r.vars) // the message names the field
 	case isOtherError && !isDenial:

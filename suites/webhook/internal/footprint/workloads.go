@@ -99,7 +99,8 @@ func violationLines(violations policy.AggregateCheckResult) (lines []string) {
 
 func subjectTable(run Run) reports.Table {
 	table := reports.Table{
-		Title: "Subjects", Columns: []string{"Service account, user or group", "Workloads", "Sensitive permissions"},
+		Title:   "Permissions",
+		Columns: []string{"Service account, user or group", "Workloads", "Sensitive permissions"},
 		Description: "These are the permissions right after the installation, without those that each authenticated " +
 			"user had before. Highlighted are the risks in Kubernetes' good practices for RBAC, and cluster-wide " +
 			"writes to built-in resources except Events. Other RBAC rules can be dangerous too, and a cluster can " +
