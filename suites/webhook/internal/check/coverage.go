@@ -50,8 +50,8 @@ func (c *coverage) statistics(tested UnderTest) []string {
 			" with the same denial as the generated object")
 	}
 	if c.repeated > 0 {
-		statistics = append(statistics, "Gatehouse sent only the first request for "+
-			reports.Count(c.repeated, "variation")+" with the same effect as on another object")
+		statistics = append(statistics, "Gatehouse sent no updates or deletions for "+
+			reports.Count(c.repeated, "variation")+", because the same change had the same result on another object")
 	}
 	if c.crashed > 0 {
 		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid response")

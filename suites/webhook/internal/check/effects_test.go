@@ -39,7 +39,7 @@ func TestRepeatedEffectGetsOnlyTheFirstRequest(t *testing.T) {
 	if err != nil || len(created) != len(samples) || !slices.Equal(checked, []any{"north", "east"}) {
 		t.Errorf("got creations for %v, checks for %v, and the error %v", created, checked, err)
 	}
-	if !strings.Contains(strings.Join(statistics, "\n"), "only the first request for") {
+	if !strings.Contains(strings.Join(statistics, "\n"), "the same change had the same result") {
 		t.Errorf("the statistics do not count the shortened variations: %q", statistics)
 	}
 }
