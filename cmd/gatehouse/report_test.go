@@ -135,7 +135,7 @@ func TestReportSideBySide(t *testing.T) {
 		if status != tc.status {
 			t.Errorf("%d runs: exit status %d (%v), want %d", len(tc.from), status, err, tc.status)
 		}
-		if got := strings.Count(stdout, " behaviors (profile"); got != len(tc.from) {
+		if got := strings.Count(stdout, " of 2 behaviors\n"); got != len(tc.from) {
 			t.Errorf("%d runs: %d verdicts are shown", len(tc.from), got)
 		}
 		last := fmt.Sprintf("fakeapi v1.37.4 (%d)", len(tc.from))

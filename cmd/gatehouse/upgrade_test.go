@@ -37,8 +37,11 @@ func TestOldReportsOpenWhole(t *testing.T) {
 		check(t, json.Unmarshal([]byte(old), &want))
 		check(t, json.Unmarshal([]byte(readFile(t, path.Join(c.dir, "new.json"))), &got))
 		want["exitStatus"] = float64(status)
-		// The summary is derived from the other fields, and the webhook of partial.json has answered.
-		want["summary"] = strings.Replace(fmt.Sprint(want["summary"]), "0 of 1 webhook", "1 of 1 webhook", 1)
+		// The summary is derived from the other fields, in today's words. The webhook of partial.json
+		// has answered, so it counts as checked.
+		reworded := strings.NewReplacer("0 of 1 webhook", "1 of 1 webhook", "a selection", "not a full run",
+			"profile server; ", "")
+		want["summary"] = reworded.Replace(fmt.Sprint(want["summary"]))
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-old +new):\n%s", file, diff)
 		}
