@@ -198,7 +198,7 @@ func TestFilesThatAreSamples(t *testing.T) {
 			"gatehouse.yaml": "{manifests: [m], samples: [m/s], tests: [m/t]}", "m/a.yaml": colors,
 			"m/s/a.yaml": configMapNamed("a"), "m/t/b.yaml": configMapNamed("fire"), "m/t/c.yaml": configMapNamed("c"),
 			"m/t/test.yaml": "cases: [{create: b.yaml, expect: denied}]",
-		}, map[string]int{"^passed": 1, `no webhook: .*c.yaml \(ConfigMap c\)$`: 1, "adds: 1 object": 1}},
+		}, map[string]int{"^passed": 1, `and objects: .*c.yaml \(ConfigMap c\)$`: 1, "adds: 1 object": 1}},
 		{map[string]string{ // a sample was saved from the namespace default
 			"colors.yaml": configuration{
 				Client: "{service: {namespace: colors, name: colors}}", Namespaces: "{matchLabels: {a: b}}",

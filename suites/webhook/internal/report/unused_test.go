@@ -82,7 +82,7 @@ func TestUnusedFiles(t *testing.T) {
 		"tables among the samples": {files{
 			"s/b.yaml": "metadata: {name: b}", "s/f.json": `{"operation": "CREATE", "object": {}}`,
 			"s/d.yaml": "Cases: [{create: a.yaml}]", "s/e.yaml": "[{create: a.yaml, expect: denied}]",
-		}, counts{"^partial: .* 0 of 2 files": 1, "no webhook: s/b.yaml, s/f.json$": 1}},
+		}, counts{"^partial: .* 0 of 2 files": 1, "and objects: s/b.yaml, s/f.json$": 1}},
 		"webhooks with the name of a checked one, and inside a template": {files{
 			"m/kustomization.yaml": "resources: [a.yaml, t.yaml]", "m/copy.yaml": usual,
 			"m/b.yaml": webhookFor("Mutating", "configmaps"), "m/c.yaml": webhookFor("Validating", "secrets"),
