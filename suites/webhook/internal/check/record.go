@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -77,10 +78,21 @@ func (r *run) readRecordedCalls() {
 		}
 		for _, result := range results {
 			result.Input = p.recordedInput(result)
+			if foundSetup(result) { // report a crash under one key, whether or not a check repeats it
+				creation := Creation(result.Body)
+				result.Step = result.Step.Named(creation.ID, creation.Title)
+			}
 			p.Assess(result)
 			r.callLog.add(result)
 		}
 	}
+}
+
+// foundSetup reports whether a request searched for the setup of a sample, and used the one that the
+// sample has now. It was then the sample's ordinary creation.
+func foundSetup(r *Result) bool {
+	isEqual := func(a, b Object) bool { return reflect.DeepEqual(a, b) }
+	return r.ID == SearchID && r.Input.Sample != nil && slices.EqualFunc(r.Setup, r.Input.Sample.Setup, isEqual)
 }
 
 // recordedInput returns the input under which a recorded result is reported. A sample that was

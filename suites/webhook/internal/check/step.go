@@ -123,6 +123,9 @@ type User = client.User
 
 const creationID = "create"
 
+// SearchID is the id of the creations that search for the setup of a sample.
+const SearchID = "create-with-other-samples"
+
 // Creation returns the step that creates an object.
 func Creation(object Object) Step {
 	return Step{ID: creationID, Title: "CREATE", Verb: Create, Body: object}
